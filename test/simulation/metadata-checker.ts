@@ -120,7 +120,7 @@ export class MetadataChecker {
     for (const topic of image.topics.values()) {
       topic.partitions.forEach((partition, index) => {
         const key = `${topic.id}-${index}`
-        const { leader, leaderEpoch, partitionEpoch, isr, elr } = partition
+        const { leader, leaderEpoch, partitionEpoch, isr, elr, lastKnownElr } = partition
         const before = this.#epochs.get(key)
         if (before?.partitionEpoch === partitionEpoch) return
         this.#epochs.set(key, { leader, leaderEpoch, partitionEpoch, isr })
@@ -135,7 +135,7 @@ export class MetadataChecker {
           if (before?.isr.includes(id) === true) checker?.mustHoldOnDisk('REP-8', id)
           else checker?.mustHoldAnew('REP-8', id)
         }
-        for (const id of elr) checker?.mustHoldOnDisk('REP-8', id)
+        for (const id of [...elr, ...lastKnownElr]) checker?.mustHoldOnDisk('REP-8', id)
       })
     }
   }

@@ -26,8 +26,6 @@ export class Nemesis {
   #isStopped = true
   /** Whose disk has lost bits. */
   #rotten: number | undefined
-  /** Whose disk is another one than before. */
-  #replaced: number | undefined
 
   constructor(cluster: SimCluster, conditions: Conditions, harm: Harm) {
     this.#cluster = cluster
@@ -144,7 +142,7 @@ export class Nemesis {
         node.disk.stall(durationMs / 4)
         break
       case 'failFlush':
-        if (!this.#isLossUnknown) node.disk.failFlushes(1)
+        node.disk.failFlushes(1)
         break
       case 'fillDisk':
         node.disk.fillUpTo(share < 0.5 ? 0 : share * maxFreeBytes)
@@ -165,17 +163,8 @@ export class Nemesis {
 
   #replaceDisk(victim: number, absenceMs: number): void {
     if (!this.#cluster.isRedundant()) return
-    this.#replaced = victim
     this.#cluster.replaceDisk(victim)
     this.#later(absenceMs, () => this.#startIfDown(victim))
-  }
-
-  /**
-   * Until the others know that a disk is gone they count on what was there, so nobody else may lose
-   * anything.
-   */
-  get #isLossUnknown(): boolean {
-    return this.#replaced !== undefined && this.#cluster.broker(this.#replaced)?.isServing !== true
   }
 
   /**
@@ -194,7 +183,7 @@ export class Nemesis {
   }
 
   #crash(brokerId: number, kind: 'process' | 'power', absenceMs: number): void {
-    if (!this.#cluster.node(brokerId).isUp || this.#isLossUnknown) return
+    if (!this.#cluster.node(brokerId).isUp) return
     this.#cluster.crash(brokerId, kind)
     this.#later(absenceMs, () => this.#startIfDown(brokerId))
   }

@@ -18,7 +18,7 @@ export function recordsAfterMinIsrChange(
   const changes: PartitionChangeRecord[] = []
   for (const topic of image.topics.values()) {
     topic.partitions.forEach((partition, index) => {
-      if (partition.elr.length === 0) return
+      if (partition.elr.length === 0 && partition.lastKnownElr.length === 0) return
       const config = configs.of(topic.name)
       const mayLead = (id: number) => image.cluster.isActive(id)
       const context = { election: 'online', config, mayLead } as const

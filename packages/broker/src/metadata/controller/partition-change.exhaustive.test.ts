@@ -28,7 +28,7 @@ function* states(): Generator<PartitionImage> {
     for (const elr of subsets) {
       if (elr.some(id => isr.includes(id))) continue
       for (const leader of isr.length === 0 ? [noLeader] : isr) {
-        for (const lastKnownElr of leader === noLeader ? [[], [1], [3]] : [[]]) {
+        for (const lastKnownElr of leader === noLeader ? [[], [1], [3], [3, 2]] : [[]]) {
           yield {
             replicas,
             isr,
@@ -130,6 +130,20 @@ test('beside an ISR that may commit there is no ELR, and below that nobody eligi
     if (after.leaderRecoveryState === 'recovering') return undefined
     const kept = new Set([...after.isr, ...after.elr])
     return hadAll(checked).every(id => kept.has(id)) ? undefined : 'an eligible one was dropped'
+  })
+})
+
+test('who had everything is remembered without a proof, until something may be committed', () => {
+  checkAll(({ before, after, minInsyncReplicas }) => {
+    const had = [...before.isr, ...before.elr, ...before.lastKnownElr]
+    const isOver = after.leader !== noLeader && !had.includes(after.leader)
+    if (isOver || after.isr.length >= minInsyncReplicas) {
+      return after.lastKnownElr.length === 0 ? undefined : 'a last known ELR'
+    }
+    if (!after.lastKnownElr.every(id => had.includes(id))) return 'an outsider'
+    if (after.leaderRecoveryState === 'recovering') return undefined
+    const kept = [...after.isr, ...after.elr, ...after.lastKnownElr]
+    return had.every(id => kept.includes(id)) ? undefined : 'somebody was forgotten'
   })
 })
 

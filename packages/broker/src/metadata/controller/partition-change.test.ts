@@ -73,3 +73,18 @@ test('old replicas stay until every new one is in the ISR', () => {
     removingReplicas: [],
   })
 })
+
+test('all lose power and the leader its disk: who left the ISR last leads', () => {
+  const present = (...active: number[]) => context(active, 'online', 2)
+  const secondBack = partitionTowards(partition(), { isr: [1, 3], lost: 2 }, present(1, 3))
+  const thirdBack = partitionTowards(secondBack, { isr: [1], lost: 3 }, present(1, 2))
+  const fenced = partitionTowards(thirdBack, { isr: [] }, present(2, 3))
+  expect(fenced).toMatchObject({ leader: noLeader, elr: [1], lastKnownElr: [1, 3] })
+  const replaced = partitionTowards(fenced, { lost: 1, emptied: 1 }, present(2, 3))
+  expect(replaced).toMatchObject({ leader: 3, isr: [3], lastKnownElr: [] })
+})
+
+test('an unclean election prefers who had everything to who may have nothing', () => {
+  const before = partition({ ...leaderless, elr: [2], lastKnownElr: [2, 3] })
+  expect(partitionTowards(before, {}, context([1, 3], 'unclean')).leader).toBe(3)
+})

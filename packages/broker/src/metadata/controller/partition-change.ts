@@ -36,7 +36,7 @@ export interface PartitionTarget {
   /** A replica whose log may lack its tail: not in `isr`, and leaves the ELR. */
   readonly lost?: number
   /**
-   * A replica whose log is gone altogether: nor is it the last known leader, lest the others cut
+   * A replica whose log is gone altogether: nor is it in the last known ELR, lest the others cut
    * their logs to nothing. Of no meaning where it is the only replica.
    */
   readonly emptied?: number
@@ -65,11 +65,14 @@ export function partitionTowards(
     isr: target.isr ?? before.isr,
   })
   const minIsr = Math.min(context.config.minInsyncReplicas, assigned.replicas.length)
-  const eligible = { ...assigned, elr: eligibleAfter(before, assigned, lost) }
-  const elected = elect(eligible, context)
-  // Whoever leads an ISR that is large enough may commit records nobody in the ELR has.
-  const elr = elected.isr.length >= minIsr ? [] : elected.elr
-  return { ...elected, elr, lastKnownElr: lastKnownAfter(before, elected, emptied) }
+  const elr = eligibleAfter(before, assigned, lost)
+  const lastKnownElr = lastKnownAfter(before, assigned, lost).filter(id => id !== emptied)
+  const elected = elect({ ...assigned, elr, lastKnownElr }, context)
+  // Whoever leads an ISR that is large enough may commit records that nobody outside of it has.
+  if (elected.isr.length >= minIsr) return { ...elected, elr: [], lastKnownElr: [] }
+  if (elected.leader === noLeader) return elected
+  const isUnproven = (id: number) => !elected.isr.includes(id) && !elected.elr.includes(id)
+  return { ...elected, lastKnownElr: elected.lastKnownElr.filter(isUnproven) }
 }
 
 /** The record of the change; undefined when it changes nothing. */
@@ -143,8 +146,22 @@ function eligibleAfter(
   )
 }
 
+/**
+ * Who would be eligible but for the proof of a clean stop, behind the leader, which had most. Its
+ * disk may never come back: then they are all that is left (decision 21).
+ */
+function lastKnownAfter(
+  before: PartitionImage,
+  after: PartitionImage,
+  lost: number | undefined,
+): readonly number[] {
+  const unproven = [...before.isr, ...before.elr].filter(id => id === lost)
+  const known = new Set([before.leader, ...before.lastKnownElr, ...unproven])
+  return [...known].filter(id => after.replicas.includes(id))
+}
+
 function elect(partition: PartitionImage, context: ElectionContext): PartitionImage {
-  const { isr, elr } = partition
+  const { isr, elr, lastKnownElr } = partition
   const clean = cleanLeader(partition, context)
   if (clean !== undefined) {
     if (isr.includes(clean)) return { ...partition, leader: clean }
@@ -157,6 +174,8 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
     leader: unclean,
     isr: [unclean],
     elr: [],
+    // They cut their logs to that of the leader, whatever it lacks.
+    lastKnownElr: lastKnownElr.includes(unclean) ? lastKnownElr : [],
     leaderRecoveryState: 'recovering',
   }
 }
@@ -174,36 +193,19 @@ function cleanLeader(partition: PartitionImage, context: ElectionContext): numbe
 }
 
 /**
- * A leader that may lack records. The last known leader had all of them when it stopped, without a
- * proof that it kept them; better than nobody when nobody else is left (KIP-966's balanced
- * recovery), and needs no opt-in.
+ * A leader that may lack records. The first of the last known ELR had all of them when it stopped,
+ * without a proof that it kept them; better than nobody when nobody else is left (KIP-966's
+ * balanced recovery), and needs no opt-in.
  */
 function uncleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, lastKnownElr } = partition
   const lastKnown = lastKnownElr[0]
-  if (
-    isr.length === 0 &&
-    elr.length === 0 &&
-    lastKnown !== undefined &&
-    replicas.includes(lastKnown) &&
-    context.mayLead(lastKnown)
-  ) {
-    return lastKnown
-  }
+  const isNobodyElse = isr.length === 0 && elr.length === 0
+  if (isNobodyElse && lastKnown !== undefined && context.mayLead(lastKnown)) return lastKnown
   if (context.election !== 'unclean') return undefined
   // What is only being added may have nothing at all.
-  const present = replicas.filter(id => context.mayLead(id))
+  const present = [...lastKnownElr, ...replicas].filter(id => context.mayLead(id))
   return present.find(id => !partition.addingReplicas.includes(id)) ?? present[0]
-}
-
-function lastKnownAfter(
-  before: PartitionImage,
-  after: PartitionImage,
-  emptied: number | undefined,
-): readonly number[] {
-  if (after.leader !== noLeader) return []
-  const known = before.leader === noLeader ? after.lastKnownElr : [before.leader]
-  return known.filter(id => id !== emptied && after.replicas.includes(id))
 }
 
 function changed(

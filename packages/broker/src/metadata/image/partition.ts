@@ -19,7 +19,10 @@ export interface PartitionImage {
   readonly isr: readonly number[]
   /** Eligible leader replicas: outside the ISR, yet holding everything committed (KIP-966). */
   readonly elr: readonly number[]
-  /** The leader there was when ISR and ELR ran empty; at most one. */
+  /**
+   * Had everything committed when they stopped, and may have no proof that they kept it; the last
+   * leader first. They are elected, in this order, when ISR and ELR are empty.
+   */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]

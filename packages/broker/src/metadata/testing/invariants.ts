@@ -37,8 +37,9 @@ function violationOfPartition(image: MetadataImage, partition: PartitionImage, m
   if (elr.length > 0 && isr.length >= minIsr) return 'an ELR beside a full ISR'
   if (leader !== noLeader && !isr.includes(leader)) return 'the leader is not in the ISR'
   if (leader === noLeader && isr.length > 0) return 'an ISR without a leader'
-  if (lastKnownElr.length > 1) return 'more than one last known leader'
-  if (leader !== noLeader && lastKnownElr.length > 0) return 'a last known leader beside a leader'
+  if (!lastKnownElr.every(id => replicas.includes(id))) return 'the last known ELR has a stranger'
+  if (lastKnownElr.some(id => isr.includes(id))) return 'a broker is in ISR and last known ELR'
+  if (lastKnownElr.length > 0 && isr.length >= minIsr) return 'a last known ELR beside a full ISR'
   for (const id of isr) {
     if (!image.cluster.isActive(id)) return `broker ${id} is in the ISR and not active`
   }
