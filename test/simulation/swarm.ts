@@ -117,7 +117,7 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
       flipBit: 0,
     },
     cutProbabilities: {
-      ack: random.chance(0.6) ? 0 : random.float() ** 2 * 0.005,
+      ack: random.chance(0.6) ? 0 : random.float() ** 2 * 0.015,
       deletion: cutProbability(random.fork('deletions')),
       election: cutProbability(random.fork('elections')),
       join: cutProbability(random.fork('joins')),

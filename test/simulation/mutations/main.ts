@@ -3,7 +3,7 @@
 
 import { Command } from 'commander'
 import { mutations } from './index.ts'
-import { found, type Mutation } from './mutation.ts'
+import { search } from './mutation.ts'
 
 interface Options {
   readonly seeds: string
@@ -21,29 +21,21 @@ const program = new Command('sim:bugs')
   .parse()
 const options = program.opts<Options>()
 
-async function hunt(mutation: Mutation) {
-  const first = Number(options.first)
-  const startedMs = performance.now()
-  const undo = mutation.apply()
-  try {
-    for (let seed = first; seed < first + Number(options.seeds); seed++) {
-      const failure = await found(mutation, seed, Number(options.seconds) * 1_000)
-      if (failure !== undefined) return { seed, failure, ms: performance.now() - startedMs }
-    }
-    return undefined
-  } finally {
-    undo()
-  }
+const limits = {
+  firstSeed: Number(options.first),
+  seedCount: Number(options.seeds),
+  faultsMs: Number(options.seconds) * 1_000,
 }
 
 let missed = 0
 const chosen = mutations.filter(({ name }) => name.includes(options.only ?? ''))
 for (const mutation of chosen) {
-  const end = await hunt(mutation)
+  const startedMs = performance.now()
+  const end = await search(mutation, limits)
   if (end === undefined) missed += 1
-  const seeds = end === undefined ? 'none' : `${end.seed - Number(options.first) + 1}`
+  const seeds = end === undefined ? 'none' : `${end.seed - limits.firstSeed + 1}`
   const how = end?.failure.message.split('\n')[0] ?? ''
-  const seconds = ((end?.ms ?? 0) / 1_000).toFixed(1)
+  const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1)
   process.stdout.write(
     `${mutation.name.padEnd(40)}${seeds.padStart(5)} seeds ${seconds.padStart(6)} s  ${how}\n`,
   )

@@ -17,8 +17,47 @@ export interface Mutation {
   readonly hunt?: (seed: number) => Promise<Error | undefined>
 }
 
-/** What one seed finds out while the mutation is applied. */
-export async function found(
+export interface Search {
+  readonly firstSeed: number
+  readonly seedCount: number
+  /** Simulated time with faults, per seed. */
+  readonly faultsMs: number
+}
+
+export interface Find {
+  readonly seed: number
+  readonly failure: Error
+}
+
+/**
+ * The first seed that fails with the bug switched on. Rejects when it does without the bug as well:
+ * then it has found one that nobody knew, and says nothing about this one.
+ */
+export async function search(mutation: Mutation, options: Search): Promise<Find | undefined> {
+  const find = await firstFind(mutation, options)
+  if (find === undefined || mutation.hunt !== undefined) return find
+  const cause = await found(mutation, find.seed, options.faultsMs)
+  if (cause === undefined) return find
+  throw new Error(`SEED=${find.seed} fails without ${mutation.name} as well`, { cause })
+}
+
+async function firstFind(
+  mutation: Mutation,
+  { firstSeed, seedCount, faultsMs }: Search,
+): Promise<Find | undefined> {
+  const undo = mutation.apply()
+  try {
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
+      const failure = await found(mutation, seed, faultsMs)
+      if (failure !== undefined) return { seed, failure }
+    }
+    return undefined
+  } finally {
+    undo()
+  }
+}
+
+async function found(
   { hunt }: Mutation,
   seed: number,
   faultsMs: number,

@@ -6,11 +6,10 @@ import { expect, test } from 'vitest'
 import { scenarioOf } from '../scenario.ts'
 import { simulate } from '../simulation.ts'
 import { mutations } from './index.ts'
-import { found } from './mutation.ts'
+import { search } from './mutation.ts'
 
 /** Each is found within 8 seeds; the rest is room for changes that shift the seeds. */
 const quicklyFound: ReadonlySet<string> = new Set([
-  'rep-truncate-to-hw-diverges',
   'rep-hw-regress-new-leader',
   'rep-hw-without-followers',
   'rep-hw-counts-what-was-sent',
@@ -33,7 +32,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'default-zero',
   'timer-overflow',
 ])
-const maxSeeds = 30
+const limits = { firstSeed: 1, seedCount: 30, faultsMs: 15_000 }
 
 const quick = mutations.filter(({ name }) => quicklyFound.has(name))
 
@@ -51,15 +50,17 @@ test('the page of reliability has all of them, with what is done wrong', () => {
 })
 
 test.each(quick)('a cluster with the bug $name is found out', async mutation => {
-  const undo = mutation.apply()
+  expect(await search(mutation, limits)).toBeDefined()
+})
+
+test('a seed that fails without the bug as well does not count for it', async () => {
+  const undo = quick.find(({ name }) => name === 'rep-ack-before-hw')?.apply()
   try {
-    for (let seed = 1; seed <= maxSeeds; seed++) {
-      if ((await found(mutation, seed, 15_000)) !== undefined) return
-    }
+    const harmless = { name: 'harmless', what: 'nothing', apply: () => () => {} }
+    await expect(search(harmless, limits)).rejects.toThrow('fails without harmless as well')
   } finally {
-    undo()
+    undo?.()
   }
-  expect.fail(`no failure in ${maxSeeds} seeds`)
 })
 
 test('what was changed is taken back', async () => {

@@ -172,7 +172,7 @@ function cutsOf(after: Moment, random: Random, { settings, brokerIds }: HarmOpti
       after,
       count,
       victim: random.chance(0.5) ? undefined : victim,
-      delayMs: random.float() ** 2 * maxCutDelaysMs[after],
+      delayMs: random.float() ** 4 * maxCutDelaysMs[after],
       absenceMs: spanMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
