@@ -212,6 +212,8 @@ export class BrokerParts implements AsyncDisposable {
       staticConfigs: this.#options.config,
       hasRoom: () => this.disk.refusal('follower') === undefined,
       isBehind: () => this.disk.isBehind,
+      // Who stays fenced until its losses are known was not elected meanwhile.
+      isUpToDate: async signal => !this.partitions.mayServe || this.#whole.isCountedOn(signal),
       throttleWindowSeconds: this.#times.replicationWindowSeconds,
     })
   }

@@ -25,7 +25,7 @@ function reporting(...answers: Answer[]) {
   const clock = new TestClock()
   const requests: Request[] = []
   const failures: unknown[] = []
-  const broker = { epoch: 10 }
+  const broker = { epoch: 10, isUpToDate: true }
   const request = async (_schema: unknown, _version: number, body: Request) => {
     requests.push(body)
     const answer = answers.shift() ?? 'NONE'
@@ -46,6 +46,7 @@ function reporting(...answers: Answer[]) {
   const reports = new LossReports({
     brokerId: 1,
     brokerEpoch: () => broker.epoch,
+    isUpToDate: async () => broker.isUpToDate,
     clock,
     log: silentLogger,
     controller: { request } as unknown as ControllerChannel,
@@ -121,4 +122,16 @@ test('a broker that stops tells nobody anything', async () => {
   await reports[Symbol.asyncDispose]()
   await pass()
   expect([state.isKnown, requests.length, failures]).toEqual([false, 1, []])
+})
+
+test('a report does not end before the broker knows which leaderships it has lost', async () => {
+  const { report, broker, pass, requests } = reporting()
+  broker.isUpToDate = false
+  const state = report([a, 0])
+  await settled()
+  expect(state.isKnown).toBe(false)
+  broker.isUpToDate = true
+  await pass()
+  expect(state.isKnown).toBe(true)
+  expect(requests).toHaveLength(1)
 })

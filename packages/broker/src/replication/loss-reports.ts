@@ -14,6 +14,8 @@ export interface LossReportsOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
+  /** Whether this broker knows of every leadership that was taken from it before the call. */
+  readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
 
@@ -39,6 +41,11 @@ export class LossReports implements AsyncDisposable {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#scope.spawn('loss report', async signal => {
       while (!(await this.#isKnown(replicas, signal))) {
+        await this.#options.clock.sleep(retryMs, signal)
+      }
+      // It may have been elected while the report was on its way. If it heard of that and not yet
+      // of what the report did, it would lead with an empty log, to which others cut theirs.
+      while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
       resolve()

@@ -16,6 +16,8 @@ export interface ReplicationOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
+  /** Whether this broker knows of every leadership that was taken from it before the call. */
+  readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels
   /** Whether the disk has room for what leaders have. */
   readonly hasRoom: () => boolean

@@ -85,6 +85,6 @@ test('all lose power and the leader its disk: who left the ISR last leads', () =
 })
 
 test('an unclean election prefers who had everything to who may have nothing', () => {
-  const before = partition({ ...leaderless, elr: [2], lastKnownElr: [2, 3] })
+  const before = partition({ ...leaderless, elr: [2], lastKnownElr: [2, 3], addingReplicas: [3] })
   expect(partitionTowards(before, {}, context([1, 3], 'unclean')).leader).toBe(3)
 })

@@ -205,7 +205,8 @@ function uncleanLeader(partition: PartitionImage, context: ElectionContext): num
   if (context.election !== 'unclean') return undefined
   // What is only being added may have nothing at all.
   const present = [...lastKnownElr, ...replicas].filter(id => context.mayLead(id))
-  return present.find(id => !partition.addingReplicas.includes(id)) ?? present[0]
+  const isNew = (id: number) => partition.addingReplicas.includes(id) && !lastKnownElr.includes(id)
+  return present.find(id => !isNew(id)) ?? present[0]
 }
 
 function changed(

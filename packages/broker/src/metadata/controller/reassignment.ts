@@ -109,10 +109,11 @@ function cancel(
   return noError
 }
 
-/** Nobody of those that surely hold everything would be left. */
+/** Nobody of those that are best known to hold everything would be left. */
 function losesAll(partition: PartitionImage, replicas: readonly number[]): boolean {
   if (replicas.length === 0) return true
-  const holders = [...partition.isr, ...partition.elr]
+  const proven = [...partition.isr, ...partition.elr]
+  const holders = proven.length > 0 ? proven : partition.lastKnownElr
   return holders.length > 0 && !holders.some(id => replicas.includes(id))
 }
 
