@@ -1,6 +1,7 @@
 import { seededRandom } from '@klamm/base'
-import { expect, test } from 'vitest'
-import { crc32c, crc32cByTable } from './crc32c.ts'
+import { expect, test, vi } from 'vitest'
+import { crc32c, crc32cByTable, crc32cNative } from './crc32c.ts'
+import { CrcFolder, maxFoldBytes, minFoldBytes } from './crc32c-fold.ts'
 
 const vectors = [
   { name: 'the digits', bytes: new TextEncoder().encode('123456789'), crc: 0xe3069283 },
@@ -34,4 +35,35 @@ test('a checksum over chunks, short and long, is that of the whole', () => {
     const chained = crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)))
     expect(chained).toBe(crc32cByTable(bytes))
   }
+})
+
+test('what is folded is short and has the same checksum, whatever was folded before', () => {
+  const random = seededRandom('fold')
+  const bytes = random.bytes(maxFoldBytes + 7)
+  const folder = CrcFolder.open() ?? expect.fail('there is WebAssembly here')
+  for (let more = 0; more < 1_000; more++) {
+    for (const length of [minFoldBytes + more, maxFoldBytes - more]) {
+      const [input, previous] = [bytes.subarray(7, 7 + length), random.below(2 ** 32)]
+      const folded = folder.fold(input, previous)
+      expect(folded.length).toBeLessThan(minFoldBytes)
+      expect(crc32cByTable(folded, 0xffff_ffff)).toBe(crc32cNative(input, previous))
+    }
+  }
+})
+
+test('what is too long to be folded at once has the checksum that the library gives', () => {
+  const random = seededRandom('long')
+  const bytes = random.bytes(4 * maxFoldBytes)
+  const edges = [1, 2].flatMap(count => [-1, 0, 1].map(more => count * maxFoldBytes + more))
+  const others = Array.from({ length: 500 }, () => random.below(bytes.length))
+  for (const length of [...edges, ...others]) {
+    const [input, previous] = [bytes.subarray(0, length), random.below(2 ** 32)]
+    expect(crc32c(input, previous)).toBe(crc32cNative(input, previous))
+  }
+})
+
+test('without WebAssembly nothing is folded', ({ onTestFinished }) => {
+  onTestFinished(() => void vi.unstubAllGlobals())
+  vi.stubGlobal('WebAssembly', undefined)
+  expect(CrcFolder.open()).toBeUndefined()
 })

@@ -1,12 +1,20 @@
 // CRC-32C (Castagnoli), the checksum of record batches. A call into native code costs as much as a
-// few dozen bytes by table, so short inputs take the table: the result is the same.
+// few dozen bytes by table, so short inputs take the table; long ones are folded first. The result
+// is the same.
 
 import { crc32c as crc32cNative } from '@node-rs/crc32'
+import { CrcFolder, maxFoldBytes } from './crc32c-fold.ts'
 
 export { crc32cNative }
 
 /** From here on native code is faster than the table, call included (the bench `crc`). */
 export const minNativeBytes = 64
+
+/** From here on folding saves more than it costs. */
+const worthFoldingBytes = 6 * 1024
+
+/** Not before it is needed: most programs never have that much at once. */
+let opened: { readonly folder: CrcFolder | undefined } | undefined
 
 const table = makeTable()
 
@@ -16,7 +24,16 @@ const table = makeTable()
  */
 export function crc32c(bytes: Uint8Array, previous = 0): number {
   if (bytes.length < minNativeBytes) return crc32cByTable(bytes, previous)
-  return crc32cNative(bytes, previous)
+  if (bytes.length < worthFoldingBytes) return crc32cNative(bytes, previous)
+  opened ??= { folder: CrcFolder.open() }
+  const { folder } = opened
+  if (folder === undefined) return crc32cNative(bytes, previous)
+  if (bytes.length <= maxFoldBytes) return crc32cNative(folder.fold(bytes, previous), 0xffff_ffff)
+  let crc = previous
+  for (let at = 0; at < bytes.length; at += maxFoldBytes) {
+    crc = crc32c(bytes.subarray(at, at + maxFoldBytes), crc)
+  }
+  return crc
 }
 
 /** The same in plain TypeScript, for any length. */
