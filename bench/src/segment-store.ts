@@ -25,9 +25,9 @@ const groupBytes = mebibyte
 const maxQueuedBytes = 4 * mebibyte
 /**
  * Appended and deleted before anything is measured: from then on the store writes to files it had
- * before, as a broker does whose records expire.
+ * before, as a broker does whose records expire. It takes several, as each is flushed in between.
  */
-const settlingBytes = 640 * mebibyte
+const settlingBytes = 2_048 * mebibyte
 /** Read by one run, and in one go. */
 const storedBytes = 64 * mebibyte
 const readBytes = mebibyte
@@ -38,6 +38,7 @@ export async function comparisons(): Promise<Comparison[]> {
     await appending('os', 128 * kibibyte),
     await appending('fsync', 16 * kibibyte),
     await reading(16 * kibibyte),
+    await reading(128 * kibibyte),
   ]
 }
 
@@ -152,7 +153,7 @@ async function reading(batchBytes: number): Promise<Comparison> {
     }
   }
   return {
-    name: `read ${storedBytes / mebibyte} MiB, 1 MiB at a time`,
+    name: `read ${storedBytes / mebibyte} MiB in batches of ${batchBytes / kibibyte} KiB`,
     variants: [
       { name: 'plain file', run: () => readFile(() => {}) },
       // The store hands out nothing that it has not checked.

@@ -144,8 +144,12 @@ class SimEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    return this.peek(key)?.slice()
+  }
+
+  peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
-    return this.#file.visible.get(key)?.slice()
+    return this.#file.visible.get(key)
   }
 
   visit(

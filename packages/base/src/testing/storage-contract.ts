@@ -155,6 +155,15 @@ function commitTests(harness: Create): void {
 }
 
 function visitTests(harness: Create): void {
+  test('a peek shows a value and no more, and leaves alone what was got before', async () => {
+    const environment = await opened(harness)
+    await environment.commit([put('a', 'a long one'), put('b', 'two')])
+    const owned = environment.get(bytes('a'))
+    expect(text(environment.peek(bytes('b')))).toBe('two')
+    expect(environment.peek(bytes('c'))).toBeUndefined()
+    expect(text(owned)).toBe('a long one')
+  })
+
   test('keys are visited bytewise, whatever the order of insertion and their length', async () => {
     const environment = await opened(harness)
     const inOrder = ['00', '0000', '01', '017f', '0180', '01ff', '02', '7f', '80', 'ff', 'ffff']

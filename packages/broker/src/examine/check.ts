@@ -1,7 +1,7 @@
 // Reads everything that a data directory holds and says what of it is damaged.
 
 import { StorageError } from '@klamm/base/env'
-import { storedBatch } from '../storage/stored-batch.ts'
+import { storedBatches } from '../storage/stored-batch.ts'
 import { StoredData, type StoredReplica } from './stored-data.ts'
 
 export interface DirectoryReport {
@@ -66,7 +66,7 @@ function checkReplica({ segments }: StoredData, replica: StoredReplica) {
   let [batches, bytes] = [0, 0]
   for (let n = state.first; n < index.end; n = index.next(n)) {
     try {
-      storedBatch(segments, index, n, topic)
+      storedBatches(segments, index, [n], topic)
       batches += 1
       bytes += index.sizeOf(n)
     } catch (cause) {

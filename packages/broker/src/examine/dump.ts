@@ -9,7 +9,7 @@ import {
   readRecords,
   type StoredRecord,
 } from '@klamm/protocol'
-import { storedBatch } from '../storage/stored-batch.ts'
+import { storedBatches } from '../storage/stored-batch.ts'
 import { StoredData, type StoredReplica } from './stored-data.ts'
 
 export interface DumpOptions {
@@ -70,7 +70,7 @@ function* dumpReplica(
   const { index } = state
   let n = index.holding(Math.max(offset, state.startOffset))
   for (; n < index.end; n = index.next(n)) {
-    const bytes = ifIntact(() => storedBatch(segments, index, n, topic))
+    const bytes = ifIntact(() => storedBatches(segments, index, [n], topic)[0])
     const info = index.info(n)
     const records = withRecords && bytes !== undefined ? recordsOf(bytes) : undefined
     yield {
@@ -94,7 +94,7 @@ function* dumpReplica(
   }
 }
 
-function ifIntact(read: () => Uint8Array): Uint8Array | undefined {
+function ifIntact(read: () => Uint8Array | undefined): Uint8Array | undefined {
   try {
     return read()
   } catch (error) {

@@ -8,6 +8,7 @@ import { addFingerprints, subtractFingerprints } from './batch-row.ts'
 import { IndexRecordWriter } from './index-record.ts'
 import type { LogTable, RecordedLog } from './log-table.ts'
 import { type Segment, type Segments, sequenceKey } from './segments.ts'
+import { uninitialized } from './uninitialized.ts'
 
 /** Batches from this size on are a value of their own: copying them costs more than padding. */
 const loneBytes = 16 * 1024
@@ -231,7 +232,7 @@ function pack(small: Appended[], values: Uint8Array[]): void {
       if (end > first && bytes + next > blockBytes) break
       bytes += next
     }
-    const block = new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer)
+    const block = uninitialized(bytes)
     let at = 0
     for (let i = first; i < end; i++) {
       const item = small[i]

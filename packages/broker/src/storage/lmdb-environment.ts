@@ -120,14 +120,15 @@ export class LmdbEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    return this.peek(key)?.slice()
+  }
+
+  peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
     const found = this.#read(() => this.#database.getBinaryFast(key))
-    if (found === undefined) return undefined
-    // A buffer that all environments of the thread share: valid until the next read of any. Its
-    // `length` is that of the value, its `byteLength` is not.
-    const value = Buffer.allocUnsafeSlow(found.length)
-    value.set(found.subarray(0, found.length))
-    return new Uint8Array(value.buffer)
+    // A buffer that all environments of the thread share. Its `length` is that of the value, its
+    // `byteLength` is not.
+    return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
   }
 
   visit(

@@ -102,9 +102,13 @@ class MemoryEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    return this.peek(key)?.slice()
+  }
+
+  peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
     const index = this.#lowerBound(key)
-    return this.#isAt(index, key) ? this.#contents.values[index]?.slice() : undefined
+    return this.#isAt(index, key) ? this.#contents.values[index] : undefined
   }
 
   visit(

@@ -31,7 +31,8 @@ export {
 
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
-const defaultCacheBytes = 64 * mebibyte
+/** More than followers lag behind. The collector lets garbage grow to twice as much beside it. */
+const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
 
 /**

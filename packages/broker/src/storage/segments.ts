@@ -52,10 +52,6 @@ export interface Segment {
   releasedBy: number
 }
 
-/** Values of this size or less are kept for a while after a read: a block serves several logs. */
-const cachedValueBytes = 64 * 1024
-const valueCacheBytes = 4 * 1024 * 1024
-
 export class Segments {
   readonly #engine: StorageEngine
   readonly #log: Logger
@@ -64,9 +60,6 @@ export class Segments {
   readonly #expectedBytes: number
   /** Segments of which nothing is wanted any more. */
   readonly #released = new Set<Segment>()
-  /** Values read lately, the oldest first. */
-  readonly #values = new Map<number, Uint8Array>()
-  #valuesBytes = 0
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
 
@@ -165,32 +158,19 @@ export class Segments {
     }
   }
 
-  /** A value as the disk gives it; absent is corrupt: what an index names was committed. */
-  value(id: number, sequence: number, where: string): Uint8Array {
-    const cached = this.#values.get(sequence)
-    if (cached !== undefined) return cached
-    const value = this.get(id).environment.get(sequenceKey(sequence, this.#key))
+  /** As `Environment.peek`; absent is corrupt: what an index names was committed. */
+  peek(id: number, sequence: number, where: string): Uint8Array {
+    const value = this.get(id).environment.peek(sequenceKey(sequence, this.#key))
     if (value === undefined) {
       const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing`
       throw new StorageError('corrupt', message)
     }
-    if (value.length <= cachedValueBytes) this.#keep(sequence, value)
     return value
   }
 
   async close(): Promise<void> {
     await this.#dropping
     await Promise.all([...this.#open].map(environment => environment.close()))
-  }
-
-  #keep(sequence: number, value: Uint8Array): void {
-    this.#values.set(sequence, value)
-    this.#valuesBytes += value.length
-    for (const [oldest, { length }] of this.#values) {
-      if (this.#valuesBytes <= valueCacheBytes) break
-      this.#values.delete(oldest)
-      this.#valuesBytes -= length
-    }
   }
 
   async #drop(segment: Segment): Promise<void> {

@@ -61,7 +61,7 @@ export interface SegmentStoreOptions {
   readonly pace?: DiskPace
   /** A segment that has reached this size is not written to any more. 256 MiB by default. */
   readonly segmentBytes?: number
-  /** Batches kept in memory after they were appended, over all logs. 64 MiB by default. */
+  /** Batches kept in memory after they were appended, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
   /** A commit takes what is waiting up to about this size. 4 MiB when it flushes, else 1 MiB. */
   readonly commitBytes?: number

@@ -16,7 +16,7 @@ import type {
   StoredBatch,
   StoredBatchHeader,
 } from './store-api.ts'
-import { storedBatch } from './stored-batch.ts'
+import { storedBatches } from './stored-batch.ts'
 import type { TailCache } from './tail-cache.ts'
 
 export interface StoredLogContext {
@@ -113,19 +113,19 @@ export class StoredLog implements PartitionLog {
     this.#refuse()
     const { index, startOffset, endOffset } = this.#state
     assert(fromOffset >= startOffset && fromOffset <= endOffset, 'a read begins in the log')
-    const chunks: Uint8Array[] = []
+    const rows: number[] = []
     let sizeBytes = 0
     let nextOffset = fromOffset
     for (let n = index.holding(fromOffset); n < index.end; n = index.next(n)) {
       const lastOffset = index.lastOffset(n)
       if (lastOffset >= upToOffset) break
       const size = index.sizeOf(n)
-      if (sizeBytes + size > maxBytes && !(minOneBatch && chunks.length === 0)) break
-      chunks.push(this.#bytesOf(n))
+      if (sizeBytes + size > maxBytes && !(minOneBatch && rows.length === 0)) break
+      rows.push(n)
       sizeBytes += size
       nextOffset = lastOffset + 1
     }
-    return { chunks, sizeBytes, nextOffset }
+    return { chunks: this.#batchesAt(rows), sizeBytes, nextOffset }
   }
 
   truncate(toOffset: number): Promise<void> {
@@ -213,9 +213,8 @@ export class StoredLog implements PartitionLog {
   /** Stores these batches again, in the newest segment. */
   move(batches: readonly BatchInfo[]): Promise<boolean> {
     const { index } = this.#state
-    const stored = batches.map(header => {
-      return { header, bytes: this.#bytesOf(index.holding(header.baseOffset)) }
-    })
+    const read = this.#batchesAt(batches.map(({ baseOffset }) => index.holding(baseOffset)))
+    const stored = batches.map((header, i) => ({ header, bytes: read[i] as Uint8Array }))
     return this.replace(batches, stored)
   }
 
@@ -324,10 +323,9 @@ export class StoredLog implements PartitionLog {
     return done
   }
 
-  #bytesOf(n: number): Uint8Array {
+  #batchesAt(rows: readonly number[]): Uint8Array[] {
     const { index, id } = this.#state
-    const { segments } = this.#context
-    return index.appended(n)?.bytes ?? storedBatch(segments, index, n, `log ${id}`)
+    return storedBatches(this.#context.segments, index, rows, `log ${id}`)
   }
 
   #refuse(): void {
