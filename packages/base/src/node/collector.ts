@@ -10,6 +10,15 @@ import { setFlagsFromString } from 'node:v8'
  */
 const growthPercent = 200
 
+/**
+ * glibc gives memory back to the system when much of it is free at once, and the next records cost
+ * a page fault for every 4 KiB: half of what reading a log takes. Much is twice the largest block
+ * below 32 MiB that was ever freed (mallopt(3)), so one such is freed, untouched; and V8 is made to
+ * collect young garbage before it is that much, by half of its usual room for it.
+ */
+const largestBlockBytes = 31 * 1024 * 1024
+const youngMb = { usual: 32, ours: 16 }
+
 /** Other versions may lack the flags, and say so on stderr. */
 const hasFlags = process.versions.v8.startsWith('13.')
 
@@ -22,6 +31,8 @@ export function collectByAllMemory(): void {
   if (!hasFlags) return
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
+  setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
+  new ArrayBuffer(largestBlockBytes).transfer(0)
 }
 
 /**
@@ -52,6 +63,7 @@ export function withoutCollecting(work: () => void): void {
   searchEarly()
   setFlagsFromString('--no-external-memory-accounted-in-global-limit')
   setFlagsFromString('--heap-growing-percent=0')
+  setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.usual}`)
   try {
     work()
   } finally {
