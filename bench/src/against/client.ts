@@ -1,5 +1,7 @@
 // What Kafka's tools do not measure, with Klamm's client for every system.
 
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { Kafka } from '@klamm/client'
 import type { Measurement } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
@@ -28,6 +30,7 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
   for (;;) {
     try {
       if (tool === undefined) {
+        for (const address of bootstrapServers) await knock(address)
         await createTopic(cluster, 'start', 1, kafka)
         await producer.send({ topic: 'start', messages: [{ value: 'first' }] })
       } else await tool.firstRecord(bootstrapServers)
@@ -38,6 +41,14 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
       await pause(10)
     }
   }
+}
+
+/** Rejects while nobody listens. A client that tries and tries takes time from the brokers. */
+async function knock(address: string): Promise<void> {
+  const [host, port] = address.split(':')
+  const socket = connect(Number(port), host)
+  await once(socket, 'connect')
+  socket.destroy()
 }
 
 /** From `send` to the handler of a consumer, at a rate that keeps nobody busy. */

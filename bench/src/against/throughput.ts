@@ -97,13 +97,14 @@ export async function catchUp(
 export async function tail(cluster: RunningCluster, options: ProduceOptions): Promise<Measurement> {
   const topic = `tail-${process.hrtime.bigint()}`
   await createTopic(cluster, topic, options.partitions)
-  const { records } = await fill(cluster, topic, options)
+  // Nothing is there before: that would be read at the speed of catching up.
+  const megabytes = (1 + warmUpShare) * options.megabytes
+  const records = Math.floor((megabytes * 1e6) / options.recordBytes) - 1
   const cpuSeconds = cluster.cpuSeconds
   const [megabytesPerSecond] = await Promise.all([
-    read(cluster, topic, 2 * records),
+    read(cluster, topic, records),
     fill(cluster, topic, options),
   ])
-  const megabytes = 2 * (1 + warmUpShare) * options.megabytes
   return {
     'MB/s': megabytesPerSecond,
     'CPU s/GB': ((cluster.cpuSeconds - cpuSeconds) / megabytes) * 1_000,
