@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { rolldown } from 'rolldown'
+import { type Plugin, rolldown } from 'rolldown'
 import { readFile, repositoryRoot } from './repository.ts'
 
 interface Manifest {
@@ -30,7 +30,27 @@ const modules = {
   'compiled-code': 'packages/base/src/node/compiled-code.ts',
 }
 /** They have native code, or start threads from files of their own: npm installs them. */
-const installed = ['@node-rs/crc32', 'lmdb', 'lz4-napi', 'msgpackr', 'piscina', 'snappy']
+const external = ['@node-rs/crc32', 'lz4-napi', 'piscina', 'snappy']
+/** Of lmdb only the native code is taken from there, see `nativeCode`. */
+const installed = [...external, 'lmdb']
+
+/**
+ * lmdb and the two versions of msgpackr are in the bundle, where their compiled code is kept: as
+ * packages they were a quarter of what a broker takes to load.
+ */
+const nativeCode: Plugin = {
+  name: 'native code',
+  // Optional, and takes longer to find than it saves on the few strings of metadata.
+  resolveId: name => (name === 'msgpackr-extract' ? '\0nothing' : undefined),
+  load: id => (id === '\0nothing' ? 'module.exports = undefined' : undefined),
+  transform(code, id) {
+    if (!/[\\/]lmdb[\\/]native\.js$/.test(id)) return undefined
+    const here = 'fileURLToPath(import.meta.url)'
+    if (!code.includes(here)) throw new Error('lmdb has another way to find its native code')
+    const there = "createRequire(import.meta.url).resolve('lmdb')"
+    return `import { createRequire } from 'node:module'\n${code.replace(here, there)}`
+  },
+}
 
 const releases = join(repositoryRoot, 'dist')
 const directory = join(releases, 'klamm')
@@ -64,7 +84,10 @@ async function bundle(): Promise<string[]> {
   await using build = await rolldown({
     cwd: repositoryRoot,
     input: { ...Object.fromEntries(inputs), ...modules },
-    external: installed,
+    external,
+    plugins: [nativeCode],
+    // See `codeSplitting`.
+    checks: { eval: false },
     platform: 'node',
   })
   const { output } = await build.generate({
@@ -74,6 +97,8 @@ async function bundle(): Promise<string[]> {
     strict: true,
     // Such a script has no `import()` for libraries.
     dynamicImportInCjs: false,
+    // It calls `eval`, which would keep V8 from knowing the variables of whatever shares its file.
+    codeSplitting: { groups: [{ name: 'ordered-binary', test: /ordered-binary/ }] },
     // Side by side: who starts a thread looks for its file beside its own.
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',

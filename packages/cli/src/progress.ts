@@ -1,6 +1,5 @@
 // How far something is that takes a while: a bar on a terminal, nothing elsewhere.
 
-import { clearLine, cursorTo } from 'node:readline'
 import { say } from './output.ts'
 
 export interface Progress extends Disposable {
@@ -22,8 +21,8 @@ export function progressOf(what: string, afterwards?: string): Progress {
   const { stderr } = process
   const clear = (): void => {
     if (!stderr.isTTY) return
-    cursorTo(stderr, 0)
-    clearLine(stderr, 0)
+    stderr.cursorTo(0)
+    stderr.clearLine(0)
   }
   const leave = (): void => {
     clear()

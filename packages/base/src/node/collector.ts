@@ -40,27 +40,30 @@ export function collectByAllMemory(): void {
  * longer: what it gets from others then is garbage soon, by hundreds of MB a second.
  */
 const startMs = 2_000
-/** Searches that begin before there is no room left. */
-const earlySearches = ['incremental-marking', 'minor-gc-task'] as const
+/**
+ * Searches that begin before there is no room left, and the compilers for what has run a few times.
+ * Not the one for what runs very often: a broker may have millions of batches to index first.
+ */
+const forLongRuns = ['incremental-marking', 'minor-gc-task', 'sparkplug', 'maglev'] as const
 
 /**
- * The same, and for two seconds nothing is searched as long as there is room: a tenth of what a
- * broker does until it serves. Its first commits would wait for that.
+ * The same, and for two seconds nothing is searched as long as there is room, and little is
+ * compiled: a seventh of what a broker does until it serves. Its first commits would wait for that.
  */
 export function collectAfterStart(): void {
   if (!hasFlags) return
   collectByAllMemory()
-  for (const name of earlySearches) setFlagsFromString(`--no-${name}`)
-  setTimeout(searchEarly, startMs).unref()
+  for (const name of forLongRuns) setFlagsFromString(`--no-${name}`)
+  setTimeout(runLong, startMs).unref()
 }
 
-function searchEarly(): void {
-  for (const name of earlySearches) setFlagsFromString(`--${name}`)
+function runLong(): void {
+  for (const name of forLongRuns) setFlagsFromString(`--${name}`)
 }
 
 /** Does something with these flags as V8 has them when nobody says anything. */
 export function withoutCollecting(work: () => void): void {
-  searchEarly()
+  runLong()
   setFlagsFromString('--no-external-memory-accounted-in-global-limit')
   setFlagsFromString('--heap-growing-percent=0')
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.usual}`)

@@ -45,15 +45,19 @@ export function crc32cByTable(bytes: Uint8Array, previous = 0): number {
   return ~crc >>> 0
 }
 
+/**
+ * The entry of a byte is the XOR of those of its bits. Eight steps for each byte would be enough
+ * work to have V8 start its optimizing compiler, in every program that loads this.
+ */
 function makeTable(): Int32Array {
   const reversedPolynomial = 0x82f63b78
   const entries = new Int32Array(256)
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte
-    for (let bit = 0; bit < 8; bit++) {
-      crc = (crc & 1) !== 0 ? (crc >>> 1) ^ reversedPolynomial : crc >>> 1
+  let crc = 1
+  for (let bit = 128; bit > 0; bit >>= 1) {
+    crc = (crc & 1) !== 0 ? (crc >>> 1) ^ reversedPolynomial : crc >>> 1
+    for (let higher = 0; higher < 256; higher += 2 * bit) {
+      entries[higher + bit] = (entries[higher] as number) ^ crc
     }
-    entries[byte] = crc
   }
   return entries
 }
