@@ -92,7 +92,7 @@ test('a deleted topic takes its log along, and whoever waits hears of it', async
   expect(store.logIds()).toEqual([`${id}-0`])
   cluster.commit(cluster.controller.deleteTopics([{ topicId: id, name: undefined }]))
   expect(publish()).toEqual(['unfollow orders', 'led orders'])
-  expect(told).toEqual(['UNKNOWN_TOPIC_OR_PARTITION'])
+  expect(told).toEqual(['NOT_LEADER_OR_FOLLOWER'])
   await settled()
   expect(store.logIds()).toEqual([])
 })

@@ -273,7 +273,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #delete(topicId: string, partitionIndex: number): void {
     const { store, onFailure } = this.#options
     const partition = this.get(topicId, partitionIndex)
-    if (partition !== undefined) this.#remove(partition, 'UNKNOWN_TOPIC_OR_PARTITION')
+    // Not "unknown", which tells producers that nothing was stored: it may only have moved.
+    if (partition !== undefined) this.#remove(partition, 'NOT_LEADER_OR_FOLLOWER')
     this.#held.forget({ topicId, partitionIndex })
     store.deleteLog(logIdOf({ topicId, partitionIndex })).catch(onFailure)
   }
