@@ -110,6 +110,8 @@ export class GroupGhost {
   found(member: string, generation: number, partition: number, offset: number): void {
     const progress = this.#of(partition)
     const { committed, doubtful } = progress
+    // It has stood still since it asked, and has a successor that it does not know of yet.
+    if (generation < committed.generation) return
     const least = this.committedLeast(partition)
     demand('GRP-3', offset >= least, () => {
       return `${member} begins at ${offset} of partition ${partition}, ${least} was committed`

@@ -79,6 +79,11 @@ export class MetadataChecker {
     for (const id of partition?.isr ?? []) {
       // Elected from the ELR, a leader is the ISR.
       if (before.isr.includes(id) || id === partition?.leader) continue
+      // Else it forgets its proposal when it hears of what came between, and does not wait for it.
+      const knownEpoch = leader.partition.partitionEpoch
+      demand('REP-7', knownEpoch >= before.partitionEpoch, () => {
+        return `broker ${id} joins after ${before.partitionEpoch}, the leader knows ${knownEpoch}`
+      })
       const seen = leader.followers.get(id)?.brokerEpoch ?? -1
       const now = image.cluster.broker(id)?.epoch ?? -1
       demand('REP-10', seen >= now, () => {

@@ -60,6 +60,8 @@ export interface Cut {
    * may be back, as another one than it has seen (KAFKA-14617).
    */
   readonly leaderAwayMs?: number
+  /** Of a join: nobody loses power, so the proposal is good but for what has overtaken it. */
+  readonly isSpared?: boolean
 }
 
 export const clientFaultKinds = ['cut', 'block', 'isolate', 'clog', 'freeze'] as const
@@ -179,7 +181,8 @@ function cutsOf(after: Moment, random: Random, { settings, brokerIds }: HarmOpti
     // Back at once: who is away for long is seen to be away.
     else {
       const leaderAwayMs = random.float() * maxLeaderAwayMs
-      cuts.push({ ...cut, victim, absenceMs: random.float() * 10, leaderAwayMs })
+      const isSpared = cut.victim === undefined
+      cuts.push({ ...cut, victim, absenceMs: random.float() * 10, leaderAwayMs, isSpared })
     }
   }
   return cuts

@@ -68,6 +68,7 @@ export class Nemesis {
     for (const cut of this.#harm.cuts) {
       if (cut.after !== moment || cut.count !== this.#counts[moment]) continue
       if (leader !== undefined) this.#holdUp(leader, cut.leaderAwayMs ?? 0)
+      if (cut.isSpared === true) continue
       this.#cutLater(cut, cut.victim === undefined ? undefined : (broker ?? cut.victim))
     }
   }
