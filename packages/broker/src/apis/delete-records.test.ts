@@ -70,6 +70,19 @@ test('a new leader that does not know yet how much is committed refuses for now 
   expect(topic.partition.log.logStartOffset).toBe(0)
 })
 
+test.each([
+  ['hears nothing from the controller', false],
+  ['hears of its successor when it asks', true],
+])('a leader that %s does not call an offset out of range', async (_what, hears) => {
+  const topic = await filled({}, [1, 2])
+  const isCountedOn = async () => {
+    if (hears) topic.partition.follow(partitionImage({ leader: 2, leaderEpoch: 3 }))
+    return hears
+  }
+  const answer = await deleteBefore({ ...topic, services: { ...topic.services, isCountedOn } }, 6)
+  expect(answer?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
+})
+
 test('it is answered when the replicas that live have done the same, and the rest is gone', async () => {
   const topic = await filled({}, [1, 2])
   let answer: Awaited<ReturnType<typeof deleteBefore>>

@@ -17,17 +17,25 @@ import type { BrokerServices } from '../services.ts'
 import { type Handler, handler } from './handler.ts'
 import { PendingAnswers } from './pending-answers.ts'
 
-type Needs = Pick<BrokerServices, 'clock' | 'partitions'>
+type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'isCountedOn'>
 type Answer = DeleteRecordsResponse['topics'][number]['partitions'][number]
 
 /** An answer under construction. */
 type Draft = { -readonly [K in keyof Answer]: Answer[K] }
 
+/** An answer that says that there is no such offset, and as whom the replica has found that. */
+interface Missing {
+  readonly draft: Draft
+  readonly partition: Partition
+  readonly leader: Partition['leader']
+}
+
 export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   schema: DeleteRecords,
   versions: [0, 2],
-  async handle({ clock, partitions }: Needs, { signal }, request) {
+  async handle({ clock, partitions, isCountedOn }: Needs, { signal }, request) {
     const pending = new PendingAnswers()
+    const missing: Missing[] = []
     const topics = request.topics.map(({ name, partitions: asked }) => ({
       name,
       partitions: asked.map(({ partitionIndex, offset }) => {
@@ -37,10 +45,20 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
         // Its coordinator would lose what it has to remember.
         else if (isInternalTopic(name)) draft.errorCode = errorCodes.INVALID_TOPIC_EXCEPTION
         else begin(partition, offset, draft, pending)
+        if (partition !== undefined && draft.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
+          missing.push({ draft, partition, leader: partition.leader })
+        }
         return draft
       }),
     }))
     await pending.settled(clock, request.timeoutMs, signal)
+    // A successor may have those records (decision 17).
+    const isInDoubt = missing.length > 0 && !(await isCountedOn(signal))
+    for (const { draft, partition, leader } of missing) {
+      if (isInDoubt || partition.leader !== leader) {
+        draft.errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
+      }
+    }
     return { throttleTimeMs: 0, topics }
   },
   refuse: refusal,
