@@ -29,7 +29,7 @@ const sequenceCount = 2 ** 31
 const mostLeft = 20
 const lookMs = 50
 
-/** Resolves when it is in the logs of the leaders, with the producer of each partition. */
+/** Resolves when it is committed, lest a fault lose it, with the producer of each partition. */
 export async function agePartitions(
   options: OldPartitionsOptions,
 ): Promise<ReadonlyMap<number, KnownProducer>> {
@@ -44,6 +44,7 @@ export async function agePartitions(
     const batch = firstOf(options, { producerId, nextSequence }, partitionIndex)
     replica.log.append(batch, patchBatchStart(batch, 0, leader.leaderEpoch))
     replica.leaderAppended(leader)
+    while (replica.highWatermark < nextSequence) await options.clock.sleep(lookMs)
     producers.set(partitionIndex, { producerId, nextSequence })
   }
   return producers
