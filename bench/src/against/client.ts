@@ -8,6 +8,9 @@ import type { RunningCluster } from './systems/running.ts'
 
 const partitions = 12
 
+/** Thousands of partitions take their time to come and go beside a producer at full speed. */
+export const patiently = { timeoutMs: 180_000 }
+
 /** Resolves when every partition has a leader. */
 export async function createTopic(
   { bootstrapServers }: RunningCluster,
@@ -17,7 +20,7 @@ export async function createTopic(
 ): Promise<void> {
   await using admin = kafka.admin()
   const replicationFactor = bootstrapServers.length
-  await admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] })
+  await admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] }, patiently)
 }
 
 /** Resolves when all replicas have a first record: in how many seconds since the start. */

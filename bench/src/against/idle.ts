@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Kafka } from '@klamm/client'
 import { spreadOf } from '../numbers.ts'
-import { createTopic } from './client.ts'
+import { createTopic, patiently } from './client.ts'
 import type { Measurement } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
 import { type ProduceOptions, SteadyProducer } from './throughput.ts'
@@ -16,7 +16,7 @@ type Idle = (cluster: RunningCluster) => Promise<() => Promise<void>>
 const [idlePartitions, idleConnections] = [2_000, 1_000]
 
 /** While one producer goes on, so often it is idle and not, in turns, for so long each time. */
-const [turns, turnMs] = [8, 2_000]
+const [turns, turnMs] = [3, 4_000]
 /** By then the code of the producer is compiled, on both sides. */
 const warmUpMs = 6_000
 
@@ -56,7 +56,7 @@ export async function partitions(cluster: RunningCluster): Promise<() => Promise
   await createTopic(cluster, topic, idlePartitions)
   return async () => {
     await using admin = new Kafka({ brokers: cluster.bootstrapServers }).admin()
-    await admin.deleteTopics({ topics: [topic] })
+    await admin.deleteTopics({ topics: [topic] }, patiently)
   }
 }
 

@@ -81,6 +81,7 @@ if (values.page !== undefined) {
     date: new Date().toISOString().slice(0, 10),
     command: `npm run bench:cluster -- ${process.argv.slice(2).join(' ')}`,
     machine: thisMachine(),
+    rows: comparable.map(({ name }) => name),
     summaries,
     chart: chart && beside(chart),
     costs: costs && values.costs && beside(values.costs),

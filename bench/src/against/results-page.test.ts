@@ -15,6 +15,7 @@ function page(klammMs: number, otherMs: number): string {
     date: '2026-12-17',
     command: 'npm run it',
     machine: 'a machine',
+    rows: ['kill', 'stop'],
     summaries: summariesOf([turn('klamm', klammMs), turn('other', otherMs)]),
     chart: undefined,
     costs: undefined,
@@ -23,7 +24,11 @@ function page(klammMs: number, otherMs: number): string {
 
 test('a page names the rows in which Klamm was worse', () => {
   expect(page(300, 100)).toContain('Klamm was worse in: kill (gap ms).')
-  expect(page(100, 200)).toContain('Klamm was better in all of it.')
+  expect(page(100, 200)).toContain('Klamm was better in all that was measured.')
+})
+
+test('a page names the rows that have no result', () => {
+  expect(page(100, 200)).toContain('Did not end on both in any round: stop.')
 })
 
 test('a page has a line of medians and their ratio per row and metric', () => {

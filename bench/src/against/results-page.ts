@@ -12,6 +12,8 @@ export interface Run {
   /** What repeats it. */
   readonly command: string
   readonly machine: string
+  /** All that were to be measured. */
+  readonly rows: readonly string[]
   readonly summaries: readonly Summary[]
   /** Beside the page; undefined: there is none. */
   readonly chart: string | undefined
@@ -22,6 +24,8 @@ export function resultsPage(run: Run): string {
   const { name, versions, date, command, machine, summaries, chart, costs } = run
   const lost = summaries.filter(({ metric, ratio }) => !wins(metric, ratio.median))
   const losses = lost.map(({ row, metric }) => `${row} (${metric})`).join(', ')
+  const failed = run.rows.filter(name => !summaries.some(({ row }) => row === name))
+  const gaps = failed.length === 0 ? '' : ` Did not end on both in any round: ${failed.join(', ')}.`
   const lines = summaries.map(({ row, metric, klamm, other, ratio, rounds }) => {
     const cells = [numberText(klamm.median), numberText(other.median), spreadText(ratio)]
     return `| ${[row, metric, ...cells, rounds].join(' | ')} |`
@@ -35,7 +39,7 @@ ${versions.join(', ')}; ${date}; ${machine}. Again with
 Medians over the rounds; the ratio is Klamm's number by that of ${name} within a round, with the
 middle half of the rounds in brackets. The rows are explained in [the README](README.md).
 
-${lost.length === 0 ? 'Klamm was better in all of it.' : `Klamm was worse in: ${losses}.`}
+${lost.length === 0 ? 'Klamm was better in all that was measured.' : `Klamm was worse in: ${losses}.`}${gaps}
 
 | row | of | Klamm | ${name} | ratio | rounds |
 | --- | --- | --- | --- | --- | --- |

@@ -50,6 +50,7 @@ export class SteadyProducer implements AsyncDisposable {
     const options = [...producerOptions(cluster, topic, load), '--num-records', `${endless}`]
     this.#ended = kafkaTool('org.apache.kafka.tools.ProducerPerformance', options, {
       signal: this.#stop.signal,
+      timeoutMs: 0,
       onText: text => {
         this.#atMs = performance.now()
         for (const [, sent] of text.matchAll(/^(\d+) records sent/gm)) this.#records += Number(sent)

@@ -78,6 +78,7 @@ function replication({ brokers, durability }: Shape): Readonly<Record<string, nu
 }
 
 export interface ToolOptions {
+  /** 0: it may run for ever. */
   readonly timeoutMs?: number
   /** Called with what it prints, as it does. */
   readonly onText?: (text: string) => void
