@@ -55,7 +55,12 @@ async function newTopic(name: string, configs: Readonly<Record<string, string>> 
     timeoutMs: 10_000,
   })
   expect(topics[0]?.errorCode).toBe(errorCodes.NONE)
-  return topics[0]?.topicId ?? ''
+  const topicId = topics[0]?.topicId ?? ''
+  // Another broker may be the controller, whose answer is here before the metadata are.
+  return eventually(async () => {
+    const known = await client.ask(Metadata, 12, { topics: [{ topicId, name: null }] })
+    return known.topics[0]?.partitions[0]?.leaderId === 1 ? topicId : undefined
+  }, `broker 1 to lead ${name}`)
 }
 
 interface Sent {
