@@ -8,8 +8,9 @@ import { simulate } from '../simulation.ts'
 import { mutations } from './index.ts'
 import { search } from './mutation.ts'
 
-/** Each is found within 8 seeds; the rest is room for changes that shift the seeds. */
+/** Most are found within 8 seeds; the rest is room for changes that shift the seeds. */
 const quicklyFound: ReadonlySet<string> = new Set([
+  'rep-truncate-to-hw-diverges',
   'rep-hw-regress-new-leader',
   'rep-hw-without-followers',
   'rep-hw-counts-what-was-sent',
