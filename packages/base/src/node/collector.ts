@@ -41,14 +41,14 @@ export function collectByAllMemory(): void {
  */
 const startMs = 2_000
 /**
- * Searches that begin before there is no room left, and the compilers for what has run a few times.
- * Not the one for what runs very often: a broker may have millions of batches to index first.
+ * Searches that begin before there is no room left. The compilers are not among these: what runs
+ * while they are off stays in the interpreter for thousands of calls, and that is every request.
  */
-const forLongRuns = ['incremental-marking', 'minor-gc-task', 'sparkplug', 'maglev'] as const
+const forLongRuns = ['incremental-marking', 'minor-gc-task'] as const
 
 /**
- * The same, and for two seconds nothing is searched as long as there is room, and little is
- * compiled: a seventh of what a broker does until it serves. Its first commits would wait for that.
+ * The same, and for two seconds nothing is searched as long as there is room: the first commits of
+ * a broker would wait for that.
  */
 export function collectAfterStart(): void {
   if (!hasFlags) return
