@@ -1,8 +1,9 @@
 // Every order in which the voters of a new cluster can ask each other, and lose a disk.
 
+import { NetworkError, silentLogger } from '@klamm/base/env'
 import { expect, test } from 'vitest'
-import { nextStep } from './first-round.ts'
-import type { Standing } from './greeting.ts'
+import { type Meeting, meetVoters, nextStep } from './first-round.ts'
+import type { Greeting, Standing } from './greeting.ts'
 
 interface Voter {
   readonly standing: Standing
@@ -45,7 +46,10 @@ function explore(visit: (voters: readonly Voter[]) => void, maxLosses: number): 
         voter.standing,
         [0, 1, 2].filter(j => j !== i).map(j => voter.heard[j]),
       )
-      if (step === 'note') put({ ...voter, standing: 'waiting', heard: [] })
+      if (step === 'note') {
+        // It keeps what it has heard, unless its process ends here.
+        for (const heard of [voter.heard, []]) put({ ...voter, standing: 'waiting', heard })
+      }
       if (step === 'start' || step === 'join') {
         put({ ...voter, standing: 'started', heard: [], outcome: step })
       }
@@ -89,4 +93,33 @@ test.each([
   ['waiting', [], 'start'],
 ] as const)('%s, seeing %j: %s', (own, others, step) => {
   expect(nextStep(own, others)).toBe(step)
+})
+
+test('voters meet without a pause, though who is done stops listening', async () => {
+  const listening = new Map<number, Meeting['network']>()
+  const meet = async (brokerId: number): Promise<string> => {
+    const network: Meeting['network'] = {
+      standing: 'empty',
+      onCall: undefined,
+      async ask(id) {
+        const other = listening.get(id)
+        if (other === undefined) throw new NetworkError('refused', 'nobody listens')
+        other.onCall?.({ brokerId, standing: network.standing } as Greeting)
+        return other.standing
+      },
+    }
+    listening.set(brokerId, network)
+    const end = await meetVoters('empty', {
+      others: [1, 2, 3].filter(id => id !== brokerId),
+      network,
+      note: () => new Promise(resolve => setImmediate(resolve)),
+      // No pause ever ends.
+      clock: { setTimer: () => ({ cancel() {} }) },
+      log: silentLogger,
+      signal: new AbortController().signal,
+    })
+    listening.delete(brokerId)
+    return end
+  }
+  expect(await Promise.all([1, 2, 3].map(meet))).toEqual(['start', 'start', 'start'])
 })

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import type { Uuid } from '@klamm/base'
-import { type Address, Bell, type Logger, NetworkError } from '@klamm/base/env'
+import type { Address, Logger } from '@klamm/base/env'
 import {
   createLogger,
   nodeClock,
@@ -23,17 +23,9 @@ import { defaultPort, ObserveServer } from '../observe/http.ts'
 import { nodeReport } from '../observe/node-report.ts'
 import { openNode } from '../open-node.ts'
 import type { BrokerSettings } from './broker-file.ts'
-import { nextStep } from './first-round.ts'
+import { meetVoters } from './first-round.ts'
 import type { Standing } from './greeting.ts'
 import { PeerHosts } from './peer-hosts.ts'
-
-/**
- * Between two rounds of questions to the other voters, in ms. Voters that are started together find
- * each other at once; who waits long asks less often.
- */
-const pauseMs = { first: 50, more: 5, most: 300 }
-/** How often an operator is told that others are missing, in rounds. */
-const tellEvery = 30
 
 /** A broker, and the place where it tells how it is. */
 export class HostBroker {
@@ -152,9 +144,7 @@ async function firstRound(
   signal: AbortSignal,
 ): Promise<void> {
   const others = [...voters.keys()].filter(id => id !== brokerId)
-  const known = new Map<number, Standing | undefined>()
-  const news = new Bell(nodeClock)
-  let own = standingOf(dataDirectory)
+  const own = standingOf(dataDirectory)
   if (own === 'started') return
   network.standing = own
   // Who calls wants the greeting; there is no broker here yet.
@@ -163,50 +153,13 @@ async function firstRound(
     .catch((error: unknown) => {
       throw listenError(error)
     })
-  // Who calls has just come, or has got further than when it was asked: nothing to wait for.
-  network.onCall = ({ brokerId: id, standing }) => {
-    if (known.get(id) !== standing) news.ring()
-  }
   try {
-    for (let round = 0; ; round++) {
-      const standings = await Promise.all(others.map(id => askedStanding(network, id, signal)))
-      signal.throwIfAborted()
-      for (const [i, id] of others.entries()) known.set(id, standings[i])
-      const step = nextStep(own, standings)
-      if (step === 'start') return
-      if (step === 'join') {
-        log.warn('the data directory is empty and the cluster is not new: what was here is lost')
-        return
-      }
-      if (step === 'note') {
-        await markFirstStart(dataDirectory)
-        own = 'waiting'
-        network.standing = own
-        continue
-      }
-      if (round % tellEvery === 0) {
-        const missing = others.filter((_, i) => standings[i] === undefined)
-        log.info('a new cluster begins when all of its voters are there', { missing })
-      }
-      const delayMs = Math.min(pauseMs.first + round * pauseMs.more, pauseMs.most)
-      await news.wait(delayMs, signal)
-    }
+    const note = (): Promise<void> => markFirstStart(dataDirectory)
+    const end = await meetVoters(own, { others, network, note, clock: nodeClock, log, signal })
+    if (end === 'start') network.expectOthers()
+    else log.warn('the data directory is empty and the cluster is not new: what was here is lost')
   } finally {
-    network.onCall = undefined
     await listener.close()
-  }
-}
-
-async function askedStanding(
-  network: PeerHosts,
-  brokerId: number,
-  signal: AbortSignal,
-): Promise<Standing | undefined> {
-  try {
-    return await network.ask(brokerId, signal)
-  } catch (error) {
-    if (error instanceof NetworkError) return undefined
-    throw error
   }
 }
 

@@ -3,8 +3,10 @@
 import {
   type Address,
   type ByteStream,
+  type Clock,
   type Logger,
   type Network,
+  NetworkError,
   silentLogger,
 } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
@@ -25,6 +27,7 @@ interface Given {
   readonly contacts?: ReadonlyMap<number, Address>
   readonly log?: Logger
   readonly certificateName?: string
+  readonly clock?: Clock
   readonly sockets?: Network
 }
 
@@ -118,4 +121,25 @@ test('a broker says no other id than its certificate, whoever calls', async () =
   const four = await broker(4, { contacts, certificateName, sockets: showing('CN=broker-3') })
   const call = four.network.connect({ kind: 'peer', brokerId: 1 })
   await expect(call).rejects.toThrow('is CN=broker-3, and says he is broker 1')
+})
+
+test('voters that have just met are called again for a while, others only once', async () => {
+  let [nowMs, calls] = [0, 0]
+  const sleep = async (delayMs: number): Promise<void> => {
+    nowMs += delayMs
+  }
+  const connect = async (): Promise<ByteStream> => {
+    calls += 1
+    throw new NetworkError('refused', 'nobody listens')
+  }
+  const { network } = await broker(1, {
+    contacts: new Map([[2, { kind: 'tcp', host: '127.0.0.1', port: 1 }]]),
+    clock: { ...nodeClock, monotonicMs: () => nowMs, sleep },
+    sockets: { listen: sockets.listen.bind(sockets), connect },
+  })
+  await expect(echo(network, 2, 'hello')).rejects.toThrow('nobody listens')
+  expect(calls).toBe(1)
+  network.expectOthers()
+  await expect(echo(network, 2, 'hello')).rejects.toThrow('nobody listens')
+  expect({ nowMs, calls }).toEqual({ nowMs: 200, calls: 42 })
 })

@@ -48,11 +48,15 @@ const refusalPauseMs = 10_000
 /** Addresses learned of greetings; more brokers than this no cluster has. */
 const maxLearned = 10_000
 
+/** For how long voters that have just met are called again, and after what pause, in ms. */
+const starting = { forMs: 200, pauseMs: 5 }
+
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
   /** As the brokers themselves have told, until nobody answers there any more. */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: Seldom
+  #expectedUntilMs = Number.NEGATIVE_INFINITY
   standing: Standing = 'started'
   /** Hears of every broker of the cluster that calls. */
   onCall: ((greeting: Greeting) => void) | undefined
@@ -90,9 +94,25 @@ export class PeerHosts implements Network {
     })
   }
 
+  /**
+   * The others start at this moment too. Calls wait a little for them, or whoever is first would
+   * ask for votes in vain.
+   */
+  expectOthers(): void {
+    this.#expectedUntilMs = this.#options.clock.monotonicMs() + starting.forMs
+  }
+
   async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
-    const { stream } = await this.#call(address, signal)
-    return stream
+    const { clock } = this.#options
+    for (;;) {
+      try {
+        return (await this.#call(address, signal)).stream
+      } catch (error) {
+        const isAbsent = error instanceof NetworkError && error.code === 'refused'
+        if (!isAbsent || clock.monotonicMs() >= this.#expectedUntilMs) throw error
+      }
+      await clock.sleep(starting.pauseMs, signal)
+    }
   }
 
   /** How far another broker is. Rejects with NetworkError when it cannot be reached. */
