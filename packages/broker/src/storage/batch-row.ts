@@ -11,15 +11,9 @@
 // Numbers are in the byte order of the machine, as everything in an LMDB file is. The crc is the
 // batch's own: it covers all but the first 21 bytes, and those are compared with the row.
 
-import { constants } from '@klamm/base'
+import { constants, int32At } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
-import {
-  batchField,
-  batchHeaderBytes,
-  crc32c,
-  currentMagic,
-  readBatchHeader,
-} from '@klamm/protocol'
+import { batchField, batchHeaderBytes, crc32c, currentMagic } from '@klamm/protocol'
 
 export const rowBytes = 72
 export const rowDoubles = rowBytes / 8
@@ -91,16 +85,31 @@ const checkedFrom = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
+  if (crc32c(checkedPart(bytes, 0, expected, where)) !== expected.crc)
+    throw damaged(expected, where)
+}
+
+/** The same for what the crc does not cover, of a batch in a value. Returns what it does cover. */
+export function checkedPart(
+  value: Uint8Array,
+  at: number,
+  expected: ExpectedBatch,
+  where: string,
+): Uint8Array {
   const { baseOffset, leaderEpoch, size, crc } = expected
-  if (bytes.length === size && size >= batchHeaderBytes) {
-    const header = readBatchHeader(bytes)
-    const isSame =
-      header.baseOffset === baseOffset &&
-      header.sizeInBytes === size &&
-      header.partitionLeaderEpoch === leaderEpoch &&
-      header.magic === currentMagic &&
-      header.crc === crc
-    if (isSame && crc32c(bytes.subarray(checkedFrom)) === crc) return
-  }
-  throw new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is damaged`)
+  const isSame =
+    at + size <= value.length &&
+    size >= batchHeaderBytes &&
+    int32At(value, at + batchField.baseOffset) === Math.floor(baseOffset / 0x1_0000_0000) &&
+    int32At(value, at + batchField.baseOffset + 4) === (baseOffset | 0) &&
+    int32At(value, at + batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
+    int32At(value, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
+    value[at + batchField.magic] === currentMagic &&
+    int32At(value, at + batchField.crc) >>> 0 === crc
+  if (!isSame) throw damaged(expected, where)
+  return value.subarray(at + checkedFrom, at + size)
+}
+
+function damaged({ baseOffset }: ExpectedBatch, where: string): StorageError {
+  return new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is damaged`)
 }

@@ -47,6 +47,7 @@ export {
   readMarker,
 } from './control-records.ts'
 export { crc32c, crc32cByTable, crc32cNative } from './crc32c.ts'
+export { crcSeries } from './crc32c-series.ts'
 export { type BatchFilter, filterBatch } from './filter-batch.ts'
 export { maxOpenedBatchBytes } from './limits.ts'
 export { RecordCursor, type RecordHeader } from './record-cursor.ts'
