@@ -131,6 +131,19 @@ test('a consumer waits for what is committed, not for what is appended', async (
   expect(replica.clock.pendingTimers).toBe(0)
 })
 
+test('a follower waits for a tenth of the time that it may lag, a consumer as it likes', async () => {
+  const replica = await leading()
+  const following = reading(replica, { follower, maxWaitMs: 10_000 })
+  const consuming = reading(replica, { maxWaitMs: 10_000 })
+  replica.clock.advance(2_999)
+  await settled()
+  expect(following.answer).toBeUndefined()
+  replica.clock.advance(1)
+  await settled()
+  expect(following.answer).toMatchObject({ error: 'NONE', chunks: [] })
+  expect(consuming.answer).toBeUndefined()
+})
+
 test('a follower is woken by an append, before it is durable', async () => {
   const replica = await leading()
   const { partition } = replica

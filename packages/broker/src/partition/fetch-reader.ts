@@ -7,6 +7,7 @@ import { noLeader } from '../metadata/index.ts'
 import {
   type EpochEnd,
   type FetchPartition,
+  grantedWaitMs,
   type Isolation,
   preferredReadReplica,
   ReadPlan,
@@ -106,8 +107,8 @@ export class FetchReader {
 
   /** One answer per partition asked for, in order. */
   async answer(): Promise<readonly FetchedData[]> {
-    const { maxWaitMs, clock, signal, isCountedOn } = this.#options
-    const deadlineMs = clock.monotonicMs() + maxWaitMs
+    const { clock, signal, isCountedOn } = this.#options
+    const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     let isCertain: boolean | undefined
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs()
@@ -117,6 +118,13 @@ export class FetchReader {
       else if (data === 'in doubt') isCertain = await isCountedOn(signal)
       else return data
     }
+  }
+
+  #maxWaitMs(): number {
+    const { maxWaitMs, follower } = this.#options
+    const any = this.#readings[0]?.located.partition
+    if (follower === undefined || any === undefined) return maxWaitMs
+    return Math.min(maxWaitMs, grantedWaitMs(any.replicaLagTimeMaxMs))
   }
 
   #dataUnless(mayWait: boolean, isCertain: boolean | undefined) {

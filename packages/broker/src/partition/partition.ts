@@ -89,6 +89,10 @@ export class Partition {
     this.log.onDurable(end => this.#becameDurable(end))
   }
 
+  get replicaLagTimeMaxMs(): number {
+    return this.#options.replicaLagTimeMaxMs
+  }
+
   /** The broker that this replica is on. */
   get brokerId(): number {
     return this.#options.brokerId

@@ -351,3 +351,26 @@ test('a partition that is held up is left out of the next requests, until it may
   await settled()
   expect(leader.lastAsked).toEqual(['0@1/1', '1@0/1'])
 })
+
+test.each([
+  [49, [500, 500, 500, 500, 500, 500]],
+  [50, [500, 500, 1_000, 2_000, 3_000, 3_000]],
+])('%i partitions without news wait for it %j ms', async (count, expected) => {
+  const { partitions, leader, add, wait } = await fetching(count)
+  for (const partition of partitions) add(partition)
+  await settled()
+  leader.answer(
+    partitions.map(({ partitionIndex }) => ({ partitionIndex })),
+    7,
+  )
+  await settled()
+  for (const waitMs of expected) {
+    expect(leader.lastBody).toMatchObject({ sessionId: 7, topics: [], maxWaitMs: waitMs })
+    await wait(waitMs)
+    leader.answerIdle(7)
+    await settled()
+  }
+  leader.answer([{ records: [ledBatch(0, 1)] }], 7)
+  await settled()
+  expect(leader.lastBody.maxWaitMs).toBe(500)
+})

@@ -26,6 +26,7 @@ import {
   type PartitionFollower,
   type PlannedFetch,
   type SessionFetchRequest,
+  wantedWaitMs,
 } from '../replica/index.ts'
 import { applyFetched } from './apply-fetched.ts'
 
@@ -48,9 +49,7 @@ export interface FetcherOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** How long a leader may park a fetch without news, in ms; also how late a dead one is noticed. */
-const maxWaitMs = 500
-/** Beyond the parking: then the leader is taken for dead and asked again. */
+/** Beyond the wait for news: then the leader is taken for dead and asked again. */
 const answerTimeoutMs = 2_000
 /** After an error, of one partition or of all. */
 const backoffMs = 100
@@ -82,6 +81,8 @@ export class Fetcher implements AsyncDisposable {
   #underWay: ReadonlyMap<string, PlannedFetch> | undefined
   readonly #recalls = new Set<Timer>()
   #lastRecallMs = -1
+  /** When a request or an answer last said anything of a partition. */
+  #lastNewsMs = 0
 
   constructor(options: FetcherOptions) {
     this.#options = options
@@ -152,11 +153,10 @@ export class Fetcher implements AsyncDisposable {
   /** A fetch of nothing, outside of the session: see ParkedFetches. */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
-    const { maxBytes, partitionMaxBytes } = limits
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
       using deadline = new Deadline(clock, answerTimeoutMs, 'calling a fetch back', signal)
-      const body = { ...this.#request({ maxBytes, partitionMaxBytes }, nothing), maxWaitMs: 0 }
+      const body = this.#request(limits, nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       // Then the fetch itself has failed too, or will by its own deadline.
@@ -188,6 +188,8 @@ export class Fetcher implements AsyncDisposable {
       plan.partitions.map(planned => ({ partition: planned, fetch: planned.fetch })),
     )
     const planned = new Map(plan.partitions.map(each => [keyOf(each), each]))
+    if (request.partitions.length > 0) this.#lastNewsMs = clock.monotonicMs()
+    const maxWaitMs = wantedWaitMs(planned.size, clock.monotonicMs() - this.#lastNewsMs)
     let response: FetchResponse
     try {
       using deadline = new Deadline(
@@ -196,7 +198,7 @@ export class Fetcher implements AsyncDisposable {
         `a fetch from broker ${channel.brokerId}`,
         signal,
       )
-      const body = this.#request(plan, request)
+      const body = this.#request(plan, request, maxWaitMs)
       this.#underWay = planned
       response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
       this.#session.answered(errorNameOf(response.errorCode), response.sessionId)
@@ -213,6 +215,7 @@ export class Fetcher implements AsyncDisposable {
     } finally {
       this.#underWay = undefined
     }
+    if (response.responses.length > 0) this.#lastNewsMs = clock.monotonicMs()
     this.#planner.completed(plan)
     this.#answered(planned, response, request.sessionEpoch > 0)
   }
@@ -220,10 +223,11 @@ export class Fetcher implements AsyncDisposable {
   #request(
     { maxBytes, partitionMaxBytes }: Pick<FetchPlan, 'maxBytes' | 'partitionMaxBytes'>,
     request: SessionFetchRequest,
+    maxWaitMs: number,
   ) {
     const { brokerId, brokerEpoch, hasRoom } = this.#options
-    const asked = byTopic(request.partitions, ({ partition }) => partition.topicId)
-    const forgotten = byTopic(request.forgotten, ({ topicId }) => topicId)
+    const asked = Map.groupBy(request.partitions, ({ partition }) => partition.topicId)
+    const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
     return {
       clusterId: null,
       replicaId: -1,
@@ -357,17 +361,6 @@ const noBytes = new Uint8Array(0)
 
 function keyOf(partition: { readonly topicId: string; readonly partitionIndex: number }): string {
   return `${partition.topicId}-${partition.partitionIndex}`
-}
-
-function byTopic<T>(items: readonly T[], topicIdOf: (item: T) => string): Map<string, T[]> {
-  const lists = new Map<string, T[]>()
-  for (const item of items) {
-    const topicId = topicIdOf(item)
-    const list = lists.get(topicId)
-    if (list === undefined) lists.set(topicId, [item])
-    else list.push(item)
-  }
-  return lists
 }
 
 function isPeersFault(error: unknown): boolean {
