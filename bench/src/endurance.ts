@@ -1,6 +1,8 @@
 // Whether a log that is written to for long slows down, and what others in the same event loop
-// notice: 8 GiB are appended while 2 GiB are kept, in turns with the same to a plain file.
+// notice: 8 GiB are appended while 2 GiB are kept, in turns with the same to plain files.
 
+import { open, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { textTable } from '@klamm/base'
 import { numberText, spreadOf } from './numbers.ts'
@@ -11,13 +13,15 @@ const [allBytes, keptBytes, turnBytes] = [8 * gibibyte, 2 * gibibyte, gibibyte /
 const [batchBytes, partitions] = [128 * 1024, 12]
 
 interface Turn {
-  /** How many times as fast as the plain file. */
+  /** How many times as fast as plain files of which as much is kept. */
   readonly ratio: number
+  /** And as one that is emptied each time, and so gets the memory that it has just given back. */
+  readonly ratioToEmptied: number
   readonly delayP99Ms: number
 }
 
 export async function benchEndurance(): Promise<void> {
-  const { file, store, close } = await openBoth('os')
+  const { directory, file, store, close } = await openBoth('os')
   const logs = Array.from({ length: partitions }, (_, i) => store.log(`endurance-${i}`))
   const turns: Turn[] = []
   /** Of each log after each turn. */
@@ -25,7 +29,9 @@ export async function benchEndurance(): Promise<void> {
   try {
     for (let appended = 0; appended < allBytes; appended += turnBytes) {
       const batches = received(batchBytes, turnBytes)
-      const plainMs = await timed(() => appendToFile(file, 'os', batches))
+      const emptiedMs = await timed(() => appendToFile(file, 'os', batches))
+      await using segment = await open(join(directory, `plain-${appended}`), 'w')
+      const plainMs = await timed(() => appendToFile(segment, 'os', batches))
       const delay = monitorEventLoopDelay({ resolution: 1 })
       delay.enable()
       const ms = await timed(() => appendToStore(store, logs, batches))
@@ -34,7 +40,12 @@ export async function benchEndurance(): Promise<void> {
       ends.push(logs.map(log => log.logEndOffset))
       const starts = ends[ends.length - 1 - keptBytes / turnBytes]
       await Promise.all(logs.map((log, i) => log.setLogStartOffset(starts?.[i] ?? 0)))
-      turns.push({ ratio: plainMs / ms, delayP99Ms: delay.percentile(99) / 1e6 })
+      await rm(join(directory, `plain-${appended - keptBytes}`), { force: true })
+      turns.push({
+        ratio: plainMs / ms,
+        ratioToEmptied: emptiedMs / ms,
+        delayP99Ms: delay.percentile(99) / 1e6,
+      })
     }
   } finally {
     await close()
@@ -43,11 +54,15 @@ export async function benchEndurance(): Promise<void> {
   const rows = [0, 1, 2, 3].map(i => {
     const those = turns.slice(i * quarter, (i + 1) * quarter)
     const upTo = `${((i + 1) * quarter * turnBytes) / gibibyte} GiB`
-    const { median: ratio } = spreadOf(those.map(turn => turn.ratio))
-    const { median: delayMs } = spreadOf(those.map(turn => turn.delayP99Ms))
-    return [upTo, numberText(ratio), numberText(delayMs)]
+    const columns = ['ratio', 'ratioToEmptied', 'delayP99Ms'] as const
+    return [
+      upTo,
+      ...columns.map(name => numberText(spreadOf(those.map(turn => turn[name])).median)),
+    ]
   })
-  console.log(textTable(rows, ['up to', '× plain file', 'event loop p99 ms']))
+  console.log(
+    textTable(rows, ['up to', '× plain files', '× one that keeps nothing', 'event loop p99 ms']),
+  )
 }
 
 async function timed(run: () => unknown): Promise<number> {

@@ -37,6 +37,7 @@ export async function comparisons(): Promise<Comparison[]> {
     await appending('os', 16 * kibibyte),
     await appending('os', 128 * kibibyte),
     await appending('fsync', 16 * kibibyte),
+    await reading(2 * kibibyte),
     await reading(16 * kibibyte),
     await reading(128 * kibibyte),
   ]
@@ -60,7 +61,7 @@ export async function openBoth(durability: Durability, cacheBytes?: number) {
     await file.close()
     await rm(directory, { recursive: true, force: true })
   }
-  return { file, store, close }
+  return { directory, file, store, close }
 }
 
 async function appending(durability: Durability, batchBytes: number): Promise<Comparison> {

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Kafka } from '@klamm/client'
 import { spreadOf } from '../numbers.ts'
-import { createTopic, patiently } from './client.ts'
+import { createTopic, patiently, pause } from './client.ts'
 import type { Measurement } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
 import { type ProduceOptions, SteadyProducer } from './throughput.ts'
@@ -19,6 +19,8 @@ const [idlePartitions, idleConnections] = [2_000, 1_000]
 const [turns, turnMs] = [3, 4_000]
 /** By then the code of the producer is compiled, on both sides. */
 const warmUpMs = 6_000
+/** What has just come or gone is not idle yet: brokers still work on it. */
+const settleMs = 2_000
 
 /** Each is compared with what was measured just before and just after. */
 export async function speedBeside(
@@ -34,8 +36,10 @@ export async function speedBeside(
   const beside: Measurement[] = []
   for (let turn = 0; turn < turns; turn++) {
     const end = await begin(cluster)
+    await pause(settleMs)
     beside.push(await producer.speed(turnMs))
     await end()
+    await pause(settleMs)
     alone.push(await producer.speed(turnMs))
   }
   const kept = beside.map((measured, turn) => {
@@ -43,7 +47,11 @@ export async function speedBeside(
     return (200 * speedOf(measured)) / (speedOf(before) + speedOf(after))
   })
   const cpuSeconds = beside.map(measured => measured['CPU s/GB'] ?? Number.NaN)
-  return { '% of speed': spreadOf(kept).median, 'CPU s/GB': spreadOf(cpuSeconds).median }
+  return {
+    'MB/s': spreadOf(beside.map(speedOf)).median,
+    '% of speed': spreadOf(kept).median,
+    'CPU s/GB': spreadOf(cpuSeconds).median,
+  }
 }
 
 function speedOf(measured: Measurement | undefined): number {

@@ -16,7 +16,7 @@ test('all rows are measured on what speaks the protocol', () => {
 })
 
 test('Redis is measured where nobody waits for its replicas', () => {
-  expect(measuredOn(redis)).toEqual(['idle', 'produce-1k-acks1', 'produce-1k-brokers1'])
+  expect(measuredOn(redis)).toEqual(['start', 'idle', 'produce-1k-acks1', 'produce-1k-brokers1'])
 })
 
 test('NATS is not measured where one replica is enough, since a majority always has it', () => {

@@ -1,6 +1,9 @@
 // Producing and reading with Kafka's own tools, the same for every system that speaks its protocol;
 // others are loaded with their own.
 
+import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { createTopic, pause } from './client.ts'
 import type { Measurement } from './metrics.ts'
 import { kafkaTool } from './systems/kafka.ts'
@@ -11,6 +14,8 @@ export interface ProduceOptions extends Load {
   readonly partitions: number
   /** Moved by what is measured; half as much goes before: then code is compiled on both sides. */
   readonly megabytes: number
+  /** The producer picks among records that it has, instead of drawing each byte of each anew. */
+  readonly isPrepared?: boolean
 }
 
 const warmUpShare = 0.5
@@ -141,7 +146,7 @@ interface Filled {
 async function fill(
   cluster: RunningCluster,
   topic: string,
-  { recordBytes, acks, megabytes }: ProduceOptions,
+  { recordBytes, acks, megabytes, isPrepared }: ProduceOptions,
 ): Promise<Filled> {
   const { bootstrapServers, tool } = cluster
   const records = Math.round((megabytes * 1e6) / recordBytes)
@@ -159,7 +164,7 @@ async function fill(
     return filled(perSecond, cluster.cpuSeconds - atSeconds)
   }
   const options = [
-    ...producerOptions(cluster, topic, { recordBytes, acks }),
+    ...producerOptions(cluster, topic, { recordBytes, acks }, isPrepared),
     ...['--num-records', `${all}`, '--warmup-records', `${before}`],
   ]
   const printed = await kafkaTool('org.apache.kafka.tools.ProducerPerformance', options, {
@@ -175,17 +180,29 @@ async function fill(
 }
 
 function producerOptions(
-  { bootstrapServers }: RunningCluster,
+  { bootstrapServers, directory }: RunningCluster,
   topic: string,
   { recordBytes, acks }: Load,
+  isPrepared = false,
 ): string[] {
   return [
     ...['--bootstrap-server', bootstrapServers.join(','), '--topic', topic],
-    ...['--record-size', `${recordBytes}`, '--throughput', '-1'],
+    ...(isPrepared
+      ? ['--payload-file', payloadFile(directory, recordBytes)]
+      : ['--record-size', `${recordBytes}`]),
+    ...['--throughput', '-1'],
     // It says that it is warm in the report after that, and else would do so too late.
     ...['--reporting-interval', '100'],
     ...['--command-property', `acks=${acks}`, ...producerSettings],
   ]
+}
+
+/** A record in each line; returns the path. */
+function payloadFile(directory: string, recordBytes: number): string {
+  const path = join(directory, 'payloads')
+  const line = (): string => randomBytes(recordBytes).toString('base64').slice(0, recordBytes)
+  writeFileSync(path, Array.from({ length: 100 }, line).join('\n'))
+  return path
 }
 
 /** MB/s from when the consumer owns its partitions. */

@@ -1,5 +1,7 @@
-// Has the systems take turns: each starts a new cluster, is measured, and is gone before the next.
+// Has the systems take turns. A shared machine changes its speed from minute to minute, so in each
+// round both start a new cluster, and a row is measured on one right after the other.
 
+import { execFileSync } from 'node:child_process'
 import { firstRecord, pause } from './client.ts'
 import type { Measurement } from './metrics.ts'
 import type { Row } from './rows.ts'
@@ -35,14 +37,10 @@ export async function takeTurns(
         continue
       }
       // Another one begins each round: none always runs on what the same neighbour left behind.
-      for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
-        try {
-          for await (const turn of oneTurn(system, together)) turns.push({ ...turn, round })
-        } catch (error) {
-          // What was measured before, and the other turns, are worth having all the same.
-          console.error(`a turn of ${system.name} ended early:`, error)
-          process.exitCode = 1
-        }
+      const order = round % 2 === 0 ? systems : systems.toReversed()
+      const isAlone = together.some(({ isAlone }) => isAlone)
+      for (const present of isAlone ? order.map(system => [system]) : [order]) {
+        for (const turn of await sideBySide(present, together)) turns.push({ ...turn, round })
       }
       tookMs.set(together, performance.now() - beginMs)
     }
@@ -59,23 +57,65 @@ async function startOnce(system: System, shape: Shape): Promise<void> {
   await pause(firstStartMs)
 }
 
-async function* oneTurn(system: System, rows: readonly Row[]): AsyncIterable<Omit<Turn, 'round'>> {
+async function sideBySide(
+  systems: readonly System[],
+  rows: readonly Row[],
+): Promise<Omit<Turn, 'round'>[]> {
   const shape = rows[0]?.shape
-  if (shape === undefined) return
-  await using cluster = await RunningCluster.start(system, shape)
-  const startSeconds = await firstRecord(cluster)
+  if (shape === undefined) return []
+  await using stack = new AsyncDisposableStack()
+  const started: { system: string; cluster: RunningCluster; startSeconds: number }[] = []
+  const quiet = (): Promise<void> => untilQuiet(started.map(({ cluster }) => cluster))
+  for (const system of systems) {
+    await attempt(`the start of ${system.name}`, async () => {
+      await quiet()
+      const cluster = stack.use(await RunningCluster.start(system, shape))
+      started.push({ system: system.name, cluster, startSeconds: await firstRecord(cluster) })
+    })
+  }
+  const turns: Omit<Turn, 'round'>[] = []
   for (const { name, measure } of rows) {
-    const measured = await measure(cluster)
-    const measurement = name === 'idle' ? { 'start s': startSeconds, ...measured } : measured
-    console.error(system.name, name, JSON.stringify(measurement))
-    yield { system: system.name, row: name, measurement }
+    for (const { system, cluster, startSeconds } of started) {
+      await attempt(`${name} on ${system}`, async () => {
+        await quiet()
+        const measurement = await measure(cluster, startSeconds)
+        console.error(system, name, JSON.stringify(measurement))
+        turns.push({ system, row: name, measurement })
+      })
+    }
+  }
+  return turns
+}
+
+/** When one fails, the other turns are worth having all the same. */
+async function attempt(what: string, work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    console.error(`${what} failed:`, error)
+    process.exitCode = 1
   }
 }
 
-/** Rows of one shape are measured on one cluster, unless they leave none behind. */
+/** Brokers are quiet that use less than so much of a core for so long; so often it is looked. */
+const quietness = { cores: 0.2, lookMs: 500, maxLooks: 30 }
+
+/** Nobody pays for what the last turn has left to be written, compiled or deleted. */
+async function untilQuiet(clusters: readonly RunningCluster[]): Promise<void> {
+  const { cores, lookMs, maxLooks } = quietness
+  const usedMs = (): number => clusters.reduce((ms, { cpuSeconds }) => ms + 1_000 * cpuSeconds, 0)
+  execFileSync('sync')
+  for (let looks = 0; looks < maxLooks; looks++) {
+    const beforeMs = usedMs()
+    await pause(lookMs)
+    if (usedMs() - beforeMs < cores * lookMs) return
+  }
+}
+
+/** Rows of one shape are measured on one cluster, unless they need one of their own. */
 function sharingCluster(rows: readonly Row[]): (readonly Row[])[] {
-  const lasting = rows.filter(({ endsCluster }) => endsCluster !== true)
-  const groups = Map.groupBy(lasting, ({ shape }) => shape)
-  const ending = rows.filter(({ endsCluster }) => endsCluster === true)
-  return [...groups.values(), ...ending.map(row => [row])]
+  const sharing = rows.filter(({ isAlone }) => isAlone !== true)
+  const groups = Map.groupBy(sharing, ({ shape }) => shape)
+  const alone = rows.filter(({ isAlone }) => isAlone === true)
+  return [...alone.map(row => [row]), ...groups.values()]
 }

@@ -22,7 +22,8 @@ export class RunningCluster implements AsyncDisposable {
   readonly bootstrapServers: readonly string[]
   readonly tool: OwnTool | undefined
   readonly startedMs = performance.now()
-  readonly #directory: string
+  /** Removed at the end. */
+  readonly directory: string
   readonly #processes: readonly ChildProcess[]
 
   private constructor(
@@ -32,7 +33,7 @@ export class RunningCluster implements AsyncDisposable {
   ) {
     this.bootstrapServers = bootstrapServers
     this.tool = tool
-    this.#directory = directory
+    this.directory = directory
     this.#processes = commands.map(({ file, args }, i) => {
       const log = openSync(join(directory, `broker-${i + 1}.log`), 'a')
       return spawn(file, args, { stdio: ['ignore', log, log], cwd: directory })
@@ -51,7 +52,7 @@ export class RunningCluster implements AsyncDisposable {
   check(): void {
     for (const [i, { exitCode, signalCode }] of this.#processes.entries()) {
       if (exitCode === null && signalCode === null) continue
-      const said = readFileSync(join(this.#directory, `broker-${i + 1}.log`), 'utf8')
+      const said = readFileSync(join(this.directory, `broker-${i + 1}.log`), 'utf8')
       throw new Error(`broker ${i + 1} ended (${signalCode ?? exitCode}): ${said.slice(-2_000)}`)
     }
   }
@@ -89,7 +90,7 @@ export class RunningCluster implements AsyncDisposable {
     this.#kill()
     process.off('exit', this.#kill)
     await Promise.all(ended)
-    await rm(this.#directory, { recursive: true, force: true })
+    await rm(this.directory, { recursive: true, force: true })
   }
 
   readonly #kill = (): void => {
