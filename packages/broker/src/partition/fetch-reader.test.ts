@@ -144,6 +144,22 @@ test('a follower waits for a tenth of the time that it may lag, a consumer as it
   expect(consuming.answer).toBeUndefined()
 })
 
+test.each([
+  ['has no room', { follower: { ...follower, hasRoom: false } }, 0],
+  ['is not in sync', { follower: { replicaId: 3, brokerEpoch: 30, hasRoom: true } }, 0],
+  ['has what is not committed', { follower, fetchOffset: 1 }, 1],
+])('a follower that %s waits no longer than usual', async (_, asked, records) => {
+  const replica = await openReplica()
+  replica.partition.lead(partitionImage({ replicas: [1, 2, 3, 4], isr: [1, 2, 4] }), brokers)
+  if (records > 0) produce(replica)
+  const fetch = reading(replica, { ...asked, maxWaitMs: 10_000 })
+  await settled()
+  expect(fetch.answer).toBeUndefined()
+  replica.clock.advance(500)
+  await settled()
+  expect(fetch.answer).toMatchObject({ error: 'NONE', chunks: [] })
+})
+
 test('a follower is woken by an append, before it is durable', async () => {
   const replica = await leading()
   const { partition } = replica

@@ -12,6 +12,7 @@ import {
   preferredReadReplica,
   ReadPlan,
   type ReadPlanOptions,
+  usualWaitMs,
 } from '../replica/index.ts'
 import type { Located, PartitionLookup } from './lookup.ts'
 import type { ParkedFetches } from './parked-fetches.ts'
@@ -124,6 +125,8 @@ export class FetchReader {
     const { maxWaitMs, follower } = this.#options
     const any = this.#readings[0]?.located.partition
     if (follower === undefined || any === undefined) return maxWaitMs
+    if (maxWaitMs <= usualWaitMs) return maxWaitMs
+    if (!this.#readings.every(reading => isAtRest(reading, follower))) return usualWaitMs
     return Math.min(maxWaitMs, grantedWaitMs(any.replicaLagTimeMaxMs))
   }
 
@@ -318,6 +321,14 @@ export class FetchReader {
       }
     })
   }
+}
+
+/** Nothing is under way that the follower would only hear of, or tell, by asking again. */
+function isAtRest({ request, located }: Reading, { replicaId, hasRoom }: FollowerId): boolean {
+  const leader = located.partition?.leader
+  if (!hasRoom || leader?.partition.isr.includes(replicaId) !== true) return false
+  const { highWatermark, logEndOffset, logStartOffset } = leader
+  return highWatermark === logEndOffset && request.logStartOffset >= logStartOffset
 }
 
 function isOutOfRange({ error }: FetchedData): boolean {

@@ -2,7 +2,7 @@
 // request that ends without any has passed over all of its partitions, on both sides, for nothing.
 
 /** What wakes no fetch is heard so much later: a high watermark, a chance to join the ISR. */
-const usualWaitMs = 500
+export const usualWaitMs = 500
 const longestWaitMs = 3_000
 
 /** To pass over fewer than these costs no more than the request itself. */
@@ -15,8 +15,8 @@ export function wantedWaitMs(partitionCount: number, quietMs: number): number {
 }
 
 /**
- * The most that a leader grants. When records come, the follower counts as behind since it asked:
- * that must leave it nearly all of replica.lag.time.max.ms.
+ * The most that a leader grants while a follower is at rest. When records come, the
+ * follower counts as behind since it asked: that must leave it nearly all of that time.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(usualWaitMs, replicaLagTimeMaxMs / 10)
