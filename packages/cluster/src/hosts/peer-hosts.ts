@@ -56,7 +56,8 @@ export class PeerHosts implements Network {
   /** As the brokers themselves have told, until nobody answers there any more. */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: Seldom
-  #expectedUntilMs = Number.NEGATIVE_INFINITY
+  /** Undefined: counted from the next call on. */
+  #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: Standing = 'started'
   /** Hears of every broker of the cluster that calls. */
   onCall: ((greeting: Greeting) => void) | undefined
@@ -99,17 +100,22 @@ export class PeerHosts implements Network {
    * ask for votes in vain.
    */
   expectOthers(): void {
-    this.#expectedUntilMs = this.#options.clock.monotonicMs() + starting.forMs
+    this.#expectedUntilMs = undefined
   }
 
   async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
     const { clock } = this.#options
+    this.#expectedUntilMs ??= clock.monotonicMs() + starting.forMs
+    const untilMs = this.#expectedUntilMs
     for (;;) {
       try {
-        return (await this.#call(address, signal)).stream
+        const { stream, greeting } = await this.#call(address, signal)
+        if (greeting.standing === 'started' || clock.monotonicMs() >= untilMs) return stream
+        // It greets and hangs up: no broker is there yet.
+        stream.destroy()
       } catch (error) {
         const isAbsent = error instanceof NetworkError && error.code === 'refused'
-        if (!isAbsent || clock.monotonicMs() >= this.#expectedUntilMs) throw error
+        if (!isAbsent || clock.monotonicMs() >= untilMs) throw error
       }
       await clock.sleep(starting.pauseMs, signal)
     }

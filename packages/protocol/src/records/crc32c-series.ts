@@ -1,8 +1,8 @@
 // Checks the CRC-32C of many inputs by one remainder for all of them.
 //
 // An input that is followed by its own checksum leaves no remainder, and so does a series of such,
-// with zeros between them or not. One damaged input shows exactly when it would by itself; several
-// hide each other once in 2^32 times, as damage to one does. So there is one call of the library
+// with zeros between them or not. One damaged input shows exactly when it would by itself; damage
+// to several cancels out about once in 2^31 times. So there is only one call of the library
 // for all, and the series is long enough for a multiple of the polynomial with only four terms.
 
 import { crc32c } from './crc32c.ts'
