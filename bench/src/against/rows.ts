@@ -10,7 +10,7 @@ import { catchUp, latencyAlone, type ProduceOptions, produce, tail } from './thr
 export interface Row {
   readonly name: string
   readonly shape: Shape
-  /** On a cluster of its own, with no other beside it: it ends a broker, or times the start. */
+  /** On a cluster of its own, with no other beside it: it would disturb, or be disturbed. */
   readonly isAlone?: boolean
   /** Undefined: more than producing, which takes a client that speaks Kafka's protocol. */
   readonly load?: ProduceOptions
@@ -53,6 +53,7 @@ export const rows: readonly Row[] = [
   {
     name: 'idle-partitions',
     shape: three,
+    isAlone: true,
     measure: cluster => speedBeside(partitions, cluster, usual),
   },
   {

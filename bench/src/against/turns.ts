@@ -73,6 +73,8 @@ async function sideBySide(
       started.push({ system: system.name, cluster, startSeconds: await firstRecord(cluster) })
     })
   }
+  // There is nothing to compare with.
+  if (started.length < systems.length) return []
   const turns: Omit<Turn, 'round'>[] = []
   for (const { name, measure } of rows) {
     for (const { system, cluster, startSeconds } of started) {
@@ -110,6 +112,7 @@ async function untilQuiet(clusters: readonly RunningCluster[]): Promise<void> {
     await pause(lookMs)
     if (usedMs() - beforeMs < cores * lookMs) return
   }
+  console.error('the brokers do not come to rest: the next turn shares the machine with them')
 }
 
 /** Rows of one shape are measured on one cluster, unless they need one of their own. */
@@ -117,5 +120,5 @@ function sharingCluster(rows: readonly Row[]): (readonly Row[])[] {
   const sharing = rows.filter(({ isAlone }) => isAlone !== true)
   const groups = Map.groupBy(sharing, ({ shape }) => shape)
   const alone = rows.filter(({ isAlone }) => isAlone === true)
-  return [...alone.map(row => [row]), ...groups.values()]
+  return [...groups.values(), ...alone.map(row => [row])]
 }
