@@ -14,7 +14,8 @@ export class Appended {
   /** Exclusive. */
   readonly endOffset: number
   /**
-   * Changes once: to a view on the block it was packed into, which frees the request it came in.
+   * Becomes a view on the block it was packed into, which frees the request it came in; empty once
+   * it has left memory.
    */
   bytes: Uint8Array
   isDurable = false
@@ -40,7 +41,18 @@ export class Appended {
   get isDead(): boolean {
     return this.undoneBy > 0
   }
+
+  /**
+   * It is read from its segment from now on. Arrays that queues have outgrown still name it, and
+   * V8 takes those for alive until it searches the whole heap: they must not keep the bytes.
+   */
+  leaveMemory(): void {
+    this.chunk.forget(this.row, this)
+    this.bytes = noBytes
+  }
 }
+
+const noBytes = new Uint8Array(0)
 
 /** Batches that take the place of those in [fromOffset, toOffset), in one commit. */
 export interface Replacement {

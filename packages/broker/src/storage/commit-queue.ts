@@ -386,7 +386,7 @@ function notify(queued: readonly Queued[]): void {
 function replaced({ state, batches }: Replacement): void {
   for (const batch of batches) {
     batch.isDurable = true
-    batch.chunk.forget(batch.row, batch)
+    batch.leaveMemory()
   }
   state.trim()
 }

@@ -34,7 +34,7 @@ export class TailCache {
       if (oldest === undefined || !oldest.isDurable) return
       this.#items.shift()
       this.#bytes -= oldest.bytes.length
-      oldest.chunk.forget(oldest.row, oldest)
+      oldest.leaveMemory()
     }
   }
 }
