@@ -144,11 +144,12 @@ export class FetchReader {
   }
 
   #counted(data: readonly FetchedData[]): readonly FetchedData[] {
-    const { follower, memory } = this.#options
+    const { follower, memory, clock } = this.#options
     if (follower !== undefined) return data
+    const nowMs = clock.monotonicMs()
     let bytes = 0
     for (const { located, error, sizeInBytes } of data) {
-      located.partition?.traffic.fetched(error, sizeInBytes)
+      located.partition?.consumed(error, sizeInBytes, nowMs)
       bytes += sizeInBytes
     }
     memory?.read(bytes)

@@ -55,6 +55,9 @@ export type Answer = (error: ErrorName) => void
 /** There may be more to answer; `hasNews`: there is something to tell even without records. */
 export type Wake = (hasNews: boolean) => void
 
+/** For so long after its last answer a consumer is expected to ask again. */
+const consumerReturnsMs = 5_000
+
 export class Partition {
   readonly topicId: string
   readonly topicName: string
@@ -75,6 +78,7 @@ export class Partition {
   readonly #followersWaiting = new Set<Wake>()
   /** Parked fetches of consumers: woken when the high watermark rises. */
   readonly #consumersWaiting = new Set<Wake>()
+  #consumedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: PartitionOptions) {
     this.topicId = options.topicId
@@ -234,6 +238,12 @@ export class Partition {
     }
   }
 
+  /** A consumer has got its answer. */
+  consumed(error: ErrorName, sizeInBytes: number, nowMs: number): void {
+    this.#consumedMs = nowMs
+    this.traffic.fetched(error, sizeInBytes)
+  }
+
   /** Does what the leader machine asks for. Call it after every input. */
   performLeader(leader: PartitionLeader): void {
     if (leader === this.#leader) this.#perform(leader)
@@ -351,8 +361,15 @@ export class Partition {
 
   #highWatermarkIs(highWatermark: number): void {
     this.#highWatermark = highWatermark
+    // The replicas in sync have it, so it would stay in memory for nobody.
+    if (!this.#hasConsumers()) this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
     wake(this.#consumersWaiting)
+  }
+
+  #hasConsumers(): boolean {
+    if (this.#consumersWaiting.size > 0) return true
+    return this.#options.clock.monotonicMs() - this.#consumedMs < consumerReturnsMs
   }
 
   #leave(error: ErrorName): void {

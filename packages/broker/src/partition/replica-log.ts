@@ -96,6 +96,11 @@ export class ReplicaLog {
     return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
   }
 
+  /** See PartitionLog. */
+  uncache(offset: number): void {
+    this.#log.uncache(offset)
+  }
+
   firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined {
     return this.#log.firstBatchAtOrAfterTimestamp(timestampMs)
   }

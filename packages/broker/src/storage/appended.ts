@@ -18,6 +18,7 @@ export class Appended {
    * it has left memory.
    */
   bytes: Uint8Array
+  readonly sizeInBytes: number
   isDurable = false
   /**
    * Number of the change that cut it off or deleted its log, so that the row is another batch's by
@@ -35,6 +36,7 @@ export class Appended {
     this.row = chunk.end - 1
     this.endOffset = chunk.lastOffset(this.row) + 1
     this.bytes = bytes
+    this.sizeInBytes = bytes.length
     chunk.remember(this.row, this)
   }
 

@@ -195,6 +195,17 @@ export class LogState {
     this.#cleanEndOffset = cleanEndOffset
   }
 
+  /** Durable batches that end at `offset` or before leave memory. */
+  uncache(offset: number): void {
+    const { index } = this
+    for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
+      const appended = index.appended(n)
+      // They leave in order: none before it is there either.
+      if (appended === undefined) return
+      if (appended.isDurable) appended.leaveMemory()
+    }
+  }
+
   /** Drops batches before the start that a commit has taken. */
   trim(): void {
     const { index, first } = this

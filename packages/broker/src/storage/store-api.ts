@@ -167,6 +167,8 @@ export interface PartitionLog {
    * the disk gives is not what was appended, and `io` when it gives nothing.
    */
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult
+  /** Nobody is expected to read before `offset` soon: what is durable of it leaves memory. */
+  uncache(offset: number): void
   /**
    * Cuts off every batch with a record at or after `toOffset`: the log then ends there, or before
    * when `toOffset` was inside a batch or a gap. At once for readers; resolves when it is durable.

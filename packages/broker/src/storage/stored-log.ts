@@ -128,6 +128,10 @@ export class StoredLog implements PartitionLog {
     return { chunks: this.#batchesAt(rows), sizeBytes, nextOffset }
   }
 
+  uncache(offset: number): void {
+    this.#state.uncache(offset)
+  }
+
   truncate(toOffset: number): Promise<void> {
     this.#refuse()
     const state = this.#state

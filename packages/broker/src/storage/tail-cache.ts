@@ -5,8 +5,9 @@ import type { Appended } from './appended.ts'
 import { Fifo } from './fifo.ts'
 
 /**
- * Always true: everything that is not durable is in it, whatever that takes; beyond that at most
- * `maxBytes`, the newest.
+ * Always true: everything that is not durable is in it, whatever that takes; beyond that only
+ * what is among the last `maxBytes` that were appended. Those that left early count for these too:
+ * else the others would stay for longer, and grow old enough to be costly garbage.
  */
 export class TailCache {
   readonly #maxBytes: number
@@ -17,13 +18,9 @@ export class TailCache {
     this.#maxBytes = maxBytes
   }
 
-  get bytes(): number {
-    return this.#bytes
-  }
-
   add(item: Appended): void {
     this.#items.push(item)
-    this.#bytes += item.bytes.length
+    this.#bytes += item.sizeInBytes
   }
 
   /** Lets go of the oldest. To be called when batches have become durable. */
@@ -33,7 +30,7 @@ export class TailCache {
       // Durability comes in order, so nothing behind it is durable either.
       if (oldest === undefined || !oldest.isDurable) return
       this.#items.shift()
-      this.#bytes -= oldest.bytes.length
+      this.#bytes -= oldest.sizeInBytes
       oldest.leaveMemory()
     }
   }
