@@ -19,6 +19,7 @@ import {
 import type { Appender } from '../storage/disk-room.ts'
 import type { DiskWatch } from '../storage/disk-watch.ts'
 import type { ReadResult } from '../storage/segment-store.ts'
+import { logIdOf } from './held-replicas.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
 import type { ReplicaLog } from './replica-log.ts'
 
@@ -62,6 +63,8 @@ export class Partition {
   readonly topicId: string
   readonly topicName: string
   readonly partitionIndex: number
+  /** See FollowedPartition. */
+  readonly key: string
   readonly log: ReplicaLog
   readonly traffic: TopicTraffic
   readonly #options: PartitionOptions
@@ -84,6 +87,7 @@ export class Partition {
     this.topicId = options.topicId
     this.topicName = options.topicName
     this.partitionIndex = options.partitionIndex
+    this.key = logIdOf(options)
     this.log = options.log
     this.traffic = options.traffic
     this.#options = options

@@ -2,7 +2,7 @@ import { InvariantError } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { type FetchPlan, FetchPlanner } from './fetch-planner.ts'
 
-const [a, b, c] = ['a', 'b', 'c'].map(topicId => ({ topicId, partitionIndex: 0 }))
+const [a, b, c] = ['a', 'b', 'c'].map(topicId => ({ topicId, partitionIndex: 0, key: topicId }))
 
 type Followed = NonNullable<typeof a>
 

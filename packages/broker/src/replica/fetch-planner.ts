@@ -8,6 +8,8 @@ import type { FollowerFetch } from './partition-follower.ts'
 export interface FollowedPartition {
   readonly topicId: string
   readonly partitionIndex: number
+  /** Both in one, made once: a string that is made anew is slow to look up. */
+  readonly key: string
 }
 
 export interface PlannedFetch extends FollowedPartition {
@@ -83,13 +85,12 @@ export class FetchPlanner {
   }
 
   state(partition: FollowedPartition): FetchState | undefined {
-    return this.#entries.get(keyOf(partition))?.state
+    return this.#entries.get(partition.key)?.state
   }
 
   /** Follows the partition in this leader epoch; it is busy until `ready`. */
-  add({ topicId, partitionIndex }: FollowedPartition, leaderEpoch: number): void {
-    const partition = { topicId, partitionIndex }
-    const key = keyOf(partition)
+  add(partition: FollowedPartition, leaderEpoch: number): void {
+    const { key } = partition
     this.#entries.delete(key)
     this.#entries.set(key, {
       partition,
@@ -101,7 +102,7 @@ export class FetchPlanner {
   }
 
   remove(partition: FollowedPartition): void {
-    this.#entries.delete(keyOf(partition))
+    this.#entries.delete(partition.key)
   }
 
   /**
@@ -109,7 +110,7 @@ export class FetchPlanner {
    * queue: partitions take turns when a response cannot hold what all of them miss.
    */
   ready(partition: FollowedPartition, fetch: FollowerFetch): void {
-    const key = keyOf(partition)
+    const { key } = partition
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.leaderEpoch !== fetch.currentLeaderEpoch) return
     entry.fetch = fetch
@@ -124,7 +125,7 @@ export class FetchPlanner {
    * because it is to catch up more slowly.
    */
   delayed(partition: FollowedPartition, nowMs: number, delayMs = this.#options.backoffMs): void {
-    const entry = this.#entries.get(keyOf(partition))
+    const entry = this.#entries.get(partition.key)
     if (entry === undefined) return
     entry.state = 'delayed'
     entry.atMs = nowMs + delayMs
@@ -161,8 +162,8 @@ export class FetchPlanner {
   completed(plan: FetchPlan): void {
     assert(plan === this.#inFlight, 'the plan in flight is completed')
     this.#inFlight = undefined
-    for (const { topicId, partitionIndex, fetch } of plan.partitions) {
-      const entry = this.#entries.get(keyOf({ topicId, partitionIndex }))
+    for (const { key, fetch } of plan.partitions) {
+      const entry = this.#entries.get(key)
       if (entry === undefined || entry.state !== 'fetching') continue
       if (entry.leaderEpoch !== fetch.currentLeaderEpoch) continue
       entry.state = 'busy'
@@ -197,16 +198,12 @@ export class FetchPlanner {
 }
 
 function planned({ partition, fetch }: Entry): PlannedFetch {
-  const { topicId, partitionIndex } = partition
+  const { topicId, partitionIndex, key } = partition
   const known = present(fetch, 'a partition that is fetched knows what to ask')
-  return { topicId, partitionIndex, fetch: known }
+  return { topicId, partitionIndex, key, fetch: known }
 }
 
 function earlier(a: number | undefined, b: number | undefined): number | undefined {
   if (a === undefined || b === undefined) return a ?? b
   return Math.min(a, b)
-}
-
-function keyOf({ topicId, partitionIndex }: FollowedPartition): string {
-  return `${partitionIndex} ${topicId}`
 }

@@ -12,6 +12,7 @@ import {
   noSession,
   type PartitionAnswer,
   type SessionPartition,
+  sessionKey,
 } from './fetch-session.ts'
 
 export interface SessionRequest {
@@ -239,7 +240,7 @@ class WholeFetch implements FetchContext {
     const session = this.#open(nowMs)
     const included: number[] = []
     for (let i = 0; i < answers.length; i++) {
-      session?.tell(this.partitions[i] as FetchPartition, answers[i] as PartitionAnswer)
+      session?.tell(sessionKey(this.partitions[i] as FetchPartition), answers[i] as PartitionAnswer)
       included.push(i)
     }
     return { error: 'NONE', sessionId: session?.id ?? noSession, included }
@@ -250,6 +251,7 @@ class WholeFetch implements FetchContext {
 class SessionFetch implements FetchContext {
   readonly error = 'NONE'
   readonly partitions: readonly FetchPartition[]
+  readonly #keys: readonly string[]
   readonly #session: FetchSession
   /** Another one when the response is due means that the request was sent twice. */
   readonly #epoch: number
@@ -258,6 +260,7 @@ class SessionFetch implements FetchContext {
     this.#session = session
     this.#epoch = session.epoch
     this.partitions = session.requests()
+    this.#keys = session.keys()
   }
 
   respond(answers: readonly PartitionAnswer[]): FetchAnswer {
@@ -268,8 +271,8 @@ class SessionFetch implements FetchContext {
     }
     const included: number[] = []
     for (let i = 0; i < answers.length; i++) {
-      const partition = this.partitions[i] as FetchPartition
-      if (this.#session.tell(partition, answers[i] as PartitionAnswer)) included.push(i)
+      const key = this.#keys[i] as string
+      if (this.#session.tell(key, answers[i] as PartitionAnswer)) included.push(i)
     }
     return { error: 'NONE', sessionId, included }
   }

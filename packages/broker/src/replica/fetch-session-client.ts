@@ -2,25 +2,16 @@
 // since the last one that the leader has answered.
 
 import type { ErrorName } from '@klamm/protocol/errors'
+import type { FollowedPartition, PlannedFetch } from './fetch-planner.ts'
 import { initialEpoch, nextSessionEpoch, noSession } from './fetch-session.ts'
 import type { FollowerFetch } from './partition-follower.ts'
-
-export interface TopicIdPartition {
-  readonly topicId: string
-  readonly partitionIndex: number
-}
-
-export interface SessionFetch {
-  readonly partition: TopicIdPartition
-  readonly fetch: FollowerFetch
-}
 
 /** What to send: with a full request all partitions, with an incremental one the changed ones. */
 export interface SessionFetchRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
-  readonly partitions: readonly SessionFetch[]
-  readonly forgotten: readonly TopicIdPartition[]
+  readonly partitions: readonly PlannedFetch[]
+  readonly forgotten: readonly FollowedPartition[]
 }
 
 /**
@@ -33,27 +24,27 @@ export class FetchSessionClient {
   #sessionId = noSession
   #sessionEpoch = initialEpoch
   /** What the leader's session has, if it has one. */
-  #known = new Map<string, SessionFetch>()
+  #known = new Map<string, PlannedFetch>()
 
   get sessionId(): number {
     return this.#sessionId
   }
 
   /** The request that asks for these partitions and no others. */
-  request(wanted: readonly SessionFetch[]): SessionFetchRequest {
+  request(wanted: readonly PlannedFetch[]): SessionFetchRequest {
     const isFull = this.#sessionEpoch === initialEpoch
-    const next = new Map<string, SessionFetch>()
-    const changed: SessionFetch[] = []
+    const next = new Map<string, PlannedFetch>()
+    const changed: PlannedFetch[] = []
     for (const item of wanted) {
-      const key = `${item.partition.partitionIndex} ${item.partition.topicId}`
+      const { key } = item
       next.set(key, item)
       const known = this.#known.get(key)
       if (known === undefined || !sameFetch(known.fetch, item.fetch)) changed.push(item)
     }
-    const forgotten: TopicIdPartition[] = []
+    const forgotten: FollowedPartition[] = []
     if (!isFull) {
-      for (const [key, { partition }] of this.#known) {
-        if (!next.has(key)) forgotten.push(partition)
+      for (const partition of this.#known.values()) {
+        if (!next.has(partition.key)) forgotten.push(partition)
       }
     }
     this.#known = next

@@ -1,9 +1,10 @@
 import { type Random, seededRandom } from '@klamm/base'
 import { seededTest } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
+import type { PlannedFetch } from './fetch-planner.ts'
 import { type FetchPartition, nextSessionEpoch, type PartitionAnswer } from './fetch-session.ts'
 import { FetchSessionCache, type SessionRequest } from './fetch-session-cache.ts'
-import { FetchSessionClient, type SessionFetch } from './fetch-session-client.ts'
+import { FetchSessionClient } from './fetch-session-client.ts'
 
 function cache(maxSlots = 10, random: Random = seededRandom(1)): FetchSessionCache {
   return new FetchSessionCache({ maxSlots, maxPartitions: 10, evictionMs: 100, random })
@@ -240,7 +241,7 @@ seededTest('asking and answering sides agree, whatever is lost', 30, random => {
       ask({
         ...sent,
         isFollower: true,
-        partitions: sent.partitions.map(({ partition: { topicId }, fetch }) =>
+        partitions: sent.partitions.map(({ topicId, fetch }) =>
           partition(topicId, fetch.fetchOffset),
         ),
         forgotten: sent.forgotten.map(({ topicId }) => partition(topicId)),
@@ -249,7 +250,7 @@ seededTest('asking and answering sides agree, whatever is lost', 30, random => {
     )
     if (context.error === 'NONE') {
       const read = context.partitions.map(each => `${each.topicId}${each.fetchOffset}`)
-      const asked = wanted.map(each => `${each.partition.topicId}${each.fetch.fetchOffset}`)
+      const asked = wanted.map(each => `${each.topicId}${each.fetch.fetchOffset}`)
       expect(read.sort()).toEqual(asked.sort())
     }
     const answers = context.partitions.map(() => ({ ...quiet, sizeInBytes: random.below(2) }))
@@ -261,9 +262,11 @@ seededTest('asking and answering sides agree, whatever is lost', 30, random => {
   }
 })
 
-function fetchOf(topicId: string, fetchOffset: number): SessionFetch {
+function fetchOf(topicId: string, fetchOffset: number): PlannedFetch {
   return {
-    partition: { topicId, partitionIndex: 0 },
+    topicId,
+    partitionIndex: 0,
+    key: topicId,
     fetch: { fetchOffset, lastFetchedEpoch: 0, currentLeaderEpoch: 1, logStartOffset: 0 },
   }
 }
@@ -281,7 +284,7 @@ test('what has not changed is not sent again', () => {
     forgotten: [],
   })
   client.answered('NONE', 99)
-  expect(client.request([a, c])).toMatchObject({ partitions: [], forgotten: [b.partition] })
+  expect(client.request([a, c])).toMatchObject({ partitions: [], forgotten: [{ topicId: 'b' }] })
 })
 
 test('a client without a session sends everything each time', () => {

@@ -154,9 +154,13 @@ export class FetchSession {
     return requests
   }
 
-  /** Whether the response has to tell this; see `CachedPartition`. */
-  tell(partition: FetchPartition, answer: PartitionAnswer): boolean {
-    const key = sessionKey(partition)
+  /** Of `requests`, in the same order. */
+  keys(): string[] {
+    return [...this.#partitions.keys()]
+  }
+
+  /** Whether the response has to tell this of the partition; see `CachedPartition`. */
+  tell(key: string, answer: PartitionAnswer): boolean {
     const cached = this.#partitions.get(key)
     // Forgotten by a later request while this one was waiting.
     if (cached === undefined) return true

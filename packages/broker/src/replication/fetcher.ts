@@ -17,6 +17,7 @@ import {
 import { noRoomBytes, replicaFetchMaxBytes, replicaFetchMaxBytesPerPartition } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { CopyThrottle } from '../partition/fetch-reader.ts'
+import { logIdOf } from '../partition/held-replicas.ts'
 import type { Partition } from '../partition/partition.ts'
 import {
   type FetchedPartition,
@@ -101,7 +102,7 @@ export class Fetcher implements AsyncDisposable {
   }
 
   add(partition: Partition, leaderEpoch: number): void {
-    this.#partitions.set(keyOf(partition), partition)
+    this.#partitions.set(partition.key, partition)
     this.#planner.add(partition, leaderEpoch)
     // Who led until now may have a tail that is still being flushed: it asks when that is done.
     partition.whenDurable(partition.log.logEndOffset, () => this.#ready(partition))
@@ -114,7 +115,7 @@ export class Fetcher implements AsyncDisposable {
 
   /** Whether it was asked for until now. */
   remove(partition: Partition): boolean {
-    const wasHere = this.#partitions.delete(keyOf(partition))
+    const wasHere = this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
     // The others may have waited for it.
     this.#news.ring()
@@ -130,14 +131,14 @@ export class Fetcher implements AsyncDisposable {
   /** The partition may be asked for again. */
   #ready(partition: Partition): void {
     const fetch = partition.follower?.nextFetch()
-    if (fetch === undefined || this.#partitions.get(keyOf(partition)) !== partition) return
+    if (fetch === undefined || this.#partitions.get(partition.key) !== partition) return
     this.#planner.ready(partition, fetch)
     const { throttle, brokerId, clock } = this.#options
     const heldUpMs = throttle.waitMs(partition, brokerId)
     if (heldUpMs > 0) this.#planner.delayed(partition, clock.monotonicMs(), heldUpMs)
     this.#news.ring()
     if (heldUpMs > 0) return
-    if (this.#underWay?.has(keyOf(partition)) === false) this.#callBack()
+    if (this.#underWay?.has(partition.key) === false) this.#callBack()
   }
 
   /**
@@ -184,10 +185,9 @@ export class Fetcher implements AsyncDisposable {
 
   async #fetch(plan: FetchPlan, signal: AbortSignal): Promise<void> {
     const { clock, channel, log } = this.#options
-    const request = this.#session.request(
-      plan.partitions.map(planned => ({ partition: planned, fetch: planned.fetch })),
-    )
-    const planned = new Map(plan.partitions.map(each => [keyOf(each), each]))
+    const request = this.#session.request(plan.partitions)
+    const planned = new Map<string, PlannedFetch>()
+    for (const each of plan.partitions) planned.set(each.key, each)
     if (request.partitions.length > 0) this.#lastNewsMs = clock.monotonicMs()
     const maxWaitMs = wantedWaitMs(planned.size, clock.monotonicMs() - this.#lastNewsMs)
     let response: FetchResponse
@@ -226,7 +226,7 @@ export class Fetcher implements AsyncDisposable {
     maxWaitMs: number,
   ) {
     const { brokerId, brokerEpoch, hasRoom } = this.#options
-    const asked = Map.groupBy(request.partitions, ({ partition }) => partition.topicId)
+    const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
     return {
       clusterId: null,
@@ -242,8 +242,8 @@ export class Fetcher implements AsyncDisposable {
       topics: [...asked].map(([topicId, list]) => ({
         topic: '',
         topicId,
-        partitions: list.map(({ partition, fetch }) => ({
-          partition: partition.partitionIndex,
+        partitions: list.map(({ partitionIndex, fetch }) => ({
+          partition: partitionIndex,
           currentLeaderEpoch: fetch.currentLeaderEpoch,
           fetchOffset: fetch.fetchOffset,
           lastFetchedEpoch: fetch.lastFetchedEpoch,
@@ -269,21 +269,20 @@ export class Fetcher implements AsyncDisposable {
   ): void {
     for (const { topicId, partitions } of response.responses) {
       for (const answer of partitions) {
-        const key = keyOf({ topicId, partitionIndex: answer.partitionIndex })
-        const partition = this.#partitions.get(key)
-        const asked = planned.get(key)
+        const asked = planned.get(logIdOf({ topicId, partitionIndex: answer.partitionIndex }))
+        const partition = asked && this.#partitions.get(asked.key)
         if (partition?.follower === undefined || asked === undefined) continue
-        planned.delete(key)
+        planned.delete(asked.key)
         this.#apply(partition, partition.follower, asked, answer)
       }
     }
     // An incremental answer leaves out what has no news. Else the leader owes an answer for each:
     // ask again after the back-off.
-    for (const [key, asked] of planned) {
-      const partition = this.#partitions.get(key)
+    for (const asked of planned.values()) {
+      const partition = this.#partitions.get(asked.key)
       if (partition === undefined) continue
       if (isIncremental) this.#ready(partition)
-      else this.#delay(asked)
+      else this.#delay(partition)
     }
   }
 
@@ -324,7 +323,7 @@ export class Fetcher implements AsyncDisposable {
   ): Promise<void> {
     try {
       await done
-      const isHere = this.#partitions.get(keyOf(partition)) === partition
+      const isHere = this.#partitions.get(partition.key) === partition
       if (this.#scope.signal.aborted || !isHere) return
       if (hadRecords && this.#options.onRecords?.(partition) === true) return
       this.#ready(partition)
@@ -342,7 +341,7 @@ export class Fetcher implements AsyncDisposable {
     this.remove(partition)
   }
 
-  #delay(partition: { readonly topicId: string; readonly partitionIndex: number }): void {
+  #delay(partition: Partition): void {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
@@ -358,10 +357,6 @@ export class Fetcher implements AsyncDisposable {
 }
 
 const noBytes = new Uint8Array(0)
-
-function keyOf(partition: { readonly topicId: string; readonly partitionIndex: number }): string {
-  return `${partition.topicId}-${partition.partitionIndex}`
-}
 
 function isPeersFault(error: unknown): boolean {
   return (
