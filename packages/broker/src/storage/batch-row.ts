@@ -85,31 +85,34 @@ const checkedFrom = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
-  if (crc32c(checkedPart(bytes, 0, expected, where)) !== expected.crc)
-    throw damaged(expected, where)
+  const crc = crc32c(checkedPart(bytes, expected, where))
+  if (crc !== expected.crc) throw damagedBatch(expected, where)
 }
 
-/** The same for what the crc does not cover, of a batch in a value. Returns what it does cover. */
-export function checkedPart(
-  value: Uint8Array,
-  at: number,
-  expected: ExpectedBatch,
-  where: string,
-): Uint8Array {
-  const { baseOffset, leaderEpoch, size, crc } = expected
+/** The same for what the crc does not cover. Returns what it does cover. */
+export function checkedPart(bytes: Uint8Array, expected: ExpectedBatch, where: string): Uint8Array {
+  const { leaderEpoch, size } = expected
   const isSame =
-    at + size <= value.length &&
+    bytes.length === size &&
     size >= batchHeaderBytes &&
-    int32At(value, at + batchField.baseOffset) === Math.floor(baseOffset / 0x1_0000_0000) &&
-    int32At(value, at + batchField.baseOffset + 4) === (baseOffset | 0) &&
-    int32At(value, at + batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
-    int32At(value, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
-    value[at + batchField.magic] === currentMagic &&
-    int32At(value, at + batchField.crc) >>> 0 === crc
-  if (!isSame) throw damaged(expected, where)
-  return value.subarray(at + checkedFrom, at + size)
+    carries(bytes, expected) &&
+    int32At(bytes, batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
+    int32At(bytes, batchField.partitionLeaderEpoch) === leaderEpoch &&
+    bytes[batchField.magic] === currentMagic
+  if (!isSame) throw damagedBatch(expected, where)
+  return bytes.subarray(checkedFrom)
 }
 
-function damaged({ baseOffset }: ExpectedBatch, where: string): StorageError {
+/** Whether the header of the batch has this offset and this checksum. */
+export function carries(
+  batch: Uint8Array,
+  { baseOffset, crc }: Pick<ExpectedBatch, 'baseOffset' | 'crc'>,
+): boolean {
+  const high = int32At(batch, batchField.baseOffset)
+  const low = int32At(batch, batchField.baseOffset + 4) >>> 0
+  return high * 0x1_0000_0000 + low === baseOffset && int32At(batch, batchField.crc) >>> 0 === crc
+}
+
+export function damagedBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {
   return new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is damaged`)
 }

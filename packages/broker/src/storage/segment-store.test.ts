@@ -118,6 +118,20 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(chunk?.buffer.byteLength).toBeLessThan(1000)
   })
 
+  test('what nobody will read leaves memory, as far as it is durable', async () => {
+    const log = (await open()).log('t-0')
+    const large = (baseOffset: number) => append(log, { baseOffset, count: 2, sizeBytes: 20_000 })
+    const batches = [large(0), large(2)]
+    await log.whenDurable(4)
+    batches.push(large(4))
+    const cached = () => log.read(0, 1e6, 6, false).chunks.map((chunk, i) => chunk === batches[i])
+    log.uncache(3)
+    expect(cached()).toEqual([false, true, true])
+    log.uncache(6)
+    expect(cached()).toEqual([false, false, true])
+    expect(log.read(0, 1e6, 6, false).chunks).toEqual(batches)
+  })
+
   test('a truncation cuts whole batches off and is seen at once', async () => {
     const log = (await open()).log('t-0')
     for (const baseOffset of [0, 10, 20]) append(log, { baseOffset, count: 10 })

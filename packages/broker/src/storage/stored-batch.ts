@@ -2,7 +2,7 @@
 
 import { crcSeries } from '@klamm/protocol'
 import type { BatchIndex } from './batch-index.ts'
-import { checkedPart, verifyBatch } from './batch-row.ts'
+import { checkedPart, damagedBatch, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
 import { uninitialized } from './uninitialized.ts'
 
@@ -18,25 +18,27 @@ export function storedBatches(
 ): Uint8Array[] {
   let storedBytes = 0
   for (const n of rows) if (index.appended(n) === undefined) storedBytes += index.sizeOf(n)
-  const copies = new Copies(storedBytes)
+  const memory = storedBytes === 0 ? noBytes : uninitialized(storedBytes)
+  const { buffer } = memory
   const series = crcSeries(storedBytes)
-  // Small batches that follow each other mostly share a value.
-  let sequence = -1
-  let value = noBytes
-  const batches = rows.map(n => {
+  let [copiedBytes, checkedBytes] = [0, 0]
+  const batches = rows.map((n, i) => {
     const appended = index.appended(n)
     if (appended !== undefined) return appended.bytes
-    if (index.sequence(n) !== sequence) {
-      copies.make(value)
-      sequence = index.sequence(n)
-      value = segments.peek(index.segmentId(n), sequence, where)
+    if (checkedBytes === copiedBytes) {
+      const value = segments.peek(index.segmentId(n), index.sequence(n), where)
+      const [from, to] = [index.offsetInValue(n), endOfRun(index, rows, i)]
+      if (to > value.length) throw damagedBatch(index.expected(n), where)
+      memory.set(to - from === value.length ? value : value.subarray(from, to), copiedBytes)
+      copiedBytes += to - from
     }
-    const at = index.offsetInValue(n)
+    // The copy is what is handed out, and the processor still has it at hand.
     const expected = index.expected(n)
-    series.add(checkedPart(value, at, expected, where), expected.crc)
-    return copies.add(value, at, expected.size)
+    const batch = new Uint8Array(buffer, checkedBytes, expected.size)
+    series.add(checkedPart(batch, expected, where), expected.crc)
+    checkedBytes += expected.size
+    return batch
   })
-  copies.make(value)
   if (!series.end()) {
     // Which one it is.
     for (const [i, n] of rows.entries()) {
@@ -48,35 +50,15 @@ export function storedBatches(
 
 const noBytes: Uint8Array = new Uint8Array(0)
 
-/** Copies of parts of values, side by side. Parts that follow each other are copied in one go. */
-class Copies {
-  readonly #memory: Uint8Array
-  /** Of `#memory`, which takes its time to say so. */
-  readonly #buffer: ArrayBufferLike
-  #filled = 0
-  /** What is still to be copied of the present value. */
-  #from = 0
-  #to = 0
-
-  constructor(byteLength: number) {
-    this.#memory = byteLength === 0 ? noBytes : uninitialized(byteLength)
-    this.#buffer = this.#memory.buffer
+/** Where in their value those end that lie in one piece from `rows[first]` on. */
+function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
+  const sequence = index.sequence(rows[first] as number)
+  let end = index.offsetInValue(rows[first] as number)
+  for (let i = first; i < rows.length; i++) {
+    const n = rows[i] as number
+    const follows = index.sequence(n) === sequence && index.offsetInValue(n) === end
+    if (!follows || index.appended(n) !== undefined) break
+    end += index.sizeOf(n)
   }
-
-  /** Where the part will be once `make` was called with this value. */
-  add(value: Uint8Array, at: number, byteLength: number): Uint8Array {
-    if (at !== this.#to) {
-      this.make(value)
-      this.#from = at
-    }
-    this.#to = at + byteLength
-    return new Uint8Array(this.#buffer, this.#filled + at - this.#from, byteLength)
-  }
-
-  make(value: Uint8Array): void {
-    if (this.#from === this.#to) return
-    this.#memory.set(value.subarray(this.#from, this.#to), this.#filled)
-    this.#filled += this.#to - this.#from
-    this.#from = this.#to
-  }
+  return end
 }

@@ -1,11 +1,12 @@
 // A PartitionLog on the segment store. Holds the present incarnation of the log and passes changes
 // on to the queue; what is not in memory is read from the segments and checked.
 
-import { assert, int32At } from '@klamm/base'
+import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
-import { batchField, batchHeaderBytes } from '@klamm/protocol'
+import { batchHeaderBytes } from '@klamm/protocol'
 import { Appended } from './appended.ts'
 import { BatchIndex } from './batch-index.ts'
+import { carries } from './batch-row.ts'
 import type { CommitQueue } from './commit-queue.ts'
 import type { LogState, Range } from './log-state.ts'
 import type { Segments } from './segments.ts'
@@ -367,11 +368,4 @@ function headersOf({ index, remembered }: LogState, baseOffsets: readonly number
     headers.appendCopy(source, source.holding(offset))
   }
   return headers
-}
-
-/** Whether the bytes are those of the header: all that would be found out only after a restart. */
-function carries(batch: Uint8Array, { baseOffset, crc }: StoredBatchHeader): boolean {
-  const high = int32At(batch, batchField.baseOffset)
-  const low = int32At(batch, batchField.baseOffset + 4) >>> 0
-  return high * 0x1_0000_0000 + low === baseOffset && int32At(batch, batchField.crc) >>> 0 === crc
 }
