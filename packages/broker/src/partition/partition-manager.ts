@@ -4,7 +4,7 @@
 import type { Clock, Logger, StorageError, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { brokerValue } from '../config/effective.ts'
-import { numberOf, topicConfig } from '../config/topic-config.ts'
+import { numberOf, type TopicConfig, topicConfig } from '../config/topic-config.ts'
 import {
   brokerLayers,
   changesBetween,
@@ -50,6 +50,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #all: readonly Partition[] | undefined
   readonly #held: HeldReplicas
   readonly #traffics = new TopicTraffics()
+  /** By the name of the topic, for all of its partitions; as `#image` has them. */
+  readonly #configs = new Map<string, TopicConfig>()
   #image: MetadataImage | undefined
   #brokers: BrokersView = { brokerEpoch: -1, eligible: new Map() }
   #isRegistered = false
@@ -113,6 +115,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     this.#isReplaced = false
     const changes = this.#changesSinceLast(latest)
     this.#image = latest.after
+    this.#configs.clear()
     const isFirst = !this.#isRegistered
     this.#isRegistered = true
     if (isFirst) this.#holdLost(changes)
@@ -319,10 +322,13 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     for (const partition of this) partition.configChanged(this.#configOf(partition.topicName))
   }
 
-  #configOf(topicName: string) {
-    const image = this.#image
-    const layers = this.#layers()
-    return topicConfig(image?.configs.of('topic', topicName) ?? new Map(), layers)
+  #configOf(topicName: string): TopicConfig {
+    const known = this.#configs.get(topicName)
+    if (known !== undefined) return known
+    const own = this.#image?.configs.of('topic', topicName) ?? new Map()
+    const config = topicConfig(own, this.#layers())
+    this.#configs.set(topicName, config)
+    return config
   }
 
   #layers() {
