@@ -428,3 +428,37 @@ test('a follower that is held up gets its records as soon as it may', async () =
   expect(fetch.answer?.chunks).toHaveLength(1)
   expect(copied).toHaveBeenCalledExactlyOnceWith(partition, 2, fetch.answer?.sizeInBytes)
 })
+
+test('a follower that has yet to hear of a deletion does not wait long', async () => {
+  const replica = await committed(2)
+  const { partition, clock } = replica
+  partition.startAt(partition.leader!, 1)
+  const fetch = reading(replica, { follower, fetchOffset: 2, maxWaitMs: 3_000 })
+  await settled()
+  clock.advance(500)
+  await settled()
+  expect(fetch.answer?.logStartOffset).toBe(1)
+})
+
+test('what is committed stays in memory only while consumers wait, or have just been here', async () => {
+  const replica = await leading()
+  const { log } = replica.partition
+  const nextStays = async (): Promise<boolean> => {
+    const offset = log.logEndOffset
+    const read = () => log.read(offset, 1, offset + 1, true).chunks[0]
+    produce(replica)
+    await settled()
+    const cached = read()
+    expect(read()).toBe(cached)
+    await followerFetches(replica, offset + 1)
+    expect(read()).toEqual(cached)
+    return read() === cached
+  }
+  expect(await nextStays()).toBe(false)
+  reading(replica, { fetchOffset: 1 })
+  expect(await nextStays()).toBe(true)
+  replica.clock.advance(4_999)
+  expect(await nextStays()).toBe(true)
+  replica.clock.advance(1)
+  expect(await nextStays()).toBe(false)
+})

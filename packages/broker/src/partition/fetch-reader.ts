@@ -9,6 +9,7 @@ import {
   type FetchPartition,
   grantedWaitMs,
   type Isolation,
+  isAtRest,
   preferredReadReplica,
   ReadPlan,
   type ReadPlanOptions,
@@ -126,7 +127,9 @@ export class FetchReader {
     const any = this.#readings[0]?.located.partition
     if (follower === undefined || any === undefined) return maxWaitMs
     if (maxWaitMs <= usualWaitMs) return maxWaitMs
-    if (!this.#readings.every(reading => isAtRest(reading, follower))) return usualWaitMs
+    for (const { request, located } of this.#readings) {
+      if (!isAtRest(located.partition?.leader, follower, request.logStartOffset)) return usualWaitMs
+    }
     return Math.min(maxWaitMs, grantedWaitMs(any.replicaLagTimeMaxMs))
   }
 
@@ -322,14 +325,6 @@ export class FetchReader {
       }
     })
   }
-}
-
-/** Nothing is under way that the follower would only hear of, or tell, by asking again. */
-function isAtRest({ request, located }: Reading, { replicaId, hasRoom }: FollowerId): boolean {
-  const leader = located.partition?.leader
-  if (!hasRoom || leader?.partition.isr.includes(replicaId) !== true) return false
-  const { highWatermark, logEndOffset, logStartOffset } = leader
-  return highWatermark === logEndOffset && request.logStartOffset >= logStartOffset
 }
 
 function isOutOfRange({ error }: FetchedData): boolean {

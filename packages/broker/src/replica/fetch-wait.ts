@@ -1,17 +1,32 @@
 // How long a follower's fetch waits at its leader for news. Records end the wait at once; but a
 // request that ends without any has passed over all of its partitions, on both sides, for nothing.
 
+import type { PartitionLeader } from './partition-leader.ts'
+
 /** What wakes no fetch is heard so much later: a high watermark, a chance to join the ISR. */
 export const usualWaitMs = 500
 const longestWaitMs = 3_000
 
-/** To pass over fewer than these costs no more than the request itself. */
+/** An estimate of how many it takes for the passing to cost more than the request itself. */
 const manyPartitions = 50
 
 /** What a follower asks for that has had no news of these partitions for `quietMs`. */
 export function wantedWaitMs(partitionCount: number, quietMs: number): number {
   if (partitionCount < manyPartitions) return usualWaitMs
   return Math.min(Math.max(usualWaitMs, Math.floor(quietMs)), longestWaitMs)
+}
+
+/**
+ * Nothing is under way that the follower would only hear of, or tell, by asking again. Its log
+ * begins at `followersStart`; without a `leader` this broker does not lead.
+ */
+export function isAtRest(
+  leader: PartitionLeader | undefined,
+  { replicaId, hasRoom }: { readonly replicaId: number; readonly hasRoom: boolean },
+  followersStart: number,
+): boolean {
+  if (!hasRoom || leader?.partition.isr.includes(replicaId) !== true) return false
+  return leader.highWatermark === leader.logEndOffset && followersStart >= leader.logStartOffset
 }
 
 /**

@@ -143,3 +143,19 @@ test('voters that have just met are called again for a while, others only once',
   await expect(echo(network, 2, 'hello')).rejects.toThrow('nobody listens')
   expect({ nowMs, calls }).toEqual({ nowMs: 200, calls: 42 })
 })
+
+test('a voter that greets before its broker is there is called again', async () => {
+  const two = await broker(2)
+  two.network.standing = 'waiting'
+  let pauses = 0
+  const sleep = async (): Promise<void> => {
+    if (++pauses === 3) two.network.standing = 'started'
+  }
+  const { network } = await broker(1, {
+    contacts: new Map([[2, two.address]]),
+    clock: { ...nodeClock, monotonicMs: () => 0, sleep },
+  })
+  network.expectOthers()
+  expect(await echo(network, 2, 'hello')).toBe('hello')
+  expect(pauses).toBe(3)
+})

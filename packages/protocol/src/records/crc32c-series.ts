@@ -15,7 +15,7 @@ export interface CrcSeries {
   end(): boolean
 }
 
-/** For less the end of a series costs more than it saves. */
+/** An estimate of when a series saves more than its end costs. */
 const worthDividingBytes = 32 * 1024
 
 let opened: { readonly series: DividedSeries | undefined } | undefined
