@@ -177,3 +177,6 @@ function notices(files: readonly string[]): string {
   })
   return texts.sort().join(`\n${'-'.repeat(80)}\n\n`)
 }
+
+// `node scripts/release.ts DIRECTORY` installs it there, and prints the path of the command.
+if (import.meta.main) console.log(await installRelease(process.argv[2] ?? releases))

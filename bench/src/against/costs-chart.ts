@@ -2,12 +2,13 @@
 // of partitions, brokers and connections: small charts side by side, a line for each system.
 
 import { init } from 'echarts'
+import type { MetricName } from './metrics.ts'
 import type { Summary } from './report.ts'
 
 interface Panel {
   readonly of: string
-  /** How much of it, and the row with that. */
-  readonly points: readonly (readonly [string, string])[]
+  /** How much of it, the row with that, and its number if that is not `CPU s/GB`. */
+  readonly points: readonly (readonly [string, string, MetricName?])[]
 }
 
 const panels: readonly Panel[] = [
@@ -37,14 +38,14 @@ const panels: readonly Panel[] = [
   {
     of: 'idle connections',
     points: [
-      ['0', 'produce-1k'],
+      ['0', 'idle-connections', 'CPU s/GB without'],
       ['1,000', 'idle-connections'],
     ],
   },
   {
     of: 'idle partitions',
     points: [
-      ['0', 'produce-1k'],
+      ['0', 'idle-partitions', 'CPU s/GB without'],
       ['2,000', 'idle-partitions'],
     ],
   },
@@ -54,12 +55,9 @@ const colors = ['#2a7f62', '#8a8f98']
 
 /** Undefined when no panel has two points. */
 export function costsChart(summaries: readonly Summary[], other: string): string | undefined {
-  const costs = new Map(
-    summaries.filter(({ metric }) => metric === 'CPU s/GB').map(each => [each.row, each]),
-  )
   const drawn = panels.flatMap(({ of, points: rows }) => {
-    const points = rows.flatMap(([at, row]) => {
-      const cost = costs.get(row)
+    const points = rows.flatMap(([at, row, metric = 'CPU s/GB']) => {
+      const cost = summaries.find(each => each.row === row && each.metric === metric)
       return cost === undefined ? [] : [{ at, cost }]
     })
     return points.length < 2 ? [] : [{ of, points }]

@@ -15,10 +15,10 @@ type Idle = (cluster: RunningCluster) => Promise<() => Promise<void>>
 
 const [idlePartitions, idleConnections] = [2_000, 1_000]
 
-/** While one producer goes on, so often it is idle and not, in turns, for so long each time. */
-const [turns, turnMs] = [3, 4_000]
-/** By then the code of the producer is compiled, on both sides. */
-const warmUpMs = 6_000
+/** While one producer goes on it is there and not, in turns of so long, until the time is up. */
+const [turnMs, allTurnsMs] = [3_000, 45_000]
+/** By then most of the code of the producer is compiled. */
+const warmUpMs = 10_000
 /** What has just come or gone is not idle yet: brokers still work on it. */
 const settleMs = 2_000
 
@@ -31,27 +31,39 @@ export async function speedBeside(
   const topic = `steady-${process.hrtime.bigint()}`
   await createTopic(cluster, topic, options.partitions)
   await using producer = new SteadyProducer(cluster, topic, options)
+  const turn = async (): Promise<Measurement> => {
+    await deleteRecords(cluster, topic, options.partitions)
+    await pause(settleMs)
+    return producer.speed(turnMs)
+  }
   await producer.speed(warmUpMs)
-  const alone = [await producer.speed(turnMs)]
+  const alone = [await turn()]
   const beside: Measurement[] = []
-  for (let turn = 0; turn < turns; turn++) {
+  for (const endMs = performance.now() + allTurnsMs; performance.now() < endMs; ) {
     const end = await begin(cluster)
-    await pause(settleMs)
-    beside.push(await producer.speed(turnMs))
+    beside.push(await turn())
     await end()
-    await pause(settleMs)
-    alone.push(await producer.speed(turnMs))
+    alone.push(await turn())
   }
-  const kept = beside.map((measured, turn) => {
-    const [before, after] = alone.slice(turn, turn + 2)
-    return (200 * speedOf(measured)) / (speedOf(before) + speedOf(after))
+  const kept = beside.map((measured, i) => {
+    return (200 * speedOf(measured)) / (speedOf(alone[i]) + speedOf(alone[i + 1]))
   })
-  const cpuSeconds = beside.map(measured => measured['CPU s/GB'] ?? Number.NaN)
   return {
-    'MB/s': spreadOf(beside.map(speedOf)).median,
     '% of speed': spreadOf(kept).median,
-    'CPU s/GB': spreadOf(cpuSeconds).median,
+    'CPU s/GB': costOf(beside),
+    'CPU s/GB without': costOf(alone),
   }
+}
+
+/** What a page cache costs that only grows comes and goes, and is more than what is looked for. */
+async function deleteRecords(cluster: RunningCluster, topic: string, count: number): Promise<void> {
+  await using admin = new Kafka({ brokers: cluster.bootstrapServers }).admin()
+  const all = Array.from({ length: count }, (_, partition) => ({ partition, offset: -1 }))
+  await admin.deleteTopicRecords({ topic, partitions: all }, patiently)
+}
+
+function costOf(turns: readonly Measurement[]): number {
+  return spreadOf(turns.map(measured => measured['CPU s/GB'] ?? Number.NaN)).median
 }
 
 function speedOf(measured: Measurement | undefined): number {

@@ -11,8 +11,6 @@
 import { writeFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
 import { parseArgs } from 'node:util'
-import { chartOf } from './chart.ts'
-import { costsChart } from './costs-chart.ts'
 import { summariesOf, summaryTable } from './report.ts'
 import { resultsPage, thisMachine } from './results-page.ts'
 import { refusal, rows } from './rows.ts'
@@ -69,6 +67,9 @@ console.log(`\n${versions.join(', ')}\n\n${summaryTable(summaries, other.name)}`
 if (values.json !== undefined) {
   await writeFile(values.json, JSON.stringify({ versions, summaries }, undefined, 2))
 }
+// Not before: the more memory this process has, the longer it takes to start another.
+const { chartOf } = await import('./chart.ts')
+const { costsChart } = await import('./costs-chart.ts')
 if (values.chart !== undefined) await writeFile(values.chart, chartOf(summaries, other.name))
 const costs = values.costs === undefined ? undefined : costsChart(summaries, other.name)
 if (values.costs !== undefined && costs !== undefined) await writeFile(values.costs, costs)

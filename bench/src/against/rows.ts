@@ -5,13 +5,23 @@ import { connections, partitions, speedBeside } from './idle.ts'
 import type { Measurement } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
 import type { Shape, System } from './systems/system.ts'
-import { catchUp, latencyAlone, type ProduceOptions, produce, tail } from './throughput.ts'
+import {
+  catchUp,
+  latencyAlone,
+  type ProduceOptions,
+  produce,
+  produceLater,
+  tail,
+} from './throughput.ts'
 
 export interface Row {
   readonly name: string
   readonly shape: Shape
-  /** On a cluster of its own, with no other beside it: it would disturb, or be disturbed. */
-  readonly isAlone?: boolean
+  /**
+   * Rows that say the same here have one cluster, in their order; others each have their own. The
+   * fewer they are, the less the machine has changed its speed when the other system gets to them.
+   */
+  readonly shares?: string
   /** Undefined: more than producing, which takes a client that speaks Kafka's protocol. */
   readonly load?: ProduceOptions
   /** `startSeconds`: from the start of its processes to its first record. */
@@ -25,50 +35,41 @@ const flushed: Shape = { brokers: 3, durability: 'fsync' }
 const usual: ProduceOptions = { recordBytes: 1_024, partitions: 12, acks: 'all', megabytes: 200 }
 
 export const rows: readonly Row[] = [
-  {
-    name: 'start',
-    shape: three,
-    isAlone: true,
-    measure: async (_, startSeconds) => ({ 'start s': startSeconds }),
-  },
-  { name: 'idle', shape: three, measure: idle },
-  produceRow('produce-100', three, { recordBytes: 100, megabytes: 100 }),
-  produceRow('produce-1k', three, {}),
-  produceRow('produce-10k', three, { recordBytes: 10_240 }),
-  produceRow('produce-1k-prepared', three, { isPrepared: true }),
-  produceRow('produce-1k-acks1', three, { acks: '1' }),
-  produceRow('produce-1k-partitions1', three, { partitions: 1 }),
-  produceRow('produce-1k-partitions200', three, { partitions: 200 }),
+  { name: 'start', shape: three, measure: async (_, seconds) => ({ 'start s': seconds }) },
+  ...sharing('a new cluster', [
+    produceRow('produce-100', three, { recordBytes: 100, megabytes: 100 }),
+    produceRow('produce-1k', three, {}),
+    produceRow('produce-10k', three, { recordBytes: 10_240 }),
+    produceRow('produce-1k-prepared', three, { isPrepared: true }),
+  ]),
+  ...sharing('one that has run for a while', [
+    { name: 'idle', shape: three, measure: idle },
+    { name: 'produce-1k-later', shape: three, measure: cluster => produceLater(cluster, usual) },
+    produceRow('produce-1k-acks1', three, { acks: '1' }),
+    produceRow('produce-1k-partitions1', three, { partitions: 1 }),
+    produceRow('produce-1k-partitions200', three, { partitions: 200 }),
+    { name: 'consume-1k', shape: three, measure: cluster => catchUp(cluster, usual) },
+    { name: 'tail-1k', shape: three, measure: cluster => tail(cluster, usual) },
+    { name: 'latency', shape: three, measure: latency },
+    { name: 'latency-alone', shape: three, measure: latencyAlone },
+  ]),
   produceRow('produce-1k-brokers1', one, {}),
   produceRow('produce-1k-fsync', flushed, { megabytes: 100 }),
-  { name: 'consume-1k', shape: three, measure: cluster => catchUp(cluster, usual) },
-  { name: 'tail-1k', shape: three, measure: cluster => tail(cluster, usual) },
-  { name: 'latency', shape: three, measure: latency },
-  { name: 'latency-alone', shape: three, measure: latencyAlone },
-  {
-    name: 'idle-connections',
-    shape: three,
-    measure: cluster => speedBeside(connections, cluster, usual),
-  },
-  {
-    name: 'idle-partitions',
-    shape: three,
-    isAlone: true,
-    measure: cluster => speedBeside(partitions, cluster, usual),
-  },
-  {
-    name: 'kill',
-    shape: three,
-    isAlone: true,
-    measure: cluster => failOver(cluster, 'SIGKILL'),
-  },
-  {
-    name: 'stop',
-    shape: three,
-    isAlone: true,
-    measure: cluster => failOver(cluster, 'SIGTERM'),
-  },
+  ...sharing('one with much that is idle', [
+    {
+      name: 'idle-connections',
+      shape: three,
+      measure: its => speedBeside(connections, its, usual),
+    },
+    { name: 'idle-partitions', shape: three, measure: its => speedBeside(partitions, its, usual) },
+  ]),
+  { name: 'kill', shape: three, measure: cluster => failOver(cluster, 'SIGKILL') },
+  { name: 'stop', shape: three, measure: cluster => failOver(cluster, 'SIGTERM') },
 ]
+
+function sharing(shares: string, together: readonly Row[]): Row[] {
+  return together.map(row => ({ ...row, shares }))
+}
 
 function produceRow(name: string, shape: Shape, options: Partial<ProduceOptions>): Row {
   const load = { ...usual, ...options }

@@ -39,6 +39,17 @@ export async function produce(
   }
 }
 
+/** The same when one producer has been at it for half a minute. */
+export async function produceLater(
+  cluster: RunningCluster,
+  options: ProduceOptions,
+): Promise<Measurement> {
+  await createTopic(cluster, 'later', options.partitions)
+  await using producer = new SteadyProducer(cluster, 'later', options)
+  await producer.speed(30_000)
+  return await producer.speed(8_000)
+}
+
 /** A producer that goes on until it is disposed of. */
 export class SteadyProducer implements AsyncDisposable {
   readonly #cluster: RunningCluster

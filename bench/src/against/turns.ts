@@ -1,7 +1,8 @@
-// Has the systems take turns. A shared machine changes its speed from minute to minute, so in each
-// round both start a new cluster, and a row is measured on one right after the other.
+// Has the systems take turns, each with a new cluster and the machine to itself: three brokers of
+// Kafka that only wait take a fifth of a core.
 
 import { execFileSync } from 'node:child_process'
+import { cpus } from 'node:os'
 import { firstRecord, pause } from './client.ts'
 import type { Measurement } from './metrics.ts'
 import type { Row } from './rows.ts'
@@ -26,7 +27,7 @@ export async function takeTurns(
   if (shape !== undefined) for (const system of systems) await startOnce(system, shape)
   const turns: Turn[] = []
   const endMs = performance.now() + maxMs
-  const groups = sharingCluster(rows)
+  const groups = [...Map.groupBy(rows, ({ name, shares }) => shares ?? name).values()]
   const tookMs = new Map<readonly Row[], number>()
   for (let round = 0; round < rounds; round++) {
     for (const together of groups) {
@@ -38,9 +39,10 @@ export async function takeTurns(
       }
       // Another one begins each round: none always runs on what the same neighbour left behind.
       const order = round % 2 === 0 ? systems : systems.toReversed()
-      const isAlone = together.some(({ isAlone }) => isAlone)
-      for (const present of isAlone ? order.map(system => [system]) : [order]) {
-        for (const turn of await sideBySide(present, together)) turns.push({ ...turn, round })
+      for (const system of order) {
+        await attempt(`a cluster of ${system.name}`, async () => {
+          turns.push(...(await onOneCluster(system, together, round)))
+        })
       }
       tookMs.set(together, performance.now() - beginMs)
     }
@@ -57,34 +59,20 @@ async function startOnce(system: System, shape: Shape): Promise<void> {
   await pause(firstStartMs)
 }
 
-async function sideBySide(
-  systems: readonly System[],
-  rows: readonly Row[],
-): Promise<Omit<Turn, 'round'>[]> {
+async function onOneCluster(system: System, rows: readonly Row[], round: number): Promise<Turn[]> {
   const shape = rows[0]?.shape
   if (shape === undefined) return []
-  await using stack = new AsyncDisposableStack()
-  const started: { system: string; cluster: RunningCluster; startSeconds: number }[] = []
-  const quiet = (): Promise<void> => untilQuiet(started.map(({ cluster }) => cluster))
-  for (const system of systems) {
-    await attempt(`the start of ${system.name}`, async () => {
-      await quiet()
-      const cluster = stack.use(await RunningCluster.start(system, shape))
-      started.push({ system: system.name, cluster, startSeconds: await firstRecord(cluster) })
-    })
-  }
-  // There is nothing to compare with.
-  if (started.length < systems.length) return []
-  const turns: Omit<Turn, 'round'>[] = []
+  await untilQuiet()
+  await using cluster = await RunningCluster.start(system, shape)
+  const startSeconds = await firstRecord(cluster)
+  const turns: Turn[] = []
   for (const { name, measure } of rows) {
-    for (const { system, cluster, startSeconds } of started) {
-      await attempt(`${name} on ${system}`, async () => {
-        await quiet()
-        const measurement = await measure(cluster, startSeconds)
-        console.error(system, name, JSON.stringify(measurement))
-        turns.push({ system, row: name, measurement })
-      })
-    }
+    await attempt(`${name} on ${system.name}`, async () => {
+      await untilQuiet()
+      const measurement = await measure(cluster, startSeconds)
+      console.error(system.name, name, JSON.stringify(measurement))
+      turns.push({ system: system.name, row: name, round, measurement })
+    })
   }
   return turns
 }
@@ -99,26 +87,18 @@ async function attempt(what: string, work: () => Promise<void>): Promise<void> {
   }
 }
 
-/** Brokers are quiet that use less than so much of a core for so long; so often it is looked. */
+/** A machine is quiet that uses less than so much of a core for so long; so often it is looked. */
 const quietness = { cores: 0.2, lookMs: 500, maxLooks: 30 }
 
 /** Nobody pays for what the last turn has left to be written, compiled or deleted. */
-async function untilQuiet(clusters: readonly RunningCluster[]): Promise<void> {
+async function untilQuiet(): Promise<void> {
   const { cores, lookMs, maxLooks } = quietness
-  const usedMs = (): number => clusters.reduce((ms, { cpuSeconds }) => ms + 1_000 * cpuSeconds, 0)
+  const usedMs = (): number => cpus().reduce((ms, { times }) => ms + times.user + times.sys, 0)
   execFileSync('sync')
   for (let looks = 0; looks < maxLooks; looks++) {
     const beforeMs = usedMs()
     await pause(lookMs)
     if (usedMs() - beforeMs < cores * lookMs) return
   }
-  console.error('the brokers do not come to rest: the next turn shares the machine with them')
-}
-
-/** Rows of one shape are measured on one cluster, unless they need one of their own. */
-function sharingCluster(rows: readonly Row[]): (readonly Row[])[] {
-  const sharing = rows.filter(({ isAlone }) => isAlone !== true)
-  const groups = Map.groupBy(sharing, ({ shape }) => shape)
-  const alone = rows.filter(({ isAlone }) => isAlone === true)
-  return [...groups.values(), ...alone.map(row => [row])]
+  console.error('the machine does not come to rest: the next turn has to share it')
 }

@@ -1,19 +1,21 @@
 // Klamm as on several hosts: one `klamm broker` per process, of the package that hosts install.
 
+import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { installRelease } from '../../../../scripts/release.ts'
 import { type ClusterPlan, portsPerBroker, type Shape, type System } from './system.ts'
 
 const cache = fileURLToPath(new URL('../../../node_modules/.cache/klamm', import.meta.url))
+const release = fileURLToPath(new URL('../../../../scripts/release.ts', import.meta.url))
 let command = ''
 
 export const klamm: System = {
   name: 'klamm',
 
   async install() {
-    command = await installRelease(cache)
+    // The bundler keeps hundreds of MB, with which this process would be slow to start brokers.
+    command = execFileSync(process.execPath, [release, cache], { encoding: 'utf8' }).trim()
     return `Node ${process.version}`
   },
 
