@@ -93,6 +93,8 @@ async function bundle(): Promise<string[]> {
   const { output } = await build.generate({
     // Compiled code is kept of scripts, not of ES modules.
     format: 'cjs',
+    // Each start reads them, and each broker keeps them in memory.
+    comments: { legal: true, annotation: false, jsdoc: false },
     // As it is in ES modules.
     strict: true,
     // Such a script has no `import()` for libraries.
@@ -179,4 +181,5 @@ function notices(files: readonly string[]): string {
 }
 
 // `node scripts/release.ts DIRECTORY` installs it there, and prints the path of the command.
-if (import.meta.main) console.log(await installRelease(process.argv[2] ?? releases))
+const [, program, prefix] = process.argv
+if (program === import.meta.filename) console.log(await installRelease(prefix ?? releases))
