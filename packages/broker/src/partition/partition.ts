@@ -365,7 +365,7 @@ export class Partition {
 
   #highWatermarkIs(highWatermark: number): void {
     this.#highWatermark = highWatermark
-    // The replicas in sync have it, so it would stay in memory for nobody.
+    // The replicas in sync have it; those that catch up read from the disk.
     if (!this.#hasConsumers()) this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
     wake(this.#consumersWaiting)

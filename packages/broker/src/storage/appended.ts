@@ -4,7 +4,7 @@ import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
 import type { LogState } from './log-state.ts'
 
-/** A batch in memory: until it is durable in any case, afterwards as long as the cache has room. */
+/** A batch in memory: until it is durable in any case, afterwards as long as the cache keeps it. */
 export class Appended {
   readonly kind = 'batch'
   readonly state: LogState

@@ -200,7 +200,7 @@ export class LogState {
     const { index } = this
     for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
       const appended = index.appended(n)
-      // They leave in order: none before it is there either.
+      // They leave in order. What compaction has left before a gap goes when the cache is full.
       if (appended === undefined) return
       if (appended.isDurable) appended.leaveMemory()
     }

@@ -1,5 +1,5 @@
 // The batches appended last, over all logs, so that those who read at the end of a log (followers,
-// and consumers that keep up) never touch the disk.
+// and consumers that keep up) need not touch the disk. See also `PartitionLog.uncache`.
 
 import type { Appended } from './appended.ts'
 import { Fifo } from './fifo.ts'
