@@ -7,8 +7,8 @@ import type { Summary } from './report.ts'
 
 interface Panel {
   readonly of: string
-  /** How much of it, the row with that, and its number if that is not `CPU s/GB`. */
-  readonly points: readonly (readonly [string, string, MetricName?])[]
+  /** How much of it, and the row with that. */
+  readonly points: readonly (readonly [string, string])[]
 }
 
 const panels: readonly Panel[] = [
@@ -24,7 +24,7 @@ const panels: readonly Panel[] = [
     of: 'partitions',
     points: [
       ['1', 'produce-1k-partitions1'],
-      ['12', 'produce-1k'],
+      ['12', 'produce-1k-partitions12'],
       ['200', 'produce-1k-partitions200'],
     ],
   },
@@ -35,33 +35,30 @@ const panels: readonly Panel[] = [
       ['3', 'produce-1k'],
     ],
   },
-  {
-    of: 'idle connections',
-    points: [
-      ['0', 'idle-connections', 'CPU s/GB without'],
-      ['1,000', 'idle-connections'],
-    ],
-  },
-  {
-    of: 'idle partitions',
-    points: [
-      ['0', 'idle-partitions', 'CPU s/GB without'],
-      ['2,000', 'idle-partitions'],
-    ],
-  },
+]
+/** In percent of what it costs without. */
+const idlePanels = [
+  { of: 'idle connections (%)', at: '1,000', row: 'idle-connections' },
+  { of: 'idle partitions (%)', at: '2,000', row: 'idle-partitions' },
 ]
 const width = 1_000
 const colors = ['#2a7f62', '#8a8f98']
 
 /** Undefined when no panel has two points. */
 export function costsChart(summaries: readonly Summary[], other: string): string | undefined {
-  const drawn = panels.flatMap(({ of, points: rows }) => {
-    const points = rows.flatMap(([at, row, metric = 'CPU s/GB']) => {
-      const cost = summaries.find(each => each.row === row && each.metric === metric)
-      return cost === undefined ? [] : [{ at, cost }]
-    })
-    return points.length < 2 ? [] : [{ of, points }]
-  })
+  const point = (at: string, row: string, metric: MetricName) =>
+    summaries
+      .filter(each => each.row === row && each.metric === metric)
+      .map(each => ({ at, klamm: each.klamm.median, other: each.other.median }))
+  const drawn = [
+    ...panels.map(({ of, points }) => {
+      return { of, points: points.flatMap(([at, row]) => point(at, row, 'CPU s/GB')) }
+    }),
+    ...idlePanels.map(({ of, at, row }) => {
+      const without = { at: '0', klamm: 100, other: 100 }
+      return { of, points: [without, ...point(at, row, '% of CPU per GB')] }
+    }),
+  ].filter(({ points }) => points.length >= 2)
   if (drawn.length === 0) return undefined
   const chart = init(null, null, { renderer: 'svg', ssr: true, width, height: 300 })
   const share = 100 / drawn.length
@@ -88,7 +85,7 @@ export function costsChart(summaries: readonly Summary[], other: string): string
     series: drawn.flatMap(({ points }, i) => {
       const line = { type: 'line', xAxisIndex: i, yAxisIndex: i }
       const values = (system: 'klamm' | 'other') =>
-        points.map(({ cost }) => Number(cost[system].median.toPrecision(3)))
+        points.map(each => Number(each[system].toPrecision(3)))
       return [
         { ...line, name: 'Klamm', data: values('klamm') },
         { ...line, name: other, data: values('other') },

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net'
 import { Kafka } from '@klamm/client'
 import { spreadOf } from '../numbers.ts'
 import { createTopic, patiently, pause } from './client.ts'
-import type { Measurement } from './metrics.ts'
+import type { Measurement, MetricName } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
 import { type ProduceOptions, SteadyProducer } from './throughput.ts'
 
@@ -15,8 +15,8 @@ type Idle = (cluster: RunningCluster) => Promise<() => Promise<void>>
 
 const [idlePartitions, idleConnections] = [2_000, 1_000]
 
-/** While one producer goes on it is there and not, in turns of so long, until the time is up. */
-const [turnMs, allTurnsMs] = [3_000, 45_000]
+/** While one producer goes on, so often it is there and not, in turns, for so long each time. */
+const [turns, turnMs] = [4, 3_000]
 /** By then most of the code of the producer is compiled. */
 const warmUpMs = 10_000
 /** What has just come or gone is not idle yet: brokers still work on it. */
@@ -39,35 +39,28 @@ export async function speedBeside(
   await producer.speed(warmUpMs)
   const alone = [await turn()]
   const beside: Measurement[] = []
-  for (const endMs = performance.now() + allTurnsMs; performance.now() < endMs; ) {
+  for (let i = 0; i < turns; i++) {
     const end = await begin(cluster)
     beside.push(await turn())
     await end()
     alone.push(await turn())
   }
-  const kept = beside.map((measured, i) => {
-    return (200 * speedOf(measured)) / (speedOf(alone[i]) + speedOf(alone[i + 1]))
-  })
-  return {
-    '% of speed': spreadOf(kept).median,
-    'CPU s/GB': costOf(beside),
-    'CPU s/GB without': costOf(alone),
+  const percentOf = (metric: MetricName): number => {
+    const of = (measured: Measurement | undefined): number => measured?.[metric] ?? Number.NaN
+    const shares = beside.map((its, i) => (200 * of(its)) / (of(alone[i]) + of(alone[i + 1])))
+    return spreadOf(shares).median
   }
+  return { '% of speed': percentOf('MB/s'), '% of CPU per GB': percentOf('CPU s/GB') }
 }
 
-/** What a page cache costs that only grows comes and goes, and is more than what is looked for. */
+/**
+ * A page cache that only grows costs more at times than what is looked for. Kafka frees the room
+ * minutes later and Klamm at once, so here a system is compared with itself alone.
+ */
 async function deleteRecords(cluster: RunningCluster, topic: string, count: number): Promise<void> {
   await using admin = new Kafka({ brokers: cluster.bootstrapServers }).admin()
   const all = Array.from({ length: count }, (_, partition) => ({ partition, offset: -1 }))
   await admin.deleteTopicRecords({ topic, partitions: all }, patiently)
-}
-
-function costOf(turns: readonly Measurement[]): number {
-  return spreadOf(turns.map(measured => measured['CPU s/GB'] ?? Number.NaN)).median
-}
-
-function speedOf(measured: Measurement | undefined): number {
-  return measured?.['MB/s'] ?? Number.NaN
 }
 
 export async function partitions(cluster: RunningCluster): Promise<() => Promise<void>> {

@@ -5,7 +5,7 @@ export const metrics = {
   'records/s': 'more',
   '% of speed': 'more',
   'CPU s/GB': 'less',
-  'CPU s/GB without': 'less',
+  '% of CPU per GB': 'less',
   'MB under load': 'less',
   'mean ms': 'less',
   'p50 ms': 'less',

@@ -22,6 +22,8 @@ export interface Row {
    * fewer they are, the less the machine has changed its speed when the other system gets to them.
    */
   readonly shares?: string
+  /** Over in seconds, and differs much from time to time: it has several turns in a round. */
+  readonly isShort?: boolean
   /** Undefined: more than producing, which takes a client that speaks Kafka's protocol. */
   readonly load?: ProduceOptions
   /** `startSeconds`: from the start of its processes to its first record. */
@@ -35,18 +37,24 @@ const flushed: Shape = { brokers: 3, durability: 'fsync' }
 const usual: ProduceOptions = { recordBytes: 1_024, partitions: 12, acks: 'all', megabytes: 200 }
 
 export const rows: readonly Row[] = [
-  { name: 'start', shape: three, measure: async (_, seconds) => ({ 'start s': seconds }) },
-  ...sharing('a new cluster', [
+  {
+    name: 'start',
+    shape: three,
+    isShort: true,
+    measure: async (_, seconds) => ({ 'start s': seconds }),
+  },
+  ...allWith({ shares: 'a new cluster', isShort: true }, [
     produceRow('produce-100', three, { recordBytes: 100, megabytes: 100 }),
     produceRow('produce-1k', three, {}),
     produceRow('produce-10k', three, { recordBytes: 10_240 }),
     produceRow('produce-1k-prepared', three, { isPrepared: true }),
   ]),
-  ...sharing('one that has run for a while', [
+  ...allWith({ shares: 'one that has run for a while' }, [
     { name: 'idle', shape: three, measure: idle },
     { name: 'produce-1k-later', shape: three, measure: cluster => produceLater(cluster, usual) },
     produceRow('produce-1k-acks1', three, { acks: '1' }),
     produceRow('produce-1k-partitions1', three, { partitions: 1 }),
+    produceRow('produce-1k-partitions12', three, {}),
     produceRow('produce-1k-partitions200', three, { partitions: 200 }),
     { name: 'consume-1k', shape: three, measure: cluster => catchUp(cluster, usual) },
     { name: 'tail-1k', shape: three, measure: cluster => tail(cluster, usual) },
@@ -55,20 +63,14 @@ export const rows: readonly Row[] = [
   ]),
   produceRow('produce-1k-brokers1', one, {}),
   produceRow('produce-1k-fsync', flushed, { megabytes: 100 }),
-  ...sharing('one with much that is idle', [
-    {
-      name: 'idle-connections',
-      shape: three,
-      measure: its => speedBeside(connections, its, usual),
-    },
-    { name: 'idle-partitions', shape: three, measure: its => speedBeside(partitions, its, usual) },
-  ]),
+  { name: 'idle-connections', shape: three, measure: its => speedBeside(connections, its, usual) },
+  { name: 'idle-partitions', shape: three, measure: its => speedBeside(partitions, its, usual) },
   { name: 'kill', shape: three, measure: cluster => failOver(cluster, 'SIGKILL') },
   { name: 'stop', shape: three, measure: cluster => failOver(cluster, 'SIGTERM') },
 ]
 
-function sharing(shares: string, together: readonly Row[]): Row[] {
-  return together.map(row => ({ ...row, shares }))
+function allWith(common: Pick<Row, 'shares' | 'isShort'>, together: readonly Row[]): Row[] {
+  return together.map(row => ({ ...row, ...common }))
 }
 
 function produceRow(name: string, shape: Shape, options: Partial<ProduceOptions>): Row {

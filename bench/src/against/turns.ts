@@ -16,6 +16,8 @@ export interface Turn {
   readonly measurement: Measurement
 }
 
+const timesOfShort = 3
+
 /** Leaves out later rounds that would not end within `maxMs` if they took as long as before. */
 export async function takeTurns(
   systems: readonly System[],
@@ -37,12 +39,9 @@ export async function takeTurns(
         console.error(`no time for round ${round + 1} of ${names}`)
         continue
       }
-      // Another one begins each round: none always runs on what the same neighbour left behind.
-      const order = round % 2 === 0 ? systems : systems.toReversed()
-      for (const system of order) {
-        await attempt(`a cluster of ${system.name}`, async () => {
-          turns.push(...(await onOneCluster(system, together, round)))
-        })
+      const times = together.every(({ isShort }) => isShort) ? timesOfShort : 1
+      for (let i = 0; i < times; i++) {
+        turns.push(...(await onEach(systems, together, round * times + i)))
       }
       tookMs.set(together, performance.now() - beginMs)
     }
@@ -57,6 +56,21 @@ async function startOnce(system: System, shape: Shape): Promise<void> {
   await using cluster = await RunningCluster.start(system, shape)
   await firstRecord(cluster)
   await pause(firstStartMs)
+}
+
+async function onEach(
+  systems: readonly System[],
+  rows: readonly Row[],
+  round: number,
+): Promise<Turn[]> {
+  const turns: Turn[] = []
+  // Another one begins each round: none always runs on what the same neighbour left behind.
+  for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
+    await attempt(`a cluster of ${system.name}`, async () => {
+      turns.push(...(await onOneCluster(system, rows, round)))
+    })
+  }
+  return turns
 }
 
 async function onOneCluster(system: System, rows: readonly Row[], round: number): Promise<Turn[]> {
@@ -88,7 +102,7 @@ async function attempt(what: string, work: () => Promise<void>): Promise<void> {
 }
 
 /** A machine is quiet that uses less than so much of a core for so long; so often it is looked. */
-const quietness = { cores: 0.2, lookMs: 500, maxLooks: 30 }
+const quietness = { cores: 0.3, lookMs: 500, maxLooks: 30 }
 
 /** Nobody pays for what the last turn has left to be written, compiled or deleted. */
 async function untilQuiet(): Promise<void> {
