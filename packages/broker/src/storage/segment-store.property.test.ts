@@ -86,6 +86,7 @@ class History {
     else if (choice < 70) this.#restart(id)
     else if (choice < 72) this.#delete(id)
     else if (choice < 76) this.#reclaim()
+    else if (choice < 79) this.#uncache(id)
     else if (choice < 90) await turns(1 + random.below(3))
     else if (choice < 96) await this.#settle()
     else if (choice < 98) await this.#crash()
@@ -164,6 +165,11 @@ class History {
     })
     const rest = [model.batches.slice(0, from), batches, model.batches.slice(from + old.length)]
     done.then(this.#model.set(id, { ...model, batches: rest.flat() }), () => {})
+  }
+
+  #uncache(id: string): void {
+    const log = this.#log(id)
+    log.uncache(log.logEndOffset - this.#random.below(12))
   }
 
   #truncate(id: string): void {
