@@ -45,6 +45,14 @@ const startMs = 2_000
  * while they are off stays in the interpreter for thousands of calls, and that is every request.
  */
 const forLongRuns = ['incremental-marking', 'minor-gc-task'] as const
+/**
+ * Most of what runs at the start never does again. Functions that are due for machine code stay in
+ * line for it meanwhile, and regular expressions get theirs after more than one use.
+ */
+const patience = [
+  { name: 'baseline-batch-compilation-threshold', usual: 4_096, atStart: 1_000_000 },
+  { name: 'regexp-tier-up-ticks', usual: 1, atStart: 20 },
+]
 
 /**
  * The same, and for two seconds nothing is searched as long as there is room: the first commits of
@@ -54,10 +62,12 @@ export function collectAfterStart(): void {
   if (!hasFlags) return
   collectByAllMemory()
   for (const name of forLongRuns) setFlagsFromString(`--no-${name}`)
+  for (const { name, atStart } of patience) setFlagsFromString(`--${name}=${atStart}`)
   setTimeout(runLong, startMs).unref()
 }
 
 function runLong(): void {
+  for (const { name, usual } of patience) setFlagsFromString(`--${name}=${usual}`)
   for (const name of forLongRuns) setFlagsFromString(`--${name}`)
 }
 

@@ -2,6 +2,7 @@
 
 interface Late {
   readonly child_process: typeof import('node:child_process')
+  readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
   readonly tls: typeof import('node:tls')
 }

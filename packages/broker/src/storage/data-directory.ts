@@ -112,8 +112,7 @@ export class DataDirectory {
    * nobody could tell a file that was never whole from one that was damaged.
    */
   async syncNew(name: string): Promise<void> {
-    await sync(this.#dataFile(name))
-    await sync(this.path)
+    await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
     const directory = join(this.path, name)
     const [born, spare] = [join(directory, bornFile), join(directory, spareFile)]
     if (existsSync(spare)) await promises.rename(spare, born)

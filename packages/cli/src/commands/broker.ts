@@ -117,8 +117,9 @@ async function runBroker(path: string): Promise<void> {
   const { readBrokerFile, startHostBroker } = await import('@klamm/cluster/hosts')
   // Node keeps it at an orderly end only: after a crash everything would be compiled again.
   flushCompileCache()
-  // Serves the metrics. What is loaded after V8 gets other flags, it compiles anew.
+  // For metrics and for `listen`. What is loaded after V8 gets other flags, it compiles anew.
   nodeModule('http')
+  nodeModule('cluster')
   collectAfterStart()
   const settings = readBrokerFile(await contentOf(path))
   const stopped = new AbortController()
