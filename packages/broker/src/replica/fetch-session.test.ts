@@ -284,7 +284,10 @@ test('what has not changed is not sent again', () => {
     forgotten: [],
   })
   client.answered('NONE', 99)
-  expect(client.request([a, c])).toMatchObject({ partitions: [], forgotten: [{ topicId: 'b' }] })
+  expect(client.request([a, c])).toMatchObject({
+    partitions: [],
+    forgotten: [{ topicId: 'b', partitionIndex: 0 }],
+  })
 })
 
 test('a client without a session sends everything each time', () => {
