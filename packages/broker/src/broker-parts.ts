@@ -135,7 +135,8 @@ export class BrokerParts implements AsyncDisposable {
   #common() {
     return {
       brokerId: this.#options.brokerId,
-      brokerEpoch: this.#whole.brokerEpoch,
+      // The metadata may tell of the registration before the controller's answer does.
+      brokerEpoch: () => Math.max(this.#whole.brokerEpoch(), this.partitions.brokerEpoch),
       clock: this.#env.clock,
       log: this.#env.log,
       controller: this.controllerChannel,

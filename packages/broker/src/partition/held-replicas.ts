@@ -6,12 +6,7 @@
 import type { Logger } from '@klamm/base/env'
 import { type LocalPartition, noLeader } from '../metadata/index.ts'
 import type { SegmentStore } from '../storage/segment-store.ts'
-
-/** Names a replica of this broker. */
-export interface ReplicaId {
-  readonly topicId: string
-  readonly partitionIndex: number
-}
+import { logIdOf, type ReplicaId } from './replica-id.ts'
 
 export interface HeldReplicasOptions {
   readonly store: SegmentStore
@@ -107,8 +102,3 @@ export class HeldReplicas {
 }
 
 type Lost = Pick<LocalPartition, 'topicId' | 'topicName' | 'partitionIndex'>
-
-/** Under which id the store has the log of a replica. */
-export function logIdOf({ topicId, partitionIndex }: ReplicaId): string {
-  return `${topicId}-${partitionIndex}`
-}

@@ -17,8 +17,9 @@ import {
 import { type TopicCounts, TopicTraffics } from '../observe/topic-traffic.ts'
 import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
 import type { SegmentStore } from '../storage/segment-store.ts'
-import { HeldReplicas, type HeldReplicasOptions, logIdOf, type ReplicaId } from './held-replicas.ts'
+import { HeldReplicas, type HeldReplicasOptions } from './held-replicas.ts'
 import { type BrokersView, Partition, type PartitionOptions } from './partition.ts'
+import { logIdOf, type ReplicaId } from './replica-id.ts'
 import { ReplicaLog } from './replica-log.ts'
 
 export interface PartitionManagerOptions {
@@ -80,6 +81,11 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   get mayServe(): boolean {
     const { corruptLogs, lostTail } = this.#options.store
     return this.#isSettled || (corruptLogs.size === 0 && lostTail === undefined)
+  }
+
+  /** Of this incarnation, as the metadata have it; -1 before, and then it has no partitions. */
+  get brokerEpoch(): number {
+    return this.#brokers.brokerEpoch
   }
 
   get(topicId: string, partitionIndex: number): Partition | undefined {

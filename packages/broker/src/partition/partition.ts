@@ -19,8 +19,8 @@ import {
 import type { Appender } from '../storage/disk-room.ts'
 import type { DiskWatch } from '../storage/disk-watch.ts'
 import type { ReadResult } from '../storage/segment-store.ts'
-import { logIdOf } from './held-replicas.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
+import { logIdOf } from './replica-id.ts'
 import type { ReplicaLog } from './replica-log.ts'
 
 export interface PartitionOptions {

@@ -2,7 +2,7 @@
 // that consumers use, appends, truncates, and asks again once everything is durable (that next
 // fetch is the acknowledgement).
 
-import { zeroUuid } from '@klamm/base'
+import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { Bell, Deadline, NetworkError, TaskScope, TimeoutError } from '@klamm/base/env'
 import {
@@ -17,8 +17,8 @@ import {
 import { noRoomBytes, replicaFetchMaxBytes, replicaFetchMaxBytesPerPartition } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { CopyThrottle } from '../partition/fetch-reader.ts'
-import { logIdOf } from '../partition/held-replicas.ts'
 import type { Partition } from '../partition/partition.ts'
+import { logIdOf } from '../partition/replica-id.ts'
 import {
   type FetchedPartition,
   type FetchPlan,
@@ -226,6 +226,8 @@ export class Fetcher implements AsyncDisposable {
     maxWaitMs: number,
   ) {
     const { brokerId, brokerEpoch, hasRoom } = this.#options
+    // Else it would not be let into the ISR before this fetch has waited its time.
+    assert(brokerEpoch() >= 0, 'who follows knows its broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
     return {

@@ -5,7 +5,7 @@ import { oneUuid } from '@klamm/base'
 import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
 import { AssignReplicasToDirs, errorCodes, errorNameOf } from '@klamm/protocol'
 import type { ControllerChannel } from '../network/controller-channel.ts'
-import type { ReplicaId } from '../partition/held-replicas.ts'
+import type { ReplicaId } from '../partition/replica-id.ts'
 
 export interface LossReportsOptions {
   readonly brokerId: number

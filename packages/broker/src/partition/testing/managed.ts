@@ -7,8 +7,8 @@ import { TestCluster, testId } from '../../metadata/testing/test-cluster.ts'
 import { MemoryEngine } from '../../storage/memory-engine.ts'
 import { openSegmentStore } from '../../storage/segment-store.ts'
 import { settled } from '../../testing/turns.ts'
-import type { ReplicaId } from '../held-replicas.ts'
 import { PartitionManager } from '../partition-manager.ts'
+import type { ReplicaId } from '../replica-id.ts'
 
 export interface ManagedOptions {
   /** Logs that nothing in the metadata knows. */
