@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { learningRuns } from './compiled-code.ts'
 
 const sources = fileURLToPath(new URL('.', import.meta.url))
 let directory: string
@@ -58,7 +59,7 @@ test('each command has its own', () => {
   expect(keptFiles()).toHaveLength(3)
 })
 
-test('a program that ended early leaves room for one that runs', () => {
+test('a program that ended early leaves room for some that run', () => {
   const keep = (isWhole: boolean): void =>
     file(
       'main.cjs',
@@ -74,12 +75,39 @@ test('a program that ended early leaves room for one that runs', () => {
   expect(keptFiles()).toEqual(early)
   keep(true)
   run()
+  expect(keptFiles()).not.toEqual(early)
+  for (let runs = 1; runs < learningRuns; runs++) {
+    const before = keptFiles()
+    run()
+    expect(keptFiles()).not.toEqual(before)
+  }
   const whole = keptFiles()
-  expect(whole).not.toEqual(early)
   run()
   keep(false)
   run()
   expect(keptFiles()).toEqual(whole)
+})
+
+test('of programs that start together the one is kept that has needed more', () => {
+  file(
+    'main.cjs',
+    `const { CompiledFiles } = require('${sources}compiled-code.ts')
+    const { execFileSync } = require('node:child_process')
+    const place = '${directory}/cache/klamm/own'
+    const files = new CompiledFiles(place)
+    const { sum } = files.load(require.resolve('./beside.cjs'))
+    if (process.argv[2] === 'more') sum(1)
+    else execFileSync(process.execPath, [__filename, 'more'], { stdio: 'inherit' })
+    files.keep(true)
+    console.log(require('node:fs').statSync(place).size)`,
+  )
+  const [ofMore, afterLess] = run('less').split('\n')
+  expect(afterLess).toBe(ofMore)
+})
+
+test('a file may be of any size', () => {
+  file('beside.cjs', `${' '.repeat(3_000_000)}exports.sum = n => n + 2`)
+  expect(run()).toBe('4')
 })
 
 test('a file that failed is tried again', () => {

@@ -4,9 +4,20 @@
 // when they are called first, though, which is a fifth of all that a broker does until it serves.
 // So a few seconds after the start this keeps what has been compiled by then.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import NodeModule, { createRequire, getCompileCacheDir } from 'node:module'
-import { dirname, join } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { cachedDataVersionTag, deserialize, serialize } from 'node:v8'
 import { Script } from 'node:vm'
@@ -22,8 +33,9 @@ interface Compiled {
 }
 
 interface Kept {
-  /** Of a program that ran for long enough; else it ended before, perhaps by a failure. */
-  readonly isWhole: boolean
+  /** How many have added to it that ran for long enough; others may have ended by a failure. */
+  readonly wholeRuns: number
+  readonly flags: number
   /** By path. */
   readonly files: Map<string, Compiled>
 }
@@ -35,6 +47,13 @@ type Wrapper = (
   filename: string,
   directory: string,
 ) => void
+
+const [head, foot] = ['(function(exports,require,module,__filename,__dirname){', '\n})']
+/** More than the largest file of a release has. */
+const usualRoomBytes = 2 * 1024 * 1024
+
+/** So many add what they have needed: a broker is not the controller each time, nor a leader. */
+export const learningRuns = 5
 
 /** By then a broker has answered its first requests. */
 const keepAfterMs = 5_000
@@ -77,11 +96,14 @@ export class CompiledFiles {
   /** V8 takes compiled code only from whoever had the same flags. */
   readonly #flags = cachedDataVersionTag()
   #hasNew = false
+  /** Into which files are read. */
+  #room: WeakRef<Buffer> | undefined
 
   constructor(place: string | undefined) {
     this.#place = place
     this.#kept = (place === undefined ? undefined : readKept(place)) ?? {
-      isWhole: false,
+      wholeRuns: 0,
+      flags: this.#flags,
       files: new Map(),
     }
   }
@@ -97,8 +119,12 @@ export class CompiledFiles {
     const module = new NodeModule(path)
     module.filename = path
     others.cache[path] = module
-    const require = (name: string): unknown =>
-      name.startsWith('./') ? this.load(join(directory, name)) : others(name)
+    const require = (name: string): unknown => {
+      if (!name.startsWith('./')) return others(name)
+      // Hundreds of times: `join` would run long enough for V8 to optimize it.
+      const beside = directory + sep + name.slice('./'.length)
+      return others.cache[beside]?.exports ?? this.load(beside)
+    }
     try {
       const wrapper = script.runInThisContext() as Wrapper
       wrapper(module.exports, require, module, path, directory)
@@ -112,22 +138,41 @@ export class CompiledFiles {
   }
 
   #compile(path: string): { readonly script: Script; readonly sourceCrc: number } {
-    const source = readFileSync(path, 'latin1')
+    const source = this.#wrapped(path)
     const sourceCrc = crc32(source)
     const kept = this.#kept.files.get(path)
     this.#kept.files.delete(path)
     const cachedData = kept?.sourceCrc === sourceCrc ? kept.code : undefined
-    const wrapped = `(function(exports,require,module,__filename,__dirname){${source}\n})`
     const options = { filename: path, ...(cachedData === undefined ? {} : { cachedData }) }
-    const script = new Script(wrapped, options)
+    const script = new Script(source.toString('latin1'), options)
     if (cachedData === undefined || script.cachedDataRejected === true) this.#hasNew = true
     return { script, sourceCrc }
+  }
+
+  /** The file as the body of a function, until the next call: a string would be copied thrice. */
+  #wrapped(path: string): Buffer {
+    const file = openSync(path, 'r')
+    try {
+      const end = head.length + fstatSync(file).size
+      let room = this.#room?.deref()
+      if (room === undefined || room.length < end + foot.length) {
+        room = Buffer.allocUnsafeSlow(Math.max(end + foot.length, usualRoomBytes))
+        this.#room = new WeakRef(room)
+      }
+      let at = room.write(head)
+      for (let read = 1; read > 0 && at < end; at += read) {
+        read = readSync(file, room, at, end - at, null)
+      }
+      return room.subarray(0, at + room.write(foot, at))
+    } finally {
+      closeSync(file)
+    }
   }
 
   /** What is loaded later is compiled anew at each start. */
   keep(isWhole: boolean): void {
     if (this.#place === undefined) return
-    if (!this.#hasNew && (this.#kept.isWhole || !isWhole)) return
+    if (!this.#hasNew && (this.#kept.wholeRuns >= learningRuns || !isWhole)) return
     // Also of files that other programs with the same beginning need; not of an earlier release.
     const files = new Map([...this.#kept.files].filter(([path]) => existsSync(path)))
     const compile = (): void => {
@@ -138,8 +183,22 @@ export class CompiledFiles {
     }
     if (cachedDataVersionTag() === this.#flags) compile()
     else withoutCollecting(compile)
-    if (files.size > 0) writeKept(this.#place, { isWhole, files })
+    const wholeRuns = (this.#hasNew ? 0 : this.#kept.wholeRuns) + (isWhole ? 1 : 0)
+    const ours = { wholeRuns, flags: this.#flags, files }
+    if (files.size > 0 && !hasMore(readKept(this.#place), ours)) writeKept(this.#place, ours)
   }
+}
+
+/** Of programs that have started together, the one counts that has needed most. */
+function hasMore(theirs: Kept | undefined, ours: Kept): boolean {
+  if (theirs?.wholeRuns !== ours.wholeRuns || theirs.flags !== ours.flags) return false
+  let moreBytes = 0
+  for (const [path, { sourceCrc, code }] of ours.files) {
+    const its = theirs.files.get(path)
+    if (its?.sourceCrc !== sourceCrc) return false
+    moreBytes += its.code.length - code.length
+  }
+  return moreBytes > 0
 }
 
 const crcBytes = 4

@@ -19,4 +19,5 @@ export {
   type TlsSource,
 } from './socket-network.ts'
 export { SocketStream } from './socket-stream.ts'
+export { tcpPlace } from './tcp-place.ts'
 export { siblingUrl } from './worker-url.ts'

@@ -1,9 +1,10 @@
-// Modules of Node that a start should not wait for.
+// Modules of Node that a start should not wait for, or of which not every version has all.
 
 interface Late {
   readonly child_process: typeof import('node:child_process')
   readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
+  readonly net: typeof import('node:net')
   readonly tls: typeof import('node:tls')
 }
 

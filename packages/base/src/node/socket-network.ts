@@ -27,6 +27,7 @@ import { rotatingLookup } from './rotating-lookup.ts'
 import { networkError } from './socket-errors.ts'
 import { SocketReads } from './socket-reads.ts'
 import { highMarkBytes, SocketStream } from './socket-stream.ts'
+import { tcpPlace } from './tcp-place.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
@@ -202,9 +203,8 @@ function listenOnce(
     reject(networkError(error, `listening on ${addressText(address)}`, 'unreachable'))
   })
   server.listen(
-    address.kind === 'tcp'
-      ? { host: address.host, port: address.port, backlog }
-      : { path: address.path, backlog },
+    address.kind === 'tcp' ? tcpPlace(address.host, address.port) : { path: address.path },
+    backlog,
     () => {
       // A server that listens only has errors of single connections, such as too many open files.
       server.removeAllListeners('error')

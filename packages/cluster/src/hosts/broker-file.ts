@@ -5,9 +5,10 @@ import { type Address, addressText, ConfigError } from '@klamm/base/env'
 import { type ListenerPlan, securityProtocols } from '@klamm/broker/config'
 import { parse, YAMLParseError } from 'yaml'
 import { z } from 'zod'
+import { replicationDefaults } from '../config-defaults.ts'
 import { checkedConfig, unknownName } from '../config-names.ts'
 import { checkedListeners, isLoopback } from '../listeners.ts'
-import { type Durability, replicationDefaults } from '../spec.ts'
+import type { Durability } from '../spec.ts'
 
 export type TcpAddress = Address & { readonly kind: 'tcp' }
 
@@ -100,7 +101,8 @@ export interface BrokerSettings {
 
 /** `text` is YAML. Throws ConfigError that says what is wrong, where, and what would be right. */
 export function readBrokerFile(text: string): BrokerSettings {
-  const parsed = brokerFile.safeParse(parseYaml(text))
+  // Code that zod would write for the schema pays only when it is used often.
+  const parsed = brokerFile.safeParse(parseYaml(text), { jitless: true })
   if (!parsed.success) throw new ConfigError(parsed.error.issues.map(sentence).join('; '))
   const { data } = parsed
   const config = checkedConfig(data.config)

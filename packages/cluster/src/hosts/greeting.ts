@@ -47,7 +47,9 @@ export function greetingFrame({ address, ...who }: Greeting): Uint8Array {
 
 /** Throws DecodeError when the frame (without its length) is none of a broker of ours. */
 export function readGreeting(frame: Uint8Array): Greeting {
-  const parsed = greetingSchema.safeParse(parse(Buffer.from(frame).toString('utf8')))
+  const parsed = greetingSchema.safeParse(parse(Buffer.from(frame).toString('utf8')), {
+    jitless: true,
+  })
   if (!parsed.success) throw new DecodeError('no greeting of a broker')
   const { clusterId, brokerId, host, port, standing } = parsed.data
   return { clusterId, brokerId, address: { kind: 'tcp', host, port }, standing }

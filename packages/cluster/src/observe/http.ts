@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { type AddressInfo, isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
-import { nodeModule } from '@klamm/base/node'
+import { nodeModule, tcpPlace } from '@klamm/base/node'
 import { type AskStates, answerTo } from './answer.ts'
 
 /** Where it is found unless told otherwise: the port that exporters for Kafka's brokers use. */
@@ -35,7 +35,7 @@ export class ObserveServer implements AsyncDisposable {
       if (isAllowed(request, token)) void respond(request, response, states)
       else response.writeHead(401, { 'www-authenticate': 'Bearer' }).end()
     })
-    server.listen(port, host)
+    server.listen(tcpPlace(host, port))
     try {
       await once(server, 'listening')
     } catch (error) {
