@@ -8,12 +8,7 @@ import { addFingerprints, subtractFingerprints } from './batch-row.ts'
 import { IndexRecordWriter } from './index-record.ts'
 import type { LogTable, RecordedLog } from './log-table.ts'
 import { type Segment, type Segments, sequenceKey } from './segments.ts'
-import { uninitialized } from './uninitialized.ts'
-
-/** Batches from this size on are a value of their own: copying them costs more than padding. */
-const loneBytes = 16 * 1024
-/** Smaller ones of one commit share blocks of up to this size, sorted by log. */
-const blockBytes = 64 * 1024
+import { layOut } from './value-layout.ts'
 
 export interface Commit {
   readonly puts: readonly Put[]
@@ -45,30 +40,22 @@ export class CommitMaker {
   /** The commit of `queued` to `segment`; `isCheckpoint` for its first one. */
   make(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
     const recordSequence = this.#sequence
-    const lone: Appended[] = []
-    const small: Appended[] = []
+    const batches: Appended[] = []
     let queuedBytes = 0
     const take = (batch: Appended): void => {
       queuedBytes += batch.bytes.length
-      if (!batch.isDead) (batch.bytes.length >= loneBytes ? lone : small).push(batch)
+      if (!batch.isDead) batches.push(batch)
     }
     for (const item of queued) {
       if (item.kind === 'batch') take(item)
       else if (item.kind === 'replace') item.batches.forEach(take)
     }
-    const values: Uint8Array[] = []
-    for (const item of lone) {
-      item.valueIndex = values.length
-      item.offsetInValue = 0
-      values.push(item.bytes)
-    }
-    pack(small, values)
+    const values = layOut(batches)
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
     // Before the record is written: its rows say where the batches are.
-    for (const item of lone) this.#place(item, segment.id, recordSequence)
-    for (const item of small) this.#place(item, segment.id, recordSequence)
+    for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
       sequence: recordSequence,
@@ -216,35 +203,5 @@ function rowsOf(item: Queued): number {
       return 1 + item.remembered.size
     default:
       return 1
-  }
-}
-
-/** Copies the batches, sorted by log, into blocks. */
-function pack(small: Appended[], values: Uint8Array[]): void {
-  if (small.length === 0) return
-  small.sort((a, b) => a.state.number - b.state.number)
-  let first = 0
-  while (first < small.length) {
-    let bytes = 0
-    let end = first
-    for (; end < small.length; end++) {
-      const next = small[end]?.bytes.length ?? 0
-      if (end > first && bytes + next > blockBytes) break
-      bytes += next
-    }
-    const block = uninitialized(bytes)
-    let at = 0
-    for (let i = first; i < end; i++) {
-      const item = small[i]
-      if (item === undefined) continue
-      const { length } = item.bytes
-      block.set(item.bytes, at)
-      item.bytes = block.subarray(at, at + length)
-      item.valueIndex = values.length
-      item.offsetInValue = at
-      at += length
-    }
-    values.push(block)
-    first = end
   }
 }

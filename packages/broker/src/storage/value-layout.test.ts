@@ -1,0 +1,43 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { layOut, type Placed } from './value-layout.ts'
+
+/** Each by its log and its size; filled with its own number. */
+function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): Placed[] {
+  const states = new Map(shapes.map(([number]) => [number, { number }]))
+  return shapes.map(([number, length], i) => ({
+    state: states.get(number) ?? { number },
+    bytes: new Uint8Array(length).fill(i + 1),
+    valueIndex: -1,
+    offsetInValue: -1,
+  }))
+}
+
+test('every batch is where it is said to be, and nothing else is in the values', () => {
+  const shape = fc.tuple(fc.nat(5), fc.integer({ min: 61, max: 20_000 }))
+  fc.assert(
+    fc.property(fc.array(shape, { maxLength: 200, size: 'max' }), shapes => {
+      const batches = batchesOf(shapes)
+      const values = layOut(batches)
+      for (const [i, { valueIndex, offsetInValue: at, bytes }] of batches.entries()) {
+        const wanted = Buffer.alloc(shapes[i]?.[1] ?? 0, i + 1)
+        const stored = values[valueIndex]?.subarray(at, at + wanted.length) ?? new Uint8Array()
+        expect([wanted.equals(stored), wanted.equals(bytes)]).toEqual([true, true])
+      }
+      const allBytes = shapes.reduce((sum, [, bytes]) => sum + bytes, 0)
+      expect(values.reduce((sum, { length }) => sum + length, 0)).toBe(allBytes)
+    }),
+  )
+})
+
+test('logs with little share a value, one with much has its own', () => {
+  const logs = [1, 2, 3, 2, 1]
+  const values = layOut(batchesOf(logs.map(log => [log, log === 2 ? 8_000 : 100])))
+  expect(values.map(({ length }) => length)).toEqual([16_000, 300])
+})
+
+test("a full batch of Kafka's default size is not copied", () => {
+  const batches = batchesOf([1, 2].map(log => [log, 15_600]))
+  const before = batches.map(({ bytes }) => bytes)
+  expect(layOut(batches).map(value => before.indexOf(value))).toEqual([0, 1])
+})

@@ -1,0 +1,75 @@
+// Which batches of a commit share a value. LMDB rounds each value up to whole pages, which speaks
+// for few; and it reads no less than a whole one, which speaks against strangers in it.
+
+import type { Appended } from './appended.ts'
+import { uninitialized } from './uninitialized.ts'
+
+/** Batches from this size on are a value of their own: copying them costs more than padding. */
+const loneBytes = 16 * 1024
+/**
+ * A log whose smaller batches come to so much shares no value with others. One full batch of a
+ * producer with Kafka's default, a little less than 16 KiB, is enough.
+ */
+const ownFromBytes = 14 * 1024
+/** The most in a block of one log, and in one of several. */
+const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
+
+/** A batch as far as it matters here. */
+export interface Placed extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
+  readonly state: { readonly number: number }
+}
+
+/** The values that hold these batches. Each is told where it is. */
+export function layOut(batches: readonly Placed[]): Uint8Array[] {
+  const values: Uint8Array[] = []
+  const small: Placed[] = []
+  for (const batch of batches) {
+    if (batch.bytes.length >= loneBytes) addAsItIs(batch, values)
+    else small.push(batch)
+  }
+  small.sort((a, b) => a.state.number - b.state.number)
+  const shared: Placed[] = []
+  let [first, bytes] = [0, 0]
+  for (let end = 1; end <= small.length; end++) {
+    const last = small[end - 1] as Placed
+    bytes += last.bytes.length
+    if (small[end]?.state === last.state) continue
+    if (bytes < ownFromBytes) for (let i = first; i < end; i++) shared.push(small[i] as Placed)
+    else if (end - first === 1) addAsItIs(last, values)
+    else pack(small.slice(first, end), blockBytes.own, values)
+    first = end
+    bytes = 0
+  }
+  pack(shared, blockBytes.shared, values)
+  return values
+}
+
+function addAsItIs(batch: Placed, values: Uint8Array[]): void {
+  batch.valueIndex = values.length
+  batch.offsetInValue = 0
+  values.push(batch.bytes)
+}
+
+/** Copies the batches, in their order, into blocks of up to `maxBytes`. */
+function pack(batches: readonly Placed[], maxBytes: number, values: Uint8Array[]): void {
+  for (let first = 0, end = 0; first < batches.length; first = end) {
+    let bytes = 0
+    for (; end < batches.length; end++) {
+      const { length } = (batches[end] as Placed).bytes
+      if (bytes + length > maxBytes) break
+      bytes += length
+    }
+    const block = uninitialized(bytes)
+    let at = 0
+    for (let i = first; i < end; i++) {
+      const batch = batches[i] as Placed
+      const { length } = batch.bytes
+      block.set(batch.bytes, at)
+      batch.bytes = block.subarray(at, at + length)
+      batch.valueIndex = values.length
+      batch.offsetInValue = at
+      at += length
+    }
+    values.push(block)
+  }
+}
