@@ -39,6 +39,17 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return joined
 }
 
+/** Fills `target` with `source` from byte `from` on. False: there is not that much. */
+export function fillFrom(
+  source: Uint8Array | undefined,
+  from: number,
+  target: Uint8Array,
+): boolean {
+  if (source === undefined || from + target.length > source.length) return false
+  target.set(source.subarray(from, from + target.length))
+  return true
+}
+
 /** The int32 there, in the order of the wire. Cheaper than a DataView for one number. */
 export function int32At(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16)

@@ -8,6 +8,7 @@ export {
   compareBytes,
   concatBytes,
   equalBytes,
+  fillFrom,
   fromHex,
   int32At,
   putInt32,

@@ -2,7 +2,7 @@
 // become visible first and durable later; flushes take time, fail, and are shared by the
 // commits that wait for one.
 
-import { assert, compareBytes, concatBytes } from '@klamm/base'
+import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
   type Durability,
   type Environment,
@@ -144,10 +144,14 @@ class SimEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.peek(key)?.slice()
+    return this.#peek(key)?.slice()
   }
 
-  peek(key: Uint8Array): Uint8Array | undefined {
+  copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
+    return fillFrom(this.#peek(key), from, target)
+  }
+
+  #peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
     return this.#file.visible.get(key)
   }

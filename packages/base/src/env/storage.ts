@@ -32,8 +32,11 @@ export interface Environment {
   commit(puts: readonly Put[]): Promise<void>
   /** The value, in memory of its own that the caller owns; undefined when the key is absent. */
   get(key: Uint8Array): Uint8Array | undefined
-  /** The same, only lent: not to be changed, and valid until any environment is used again. */
-  peek(key: Uint8Array): Uint8Array | undefined
+  /**
+   * Fills `target` with the value from byte `from` on. False when the key is absent or its value
+   * ends before; `target` may hold anything then.
+   */
+  copy(key: Uint8Array, from: number, target: Uint8Array): boolean
   /**
    * Visits keys in [from, to) in ascending order until `visit` returns false. Key and value are
    * valid only during the call; the environment must not be written from inside it.

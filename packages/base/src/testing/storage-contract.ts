@@ -43,6 +43,7 @@ export function storageContract(
       for (const used of harnesses.splice(0)) await used.dispose()
     })
     commitTests(harness)
+    copyTests(harness)
     visitTests(harness)
     lifetimeTests(harness)
     if (capabilities.canKill === true) killTests(harness)
@@ -154,16 +155,32 @@ function commitTests(harness: Create): void {
   })
 }
 
-function visitTests(harness: Create): void {
-  test('a peek shows a value and no more, and leaves alone what was got before', async () => {
+function copyTests(harness: Create): void {
+  test.each([
+    { key: 'a', from: 0, length: 5, copied: 'value' },
+    { key: 'a', from: 0, length: 3, copied: 'val' },
+    { key: 'a', from: 2, length: 3, copied: 'lue' },
+    { key: 'a', from: 0, length: 6, copied: undefined },
+    { key: 'a', from: 3, length: 3, copied: undefined },
+    { key: 'absent', from: 0, length: 5, copied: undefined },
+    { key: 'huge', from: 0, length: 3, copied: 'xxx' },
+  ])('a copy of $length from $from of $key touches nothing else', async each => {
     const environment = await opened(harness)
-    await environment.commit([put('a', 'a long one'), put('b', 'two')])
-    const owned = environment.get(bytes('a'))
-    expect(text(environment.peek(bytes('b')))).toBe('two')
-    expect(environment.peek(bytes('c'))).toBeUndefined()
-    expect(text(owned)).toBe('a long one')
+    await environment.commit([put('a', 'value'), put('b', 'two')])
+    if (each.key === 'huge') await environment.commit([put('huge', 'x'.repeat(17 << 20))])
+    const owned = environment.get(bytes('b'))
+    const memory = bytes('.'.repeat(each.length + 2))
+    const target = memory.subarray(1, -1)
+    const isThere = environment.copy(bytes(each.key), each.from, target)
+    expect(isThere ? text(target) : undefined).toBe(each.copied)
+    // Nor is the target written to later.
+    const after = `.${text(target)}.`
+    const got = ['a', 'b'].map(key => text(environment.get(bytes(key))))
+    expect([...got, text(owned), text(memory)]).toEqual(['value', 'two', 'two', after])
   })
+}
 
+function visitTests(harness: Create): void {
   test('keys are visited bytewise, whatever the order of insertion and their length', async () => {
     const environment = await opened(harness)
     const inOrder = ['00', '0000', '01', '017f', '0180', '01ff', '02', '7f', '80', 'ff', 'ffff']

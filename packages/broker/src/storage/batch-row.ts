@@ -113,6 +113,6 @@ export function carries(
   return high * 0x1_0000_0000 + low === baseOffset && int32At(batch, batchField.crc) >>> 0 === crc
 }
 
-export function damagedBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {
+function damagedBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {
   return new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is damaged`)
 }

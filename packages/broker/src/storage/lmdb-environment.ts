@@ -10,7 +10,7 @@
 // Commits and flushes run on libuv's thread pool, one thread per environment that writes, together
 // with file deletion, DNS and compression: set UV_THREADPOOL_SIZE to 8 or more before the start.
 
-import { assert, concatBytes } from '@klamm/base'
+import { assert, concatBytes, fillFrom } from '@klamm/base'
 import {
   type Durability,
   type Environment,
@@ -120,10 +120,17 @@ export class LmdbEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.peek(key)?.slice()
+    return this.#peek(key)?.slice()
   }
 
-  peek(key: Uint8Array): Uint8Array | undefined {
+  copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
+    this.#refuse()
+    // Mostly all of a value is wanted.
+    if (from === 0 && this.#read(() => copyWhole(this.#database, key, target))) return true
+    return fillFrom(this.#peek(key), from, target)
+  }
+
+  #peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
     const found = this.#read(() => this.#database.getBinaryFast(key))
     // A buffer that all environments of the thread share. Its `length` is that of the value, its
@@ -281,6 +288,37 @@ function nativeOf(database: Database): NativeEnvironment {
 function isNative(value: unknown): value is NativeEnvironment {
   return typeof value === 'object' && value !== null && 'sync' in value
 }
+
+/** What lmdb-js has beyond its types, for the place to which it copies what is read. */
+interface Addon {
+  setGlobalBuffer(target: Uint8Array): void
+}
+interface Growing {
+  _allocateGetBuffer(bytes: number): void
+}
+
+const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
+
+/**
+ * Whether the value has the length of `target`, and is in there now. For this one call `target`
+ * stands in for the buffer of lmdb-js, which saves a copy (decision 20); the native code writes
+ * nothing that does not fit. However the call ends, lmdb-js has a buffer of its own again.
+ */
+function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
+  if (target.length > maxDirectBytes) return false
+  let own: Uint8Array | undefined
+  addon.setGlobalBuffer(target)
+  try {
+    own = database.getBinaryFast(key)
+    return own?.length === target.length
+  } finally {
+    if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
+    else (database as Database & Growing)._allocateGetBuffer(maxDirectBytes)
+  }
+}
+
+/** Less than that buffer holds: a larger value makes lmdb-js take a new one and read once more. */
+const maxDirectBytes = 8 * 1024 * 1024
 
 /** lmdb-js keeps every database it ever opened in a map, 64 KiB of buffers each. */
 function forget(database: Database): void {

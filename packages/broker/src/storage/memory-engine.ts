@@ -1,7 +1,7 @@
 // The engine for durability 'memory': sorted arrays, gone with the engine. Nothing is shared
 // between engines and nothing touches a disk, so a broker on it starts in no time.
 
-import { assert, compareBytes, concatBytes } from '@klamm/base'
+import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
   type Durability,
   type Environment,
@@ -102,10 +102,14 @@ class MemoryEnvironment implements Environment {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.peek(key)?.slice()
+    return this.#peek(key)?.slice()
   }
 
-  peek(key: Uint8Array): Uint8Array | undefined {
+  copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
+    return fillFrom(this.#peek(key), from, target)
+  }
+
+  #peek(key: Uint8Array): Uint8Array | undefined {
     this.#refuse()
     const index = this.#lowerBound(key)
     return this.#isAt(index, key) ? this.#contents.values[index] : undefined

@@ -158,14 +158,11 @@ export class Segments {
     }
   }
 
-  /** As `Environment.peek`; absent is corrupt: what an index names was committed. */
-  peek(id: number, sequence: number, where: string): Uint8Array {
-    const value = this.get(id).environment.peek(sequenceKey(sequence, this.#key))
-    if (value === undefined) {
-      const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing`
-      throw new StorageError('corrupt', message)
-    }
-    return value
+  /** As `Environment.copy`; else it is corrupt: what an index names was committed. */
+  copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
+    if (this.get(id).environment.copy(sequenceKey(sequence, this.#key), from, target)) return
+    const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing or cut short`
+    throw new StorageError('corrupt', message)
   }
 
   async close(): Promise<void> {

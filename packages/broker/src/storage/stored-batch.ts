@@ -2,7 +2,7 @@
 
 import { crcSeries } from '@klamm/protocol'
 import type { BatchIndex } from './batch-index.ts'
-import { checkedPart, damagedBatch, verifyBatch } from './batch-row.ts'
+import { checkedPart, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
 import { uninitialized } from './uninitialized.ts'
 
@@ -18,23 +18,22 @@ export function storedBatches(
 ): Uint8Array[] {
   let storedBytes = 0
   for (const n of rows) if (index.appended(n) === undefined) storedBytes += index.sizeOf(n)
-  const memory = storedBytes === 0 ? noBytes : uninitialized(storedBytes)
-  const { buffer } = memory
+  const { buffer } = storedBytes === 0 ? noBytes : uninitialized(storedBytes)
   const series = crcSeries(storedBytes)
   let [copiedBytes, checkedBytes] = [0, 0]
   const batches = rows.map((n, i) => {
     const appended = index.appended(n)
     if (appended !== undefined) return appended.bytes
-    if (checkedBytes === copiedBytes) {
-      const value = segments.peek(index.segmentId(n), index.sequence(n), where)
-      const [from, to] = [index.offsetInValue(n), endOfRun(index, rows, i)]
-      if (to > value.length) throw damagedBatch(index.expected(n), where)
-      memory.set(to - from === value.length ? value : value.subarray(from, to), copiedBytes)
-      copiedBytes += to - from
-    }
-    // The copy is what is handed out, and the processor still has it at hand.
     const expected = index.expected(n)
     const batch = new Uint8Array(buffer, checkedBytes, expected.size)
+    if (checkedBytes === copiedBytes) {
+      const from = index.offsetInValue(n)
+      const bytes = endOfRun(index, rows, i) - from
+      const run = bytes === expected.size ? batch : new Uint8Array(buffer, copiedBytes, bytes)
+      segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
+      copiedBytes += bytes
+    }
+    // The copy is what is handed out, and the processor still has it at hand.
     series.add(checkedPart(batch, expected, where), expected.crc)
     checkedBytes += expected.size
     return batch
