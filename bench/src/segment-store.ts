@@ -143,8 +143,11 @@ export async function appendToStore(
 
 async function reading(batchBytes: number): Promise<Comparison> {
   const { file, store, close } = await openBoth('os', 0)
-  const log = store.log('bench')
-  await appendToStore(store, [log], received(batchBytes, storedBytes))
+  const segments = async (name: string, count: number): Promise<Variant> => {
+    const logs = Array.from({ length: count }, (_, i) => store.log(`bench-${count}-${i}`))
+    await appendToStore(store, logs, received(batchBytes, storedBytes))
+    return { name, run: () => logs.forEach(readAll) }
+  }
   await file.write(Buffer.alloc(storedBytes, 1))
   const readFile = async (use: (bytes: Buffer) => void): Promise<void> => {
     for (let position = 0; position < storedBytes; position += readBytes) {
@@ -159,16 +162,16 @@ async function reading(batchBytes: number): Promise<Comparison> {
       { name: 'plain file', run: () => readFile(() => {}) },
       // The store hands out nothing that it has not checked.
       { name: 'plain file, with checksums', run: () => readFile(bytes => crc32c(bytes)) },
-      {
-        name: 'segment store',
-        run() {
-          for (let offset = 0; offset < log.logEndOffset; ) {
-            offset = log.read(offset, readBytes, log.logEndOffset, true).nextOffset
-          }
-        },
-      },
+      await segments('segment store', 1),
+      await segments('segment store, 64 partitions', 64),
     ],
     close,
+  }
+}
+
+function readAll(log: Log): void {
+  for (let offset = 0; offset < log.logEndOffset; ) {
+    offset = log.read(offset, readBytes, log.logEndOffset, true).nextOffset
   }
 }
 

@@ -110,22 +110,16 @@ export async function catchUp(
   }
 }
 
-/** Reads what is produced at full speed meanwhile: as fast as both go together. */
+/**
+ * Reads what is produced at full speed meanwhile: as fast as both go together. The consumer begins
+ * at the end of the logs, so it has nothing to catch up on, however long it takes to join.
+ */
 export async function tail(cluster: RunningCluster, options: ProduceOptions): Promise<Measurement> {
   const topic = `tail-${process.hrtime.bigint()}`
   await createTopic(cluster, topic, options.partitions)
-  // Nothing is there before: that would be read at the speed of catching up.
-  const megabytes = (1 + warmUpShare) * options.megabytes
-  const records = Math.floor((megabytes * 1e6) / options.recordBytes) - 1
-  const cpuSeconds = cluster.cpuSeconds
-  const [megabytesPerSecond] = await Promise.all([
-    read(cluster, topic, records),
-    fill(cluster, topic, options),
-  ])
-  return {
-    'MB/s': megabytesPerSecond,
-    'CPU s/GB': ((cluster.cpuSeconds - cpuSeconds) / megabytes) * 1_000,
-  }
+  await using _producer = new SteadyProducer(cluster, topic, options)
+  const records = Math.round((2 * options.megabytes * 1e6) / options.recordBytes)
+  return { 'MB/s': await read(cluster, topic, records, ['--from-latest']) }
 }
 
 /** From a producer to a consumer, one record after the other: nothing waits for anything else. */
@@ -221,11 +215,12 @@ async function read(
   { bootstrapServers }: RunningCluster,
   topic: string,
   records: number,
+  more: readonly string[] = [],
 ): Promise<number> {
   const printed = await kafkaTool('org.apache.kafka.tools.ConsumerPerformance', [
     ...['--bootstrap-server', bootstrapServers.join(','), '--topic', topic],
     ...['--num-records', `${records}`, '--timeout', '60000', '--hide-header'],
-    ...['--group', `read-${process.hrtime.bigint()}`],
+    ...['--group', `read-${process.hrtime.bigint()}`, ...more],
   ])
   // Start, end, MiB, MiB/s, records, records/s, ms to join, ms of fetching, MiB/s of fetching, …
   const columns = printed.trim().split('\n').at(-1)?.split(', ') ?? []

@@ -37,7 +37,10 @@ export const klamm: System = {
         voters: Object.fromEntries(ids.map(voter => [voter, address(voter, 1)])),
         durability,
         logLevel: 'warn',
-        config: { 'min.insync.replicas': brokers === 1 ? 1 : 2 },
+        config: {
+          'min.insync.replicas': brokers === 1 ? 1 : 2,
+          'group.initial.rebalance.delay.ms': 0,
+        },
       }
       // What is JSON is YAML as well.
       await writeFile(file, JSON.stringify(settings))
