@@ -352,6 +352,23 @@ test('a partition that is held up is left out of the next requests, until it may
   expect(leader.lastAsked).toEqual(['0@1/1', '1@0/1'])
 })
 
+test('beside a partition that is held up, idle ones do not wait for longer', async () => {
+  const waitMs = ({ partitionIndex }: Partition) => (partitionIndex === 0 ? 10_000 : 0)
+  const { partitions, leader, add, wait } = await fetching(60, { waitMs, copied: vi.fn() })
+  for (const partition of partitions) add(partition)
+  await settled()
+  leader.answer(
+    partitions.slice(1).map(({ partitionIndex }) => ({ partitionIndex })),
+    7,
+  )
+  for (let answers = 0; answers < 4; answers++) {
+    await settled()
+    expect(leader.lastBody).toMatchObject({ sessionId: 7, topics: [], maxWaitMs: 500 })
+    await wait(500)
+    leader.answerIdle(7)
+  }
+})
+
 test.each([
   [49, [500, 500, 500, 500, 500, 500]],
   [50, [500, 500, 1_000, 2_000, 3_000, 3_000]],
