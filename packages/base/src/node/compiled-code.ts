@@ -191,7 +191,7 @@ export class CompiledFiles {
 
 /** Of programs that have started together, the one counts that has needed most. */
 function hasMore(theirs: Kept | undefined, ours: Kept): boolean {
-  if (theirs?.wholeRuns !== ours.wholeRuns || theirs.flags !== ours.flags) return false
+  if (theirs?.flags !== ours.flags || theirs.wholeRuns < ours.wholeRuns) return false
   let moreBytes = 0
   for (const [path, { sourceCrc, code }] of ours.files) {
     const its = theirs.files.get(path)

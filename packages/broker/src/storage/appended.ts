@@ -14,8 +14,8 @@ export class Appended {
   /** Exclusive. */
   readonly endOffset: number
   /**
-   * Becomes a view on the block it was packed into, which frees the request it came in; empty once
-   * it has left memory.
+   * A view on the request it came in, which stays for as long, or on the block if it was packed
+   * into one; empty once it has left memory.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number

@@ -298,15 +298,18 @@ interface Growing {
 }
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
+/** Keeps alive what the native code points to, even if no buffer can be had in its place. */
+const lent: Uint8Array[] = []
 
 /**
  * Whether the value has the length of `target`, and is in there now. For this one call `target`
  * stands in for the buffer of lmdb-js, which saves a copy (decision 20); the native code writes
- * nothing that does not fit. However the call ends, lmdb-js has a buffer of its own again.
+ * nothing that does not fit. Where lmdb-js does not return its buffer, it is given a new one.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false
   let own: Uint8Array | undefined
+  lent.push(target)
   addon.setGlobalBuffer(target)
   try {
     own = database.getBinaryFast(key)
@@ -314,6 +317,7 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
   } finally {
     if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
     else (database as Database & Growing)._allocateGetBuffer(maxDirectBytes)
+    lent.pop()
   }
 }
 

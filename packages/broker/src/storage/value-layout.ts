@@ -1,5 +1,6 @@
 // Which batches of a commit share a value. LMDB rounds each value up to whole pages, which speaks
-// for few; and it reads no less than a whole one, which speaks against strangers in it.
+// for few; and it reads no less than a whole one, which speaks against strangers in it
+// (decision 22).
 
 import type { Appended } from './appended.ts'
 import { uninitialized } from './uninitialized.ts'
