@@ -6,6 +6,7 @@ import {
   BatchBuilder,
   type CompressionName,
   compressionNames,
+  crc32cNative,
   type NewRecord,
   openRecords,
   patchBatchStart,
@@ -41,6 +42,8 @@ function brokerPath(): Comparison {
   return {
     name: 'a produced batch of 100 records',
     variants: [
+      // Nothing of ours: else all others would seem slower whenever this one gets faster.
+      { name: "the library's checksum", run: () => crc32cNative(batch) },
       {
         name: 'check and stamp it, as the broker does',
         run: () => {

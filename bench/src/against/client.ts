@@ -23,7 +23,7 @@ export async function createTopic(
   await admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] }, patiently)
 }
 
-/** Resolves when all replicas have a first record: in how many seconds since the start. */
+/** Resolves when a first record is acknowledged: in how many seconds since the start. */
 export async function firstRecord(cluster: RunningCluster): Promise<number> {
   const { bootstrapServers, tool } = cluster
   // The wait is for the brokers, not for the client.
