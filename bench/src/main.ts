@@ -13,7 +13,7 @@ import { type GroupResult, reportTable } from './report.ts'
 
 /** Loaded when asked for: one group does not need what another imports. */
 const groups: Readonly<
-  Record<string, () => Promise<{ comparisons: () => Comparison[] | Promise<Comparison[]> }>>
+  Record<string, () => Promise<{ comparisons: () => Comparison[] | AsyncIterable<Comparison> }>>
 > = {
   crc: () => import('./crc.ts'),
   codec: () => import('./codec.ts'),
@@ -61,7 +61,7 @@ for (const group of names) {
   }
   const { comparisons } = await load()
   const compared: ComparisonResult[] = []
-  for (const comparison of await comparisons()) {
+  for await (const comparison of comparisons()) {
     if (!values.json) console.error(`${group}: ${comparison.name}`)
     try {
       compared.push(await compare(comparison, values.quick ? quick : thorough))

@@ -32,15 +32,14 @@ const settlingBytes = 2_048 * mebibyte
 const storedBytes = 64 * mebibyte
 const readBytes = mebibyte
 
-export async function comparisons(): Promise<Comparison[]> {
-  return [
-    await appending('os', 16 * kibibyte),
-    await appending('os', 128 * kibibyte),
-    await appending('fsync', 16 * kibibyte),
-    await reading(2 * kibibyte),
-    await reading(16 * kibibyte),
-    await reading(128 * kibibyte),
-  ]
+/** Each is made when its turn has come: some hosts drop what lies unused in the page cache. */
+export async function* comparisons(): AsyncGenerator<Comparison> {
+  yield appending('os', 16 * kibibyte)
+  yield appending('os', 128 * kibibyte)
+  yield appending('fsync', 16 * kibibyte)
+  yield reading(2 * kibibyte)
+  yield reading(16 * kibibyte)
+  yield reading(128 * kibibyte)
 }
 
 /** Both on the disk of the directory for temporary files. */
