@@ -19,6 +19,8 @@ interface PartitionEpochs {
   readonly leaderEpoch: number
   readonly partitionEpoch: number
   readonly isr: readonly number[]
+  /** The broker epochs of the ELR. */
+  readonly eligible: readonly number[]
 }
 
 export interface MetadataCheckerOptions {
@@ -128,7 +130,8 @@ export class MetadataChecker {
         const { leader, leaderEpoch, partitionEpoch, isr, elr, lastKnownElr } = partition
         const before = this.#epochs.get(key)
         if (before?.partitionEpoch === partitionEpoch) return
-        this.#epochs.set(key, { leader, leaderEpoch, partitionEpoch, isr })
+        const eligible = elr.flatMap(id => image.cluster.broker(id)?.epoch ?? [])
+        this.#epochs.set(key, { leader, leaderEpoch, partitionEpoch, isr, eligible })
         if (before !== undefined) {
           demand('REP-5', leaderEpoch >= before.leaderEpoch, () => `${key}: the leader epoch fell`)
           demand('REP-5', partitionEpoch > before.partitionEpoch, () => `${key}: epoch fell`)
@@ -136,8 +139,11 @@ export class MetadataChecker {
         }
         this.#mustBeCounted(topic.id, index, partition)
         const checker = this.#options.partition(topic.id, index)
+        // An eligible incarnation may be elected before anybody knows that it went with its disk.
+        const wasEligible = before?.eligible.includes(image.cluster.broker(leader)?.epoch ?? -1)
         for (const id of isr) {
-          if (before?.isr.includes(id) === true) checker?.mustHoldOnDisk('REP-8', id)
+          const wasCounted = before?.isr.includes(id) || (id === leader && wasEligible)
+          if (wasCounted === true) checker?.mustHoldOnDisk('REP-8', id)
           else checker?.mustHoldAnew('REP-8', id)
         }
         for (const id of [...elr, ...lastKnownElr]) checker?.mustHoldOnDisk('REP-8', id)
