@@ -11,8 +11,12 @@ const longestWaitMs = 3_000
 const manyPartitions = 50
 
 /** What a follower asks for that has had no news of these partitions for `quietMs`. */
-export function wantedWaitMs(partitionCount: number, quietMs: number): number {
-  if (partitionCount < manyPartitions) return usualWaitMs
+export function wantedWaitMs(
+  { asked, followed }: { readonly asked: number; readonly followed: number },
+  quietMs: number,
+): number {
+  // Those that are left out, as for a throttle, have to wait until this request is answered.
+  if (asked < manyPartitions || asked < followed) return usualWaitMs
   return Math.min(Math.max(usualWaitMs, Math.floor(quietMs)), longestWaitMs)
 }
 

@@ -189,9 +189,8 @@ export class Fetcher implements AsyncDisposable {
     const planned = new Map<string, PlannedFetch>()
     for (const each of plan.partitions) planned.set(each.key, each)
     if (request.partitions.length > 0) this.#lastNewsMs = clock.monotonicMs()
-    // Those that are left out, as for a throttle, have to wait until this one is answered.
-    const quietMs = planned.size < this.size ? 0 : clock.monotonicMs() - this.#lastNewsMs
-    const maxWaitMs = wantedWaitMs(planned.size, quietMs)
+    const quietMs = clock.monotonicMs() - this.#lastNewsMs
+    const maxWaitMs = wantedWaitMs({ asked: planned.size, followed: this.size }, quietMs)
     let response: FetchResponse
     try {
       using deadline = new Deadline(
