@@ -2,7 +2,7 @@
 // key, or nothing if that was a deletion; only what was appended, where it was appended; and no key
 // twice where the log says that it is done.
 
-import { type NewRecord, readRecords, type StoredRecord } from '@klamm/protocol'
+import { type NewRecord, readRecords, type StoredRecord, splitBatches } from '@klamm/protocol'
 import type { PartitionLog } from '../../packages/broker/src/storage/segment-store.ts'
 import { keyedRecordAt } from './written.ts'
 
@@ -43,7 +43,7 @@ export function checkCompacted(log: PartitionLog): void {
 function* recordsOf(log: PartitionLog): Generator<StoredRecord> {
   const { logStartOffset, logEndOffset } = log
   const { chunks } = log.read(logStartOffset, Number.POSITIVE_INFINITY, logEndOffset, true)
-  for (const chunk of chunks) yield* readRecords(chunk)
+  for (const batch of chunks.flatMap(splitBatches)) yield* readRecords(batch)
 }
 
 function appendedAt(offset: number): NewRecord {

@@ -1,7 +1,7 @@
 // Logs that are compacted while they are in use.
 
 import { silentLogger } from '@klamm/base/env'
-import { readRecords } from '@klamm/protocol'
+import { readRecords, splitBatches } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { appendProduced } from '../partition/append.ts'
 import { ReplicaLog } from '../partition/replica-log.ts'
@@ -69,8 +69,8 @@ async function compacting(
 function recordsOf({ partition: { log } }: Pick<Replica, 'partition'>): string[] {
   const { chunks } = log.read(log.logStartOffset, 1e9, log.logEndOffset, true)
   const text = (bytes: Uint8Array | null) => (bytes === null ? '' : new TextDecoder().decode(bytes))
-  return chunks.flatMap(chunk => {
-    return [...readRecords(chunk)].map(r => `${r.offset} ${text(r.key)}=${text(r.value)}`)
+  return chunks.flatMap(splitBatches).flatMap(batch => {
+    return [...readRecords(batch)].map(r => `${r.offset} ${text(r.key)}=${text(r.value)}`)
   })
 }
 

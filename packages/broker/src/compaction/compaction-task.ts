@@ -1,9 +1,9 @@
 // Compacts the logs of this broker, one after the other, the one with most to gain first. Every
 // replica does that by itself: offsets stay, so leaders and followers still understand each other.
 
-import { concatBytes } from '@klamm/base'
+import { assert, concatBytes } from '@klamm/base'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
-import { readBatchHeader } from '@klamm/protocol'
+import { readBatchHeader, splitBatches } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { pause } from '../pause.ts'
 import { type CompactionPlan, compactionPlan } from '../replica/index.ts'
@@ -41,7 +41,7 @@ const pieceBytes = 1024 * 1024
 /** Batches that follow each other in a log. */
 interface Piece {
   readonly infos: readonly BatchInfo[]
-  readonly chunks: readonly Uint8Array[]
+  readonly batches: readonly Uint8Array[]
   readonly nextOffset: number
 }
 
@@ -130,7 +130,7 @@ export class CompactionTask implements AsyncDisposable {
     for (let offset = dirtyOffset; offset < endOffset; ) {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
-      await cleaner.noteKeys({ batches: concatBytes(piece.chunks), keys })
+      await cleaner.noteKeys({ batches: concatBytes(piece.batches), keys })
       offset = piece.nextOffset
       await this.#rest(piece, signal)
     }
@@ -138,7 +138,7 @@ export class CompactionTask implements AsyncDisposable {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
-        batches: concatBytes(piece.chunks),
+        batches: concatBytes(piece.batches),
         keys,
         isNeeded: neededOf(piece, log.neededHeaders()),
         wallMs: clock.wallMs(),
@@ -156,10 +156,10 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /** Leaves the disk to others for a while. */
-  async #rest({ chunks }: Piece, signal: AbortSignal): Promise<void> {
+  async #rest({ batches }: Piece, signal: AbortSignal): Promise<void> {
     const { clock, settings } = this.#options
     let bytes = 0
-    for (const { length } of chunks) bytes += length
+    for (const { length } of batches) bytes += length
     if (bytes === 0) return
     await pause(clock, () => (bytes / settings().maxBytesPerSecond) * 1_000, signal, 1)
   }
@@ -170,12 +170,13 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
   const { log } = partition
   // Retention may have been faster.
   const offset = Math.max(from, log.logStartOffset)
-  if (offset >= endOffset) return { infos: [], chunks: [], nextOffset: endOffset }
+  if (offset >= endOffset) return { infos: [], batches: [], nextOffset: endOffset }
   const found = partition.read(offset, pieceBytes, endOffset, true)
   if (found === undefined) return undefined
   const { chunks, nextOffset } = found
-  if (chunks.length === 0) return { infos: [], chunks, nextOffset: endOffset }
-  return { infos: [...log.batches(offset, nextOffset)], chunks, nextOffset }
+  const batches = chunks.flatMap(splitBatches)
+  if (batches.length === 0) return { infos: [], batches, nextOffset: endOffset }
+  return { infos: [...log.batches(offset, nextOffset)], batches, nextOffset }
 }
 
 /** The last batch of a piece stays in any case: the store wants a piece to end where it did. */
@@ -186,7 +187,7 @@ function neededOf({ infos }: Piece, needed: ReadonlySet<number>): boolean[] {
 /** False when the log is not what it was. */
 async function replaceBy(
   { log }: Partition,
-  { infos, chunks }: Piece,
+  { infos, batches }: Piece,
   cleaned: readonly Cleaned[],
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
@@ -194,12 +195,13 @@ async function replaceBy(
   // The batch after one that goes is stored again, for the store wants to know what follows.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
-  const batches = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
-    const [header, bytes] = [infos[first + i], chunks[first + i]]
-    if (outcome === 'gone' || header === undefined || bytes === undefined) return []
+  const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
+    const [header, bytes] = [infos[first + i], batches[first + i]]
+    assert(header !== undefined && bytes !== undefined, 'what was cleaned is a batch of the piece')
+    if (outcome === 'gone') return []
     return outcome === 'same'
       ? [{ header, bytes }]
       : [{ header: readBatchHeader(outcome), bytes: outcome }]
   })
-  return log.replace(infos.slice(first, end), batches)
+  return log.replace(infos.slice(first, end), kept)
 }

@@ -85,32 +85,40 @@ const checkedFrom = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
-  const crc = crc32c(checkedPart(bytes, expected, where))
-  if (crc !== expected.crc) throw damagedBatch(expected, where)
+  const crc = crc32c(checkedPart(bytes, 0, expected, where))
+  if (crc !== expected.crc || bytes.length !== expected.size) throw damagedBatch(expected, where)
 }
 
-/** The same for what the crc does not cover. Returns what it does cover. */
-export function checkedPart(bytes: Uint8Array, expected: ExpectedBatch, where: string): Uint8Array {
+/** The same for what the crc does not cover, of the batch at `at`. Returns what it does cover. */
+export function checkedPart(
+  bytes: Uint8Array,
+  at: number,
+  expected: ExpectedBatch,
+  where: string,
+): Uint8Array {
   const { leaderEpoch, size } = expected
   const isSame =
-    bytes.length === size &&
+    at + size <= bytes.length &&
     size >= batchHeaderBytes &&
-    carries(bytes, expected) &&
-    int32At(bytes, batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
-    int32At(bytes, batchField.partitionLeaderEpoch) === leaderEpoch &&
-    bytes[batchField.magic] === currentMagic
+    carries(bytes, expected, at) &&
+    int32At(bytes, at + batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
+    int32At(bytes, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
+    bytes[at + batchField.magic] === currentMagic
   if (!isSame) throw damagedBatch(expected, where)
-  return bytes.subarray(checkedFrom)
+  return bytes.subarray(at + checkedFrom, at + size)
 }
 
-/** Whether the header of the batch has this offset and this checksum. */
+/** Whether the header of the batch at `at` has this offset and this checksum. */
 export function carries(
-  batch: Uint8Array,
+  bytes: Uint8Array,
   { baseOffset, crc }: Pick<ExpectedBatch, 'baseOffset' | 'crc'>,
+  at = 0,
 ): boolean {
-  const high = int32At(batch, batchField.baseOffset)
-  const low = int32At(batch, batchField.baseOffset + 4) >>> 0
-  return high * 0x1_0000_0000 + low === baseOffset && int32At(batch, batchField.crc) >>> 0 === crc
+  const high = int32At(bytes, at + batchField.baseOffset)
+  const low = int32At(bytes, at + batchField.baseOffset + 4) >>> 0
+  return (
+    high * 0x1_0000_0000 + low === baseOffset && int32At(bytes, at + batchField.crc) >>> 0 === crc
+  )
 }
 
 function damagedBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {

@@ -2,6 +2,7 @@
 
 import { type Random, seededRandom } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import type { PartitionLog, SegmentStore } from './segment-store.ts'
 import { sequenceOfKey } from './segments.ts'
@@ -388,7 +389,9 @@ async function readAll(
     const log = store.log(id)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([start, start + batches.length])
     try {
-      expect(log.read(start, 1e9, log.logEndOffset, true).chunks).toEqual(batches)
+      expect(log.read(start, 1e9, log.logEndOffset, true).chunks.flatMap(splitBatches)).toEqual(
+        batches,
+      )
     } catch (error) {
       expect(error).toEqual(corrupt)
       outcome = 'refused at read'
@@ -402,8 +405,8 @@ function expectOnceTrue(store: SegmentStore, before: Contents): void {
   for (const [id, { start, batches }] of before) {
     const log = store.corruptLogs.has(id) ? undefined : store.find(id)
     if (log === undefined || isCutOff(id) || log.logEndOffset <= start) continue
-    const { chunks } = log.read(start, 1e9, log.logEndOffset, true)
-    expect(chunks).toEqual(batches.slice(0, chunks.length))
+    const read = log.read(start, 1e9, log.logEndOffset, true).chunks.flatMap(splitBatches)
+    expect(read).toEqual(batches.slice(0, read.length))
   }
 }
 

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
 import { afterEach, expect, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { openSegmentStore } from './segment-store.ts'
@@ -77,9 +78,9 @@ async function check(
     while (offset < log.logEndOffset) {
       const { chunks, nextOffset } = log.read(offset, 1_000_000, log.logEndOffset, true)
       let baseOffset = log.batchAt(offset)?.baseOffset ?? -1
-      for (const chunk of chunks) {
+      for (const batch of chunks.flatMap(splitBatches)) {
         const { bytes, header } = crashBatch(id, baseOffset)
-        expect(Buffer.compare(chunk, bytes)).toBe(0)
+        expect(Buffer.compare(batch, bytes)).toBe(0)
         baseOffset += header.lastOffsetDelta + 1
       }
       offset = nextOffset

@@ -1,6 +1,7 @@
 // Segments that are kept for little are emptied, and go.
 
 import { StorageError } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { worstSegment } from './reclaimer.ts'
 import type { PartitionLog, SegmentStore } from './segment-store.ts'
@@ -76,7 +77,7 @@ test('a segment with something damaged is left alone, and others are emptied', a
   expect(engine.list().length).toBeLessThan(5)
   const log = again.log('kept-0')
   expect(() => log.read(0, 1, 1, true)).toThrow(StorageError)
-  expect(log.read(1, 1e6, 10, true).chunks).toHaveLength(9)
+  expect(log.read(1, 1e6, 10, true).chunks.flatMap(splitBatches)).toHaveLength(9)
 })
 
 test('a log that is known to be damaged keeps its segments until it is deleted', async () => {

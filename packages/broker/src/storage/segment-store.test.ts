@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { MemoryEngine } from './memory-engine.ts'
@@ -95,14 +96,13 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.read(0, 50, 3, true).nextOffset).toBe(1)
   })
 
-  test('what has left the cache is read from the segment', async () => {
+  test('what has left the cache is read from the segment, as one chunk', async () => {
     const log = (await open({ cacheBytes: 0 })).log('t-0')
     const sizes = [61, 100, 20_000, 100, 16_384, 16_383, 70_000]
     const batches = sizes.map((sizeBytes, baseOffset) => append(log, { baseOffset, sizeBytes }))
     await log.whenDurable(sizes.length)
     const { chunks, sizeBytes } = log.read(0, 1_000_000, sizes.length, false)
-    expect(chunks).toEqual(batches)
-    expect(chunks.some((chunk, i) => chunk === batches[i])).toBe(false)
+    expect(chunks.map(splitBatches)).toEqual([batches])
     expect(sizeBytes).toBe(log.sizeBytes)
   })
 
@@ -124,12 +124,12 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     const batches = [large(0), large(2)]
     await log.whenDurable(4)
     batches.push(large(4))
-    const cached = () => log.read(0, 1e6, 6, false).chunks.map((chunk, i) => chunk === batches[i])
+    const cached = () => log.read(0, 1e6, 6, false).chunks.map(chunk => batches.indexOf(chunk))
     log.uncache(3)
-    expect(cached()).toEqual([false, true, true])
+    expect(cached()).toEqual([-1, 1, 2])
     log.uncache(6)
-    expect(cached()).toEqual([false, false, true])
-    expect(log.read(0, 1e6, 6, false).chunks).toEqual(batches)
+    expect(cached()).toEqual([-1, 2])
+    expect(log.read(0, 1e6, 6, false).chunks.flatMap(splitBatches)).toEqual(batches)
   })
 
   test('a truncation cuts whole batches off and is seen at once', async () => {
@@ -254,7 +254,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     const second = append(log, { baseOffset: 100, count: 10 })
     await log.whenDurable(110)
     const again = (await reopen(engine)).log('t-0')
-    expect(again.read(0, 1000, 110, false).chunks).toEqual([first, second])
+    expect(again.read(0, 1000, 110, false).chunks.flatMap(splitBatches)).toEqual([first, second])
     expect(again.read(50, 1000, 110, false)).toMatchObject({ nextOffset: 110, sizeBytes: 100 })
     expect(again.batchAt(50)).toBeUndefined()
     await again.truncate(60)
@@ -273,11 +273,11 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(log.read(0, 1000, 40, false)).toMatchObject({ chunks: expected, sizeBytes: 170 })
     expect([log.sizeBytes, log.logStartOffset, log.logEndOffset]).toEqual([170, 0, 40])
     expect(await done).toBe(true)
-    expect(log.read(5, 1000, 40, false).chunks).toEqual(expected)
+    expect(log.read(5, 1000, 40, false).chunks.flatMap(splitBatches)).toEqual(expected)
     append(log, { baseOffset: 40 })
     await log.whenDurable(41)
     const again = (await reopen(engine)).log('t-0')
-    expect(again.read(0, 1000, 40, false).chunks).toEqual(expected)
+    expect(again.read(0, 1000, 40, false).chunks.flatMap(splitBatches)).toEqual(expected)
   })
 
   test('only what is as it was read is replaced', async () => {

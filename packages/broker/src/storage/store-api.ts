@@ -38,7 +38,7 @@ export interface BatchInfo extends StoredBatchHeader {
 }
 
 export interface ReadResult {
-  /** Whole batches in offset order, as they were appended. They must not be changed. */
+  /** Whole batches in offset order, one or more in each, as appended. They must not be changed. */
   readonly chunks: readonly Uint8Array[]
   readonly sizeBytes: number
   /** The offset after the last batch returned; `fromOffset` when there is none. */

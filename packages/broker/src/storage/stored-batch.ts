@@ -7,8 +7,9 @@ import type { Segments } from './segments.ts'
 import { uninitialized } from './uninitialized.ts'
 
 /**
- * The batches at these rows, from memory where they still are. The others are copied side by side:
- * memory for each would cost more than the copying. Throws StorageError `corrupt`, naming `where`.
+ * The batches at these rows, as chunks of whole ones. One that is still in memory is a chunk.
+ * Others that follow each other are one together, which a socket takes as it is however small they
+ * are. Throws StorageError `corrupt`, naming `where`.
  */
 export function storedBatches(
   segments: Segments,
@@ -16,38 +17,53 @@ export function storedBatches(
   rows: readonly number[],
   where: string,
 ): Uint8Array[] {
-  let storedBytes = 0
-  for (const n of rows) if (index.appended(n) === undefined) storedBytes += index.sizeOf(n)
-  const { buffer } = storedBytes === 0 ? noBytes : uninitialized(storedBytes)
-  const series = crcSeries(storedBytes)
-  let [copiedBytes, checkedBytes] = [0, 0]
-  const batches = rows.map((n, i) => {
-    const appended = index.appended(n)
-    if (appended !== undefined) return appended.bytes
-    const expected = index.expected(n)
-    const batch = new Uint8Array(buffer, checkedBytes, expected.size)
-    if (checkedBytes === copiedBytes) {
-      const from = index.offsetInValue(n)
-      const bytes = endOfRun(index, rows, i) - from
-      const run = bytes === expected.size ? batch : new Uint8Array(buffer, copiedBytes, bytes)
-      segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
-      copiedBytes += bytes
-    }
-    // The copy is what is handed out, and the processor still has it at hand.
-    series.add(checkedPart(batch, expected, where), expected.crc)
-    checkedBytes += expected.size
-    return batch
-  })
-  if (!series.end()) {
-    // Which one it is.
-    for (const [i, n] of rows.entries()) {
-      verifyBatch(batches[i] ?? noBytes, index.expected(n), where)
-    }
+  const chunks: Uint8Array[] = []
+  let first = 0
+  for (let i = 0; i < rows.length; i++) {
+    const appended = index.appended(rows[i] as number)
+    if (appended === undefined) continue
+    if (first < i) chunks.push(fromSegments(segments, index, rows.slice(first, i), where))
+    chunks.push(appended.bytes)
+    first = i + 1
   }
-  return batches
+  if (first < rows.length) chunks.push(fromSegments(segments, index, rows.slice(first), where))
+  return chunks
 }
 
-const noBytes: Uint8Array = new Uint8Array(0)
+function fromSegments(
+  segments: Segments,
+  index: BatchIndex,
+  rows: readonly number[],
+  where: string,
+): Uint8Array {
+  let sizeBytes = 0
+  for (const n of rows) sizeBytes += index.sizeOf(n)
+  const chunk = uninitialized(sizeBytes)
+  const { buffer } = chunk
+  const series = crcSeries(sizeBytes)
+  for (let i = 0, at = 0, copiedBytes = 0; i < rows.length; i++) {
+    const n = rows[i] as number
+    if (at === copiedBytes) {
+      const from = index.offsetInValue(n)
+      const run = new Uint8Array(buffer, at, endOfRun(index, rows, i) - from)
+      segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
+      copiedBytes += run.length
+    }
+    // The copy is what is handed out, and the processor still has it at hand.
+    const expected = index.expected(n)
+    series.add(checkedPart(chunk, at, expected, where), expected.crc)
+    at += expected.size
+  }
+  if (!series.end()) {
+    // Which one it is.
+    let at = 0
+    for (const n of rows) {
+      verifyBatch(chunk.subarray(at, at + index.sizeOf(n)), index.expected(n), where)
+      at += index.sizeOf(n)
+    }
+  }
+  return chunk
+}
 
 /** Where in their value those end that lie in one piece from `rows[first]` on. */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
@@ -55,8 +71,7 @@ function endOfRun(index: BatchIndex, rows: readonly number[], first: number): nu
   let end = index.offsetInValue(rows[first] as number)
   for (let i = first; i < rows.length; i++) {
     const n = rows[i] as number
-    const follows = index.sequence(n) === sequence && index.offsetInValue(n) === end
-    if (!follows || index.appended(n) !== undefined) break
+    if (index.sequence(n) !== sequence || index.offsetInValue(n) !== end) break
     end += index.sizeOf(n)
   }
   return end

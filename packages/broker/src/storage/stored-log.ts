@@ -3,7 +3,7 @@
 
 import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
-import { batchHeaderBytes } from '@klamm/protocol'
+import { batchHeaderBytes, splitBatches } from '@klamm/protocol'
 import { Appended } from './appended.ts'
 import { BatchIndex } from './batch-index.ts'
 import { carries } from './batch-row.ts'
@@ -218,7 +218,8 @@ export class StoredLog implements PartitionLog {
   /** Stores these batches again, in the newest segment. */
   move(batches: readonly BatchInfo[]): Promise<boolean> {
     const { index } = this.#state
-    const read = this.#batchesAt(batches.map(({ baseOffset }) => index.holding(baseOffset)))
+    const rows = batches.map(({ baseOffset }) => index.holding(baseOffset))
+    const read = this.#batchesAt(rows).flatMap(splitBatches)
     const stored = batches.map((header, i) => ({ header, bytes: read[i] as Uint8Array }))
     return this.replace(batches, stored)
   }

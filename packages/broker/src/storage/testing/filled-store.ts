@@ -2,6 +2,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
 import { expect } from 'vitest'
 import { openSegmentStore, type PartitionLog, type SegmentStore } from '../segment-store.ts'
 import { makeBatch } from './batches.ts'
@@ -85,7 +86,7 @@ export async function contents(store: SegmentStore): Promise<Contents> {
     await log.whenDurable(log.logEndOffset)
     const { chunks, sizeBytes } = log.read(log.logStartOffset, 1e9, log.logEndOffset, true)
     expect(sizeBytes).toBe(log.sizeBytes)
-    found.set(id, { start: log.logStartOffset, batches: chunks })
+    found.set(id, { start: log.logStartOffset, batches: chunks.flatMap(splitBatches) })
   }
   return found
 }

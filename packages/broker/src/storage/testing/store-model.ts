@@ -2,6 +2,7 @@
 // arrays. It remembers every past state too, for a crash may go back to any that nobody
 // was promised to be past.
 
+import { splitBatches } from '@klamm/protocol'
 import type { BatchInfo, PartitionLog, SegmentStore } from '../segment-store.ts'
 import type { MadeBatch } from './batches.ts'
 
@@ -97,9 +98,10 @@ function isPossible(
 
 function isSame(found: PartitionLog, batches: readonly MadeBatch[]): boolean {
   const { chunks } = found.read(found.logStartOffset, 1e9, found.logEndOffset, true)
+  const read = chunks.flatMap(splitBatches)
   return (
-    chunks.length === batches.length &&
-    batches.every(({ bytes }, i) => Buffer.compare(chunks[i] ?? noBytes, bytes) === 0) &&
+    read.length === batches.length &&
+    batches.every(({ bytes }, i) => Buffer.compare(read[i] ?? noBytes, bytes) === 0) &&
     areOf([...found.batches(0, Number.MAX_SAFE_INTEGER)], batches)
   )
 }
