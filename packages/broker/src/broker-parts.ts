@@ -135,8 +135,7 @@ export class BrokerParts implements AsyncDisposable {
   #common() {
     return {
       brokerId: this.#options.brokerId,
-      // The metadata may tell of the registration before the controller's answer does.
-      brokerEpoch: () => Math.max(this.#whole.brokerEpoch(), this.partitions.brokerEpoch),
+      brokerEpoch: this.#whole.brokerEpoch,
       clock: this.#env.clock,
       log: this.#env.log,
       controller: this.controllerChannel,

@@ -216,6 +216,7 @@ export class Broker implements AsyncDisposable {
       heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
       mayServe: () => this.#parts.partitions.mayServe,
       hasRoom: () => !this.#parts.disk.isFull,
+      publishedEpoch: () => this.#parts.partitions.brokerEpoch,
       metadataOffset: () => this.#parts.quorum.image.position.offset,
       onFailure: this.#onFailure,
     })

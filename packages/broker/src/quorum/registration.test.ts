@@ -16,6 +16,7 @@ interface Beat {
 }
 
 interface Controller {
+  publishedEpoch: number
   register: () => ErrorName | 'no answer'
   beat: (wantShutDown: boolean, wantFence: boolean) => Beat | 'no answer'
 }
@@ -25,6 +26,7 @@ function registered(controller: Partial<Controller> = {}, mayServe = () => true)
   const failures: unknown[] = []
   const log: string[] = []
   const state: Controller = {
+    publishedEpoch: -1,
     register: () => 'NONE',
     beat: () => ({}),
     ...controller,
@@ -62,6 +64,7 @@ function registered(controller: Partial<Controller> = {}, mayServe = () => true)
     heartbeatIntervalMs: 2_000,
     mayServe,
     hasRoom: () => true,
+    publishedEpoch: () => state.publishedEpoch,
     metadataOffset: () => 7,
     onFailure: error => failures.push(error),
   })
@@ -81,6 +84,16 @@ test('it registers, then sends heartbeats under the epoch it was given', async (
   expect(log).toEqual(['register', 'beat 1', 'beat 1', 'beat 1'])
   expect(registration).toMatchObject({ brokerEpoch: 1, isFenced: false })
   await registration.whenUnfenced()
+  await registration[Symbol.asyncDispose]()
+})
+
+test('its epoch is the later one of those in the metadata and in the answer', async () => {
+  const { registration, state, pass } = registered()
+  expect(registration.brokerEpoch).toBe(-1)
+  state.publishedEpoch = 0
+  expect(registration.brokerEpoch).toBe(0)
+  await pass(50)
+  expect(registration.brokerEpoch).toBe(1)
   await registration[Symbol.asyncDispose]()
 })
 

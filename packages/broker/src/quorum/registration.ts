@@ -25,6 +25,8 @@ export interface RegistrationOptions {
   readonly mayServe: () => boolean
   /** Whether the disk has room for what producers send. */
   readonly hasRoom: () => boolean
+  /** The epoch of this incarnation in the metadata; -1 while they have none. */
+  readonly publishedEpoch: () => number
   /** Offset of the last metadata entry this broker has applied. */
   readonly metadataOffset: () => number
   readonly onFailure: (error: unknown) => void
@@ -78,9 +80,9 @@ export class Registration implements AsyncDisposable {
     return registration
   }
 
-  /** Granted by the controller; -1 before. */
+  /** Granted by the controller; -1 before. The metadata may tell of it before the answer does. */
   get brokerEpoch(): number {
-    return this.#brokerEpoch
+    return Math.max(this.#brokerEpoch, this.#options.publishedEpoch())
   }
 
   get isFenced(): boolean {
