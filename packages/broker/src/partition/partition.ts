@@ -10,6 +10,7 @@ import type { TopicTraffic } from '../observe/topic-traffic.ts'
 import {
   type EpochEnd,
   epochEndOnLeader,
+  expectsConsumers,
   type IsrProposal,
   type LogOffsets,
   PartitionFollower,
@@ -55,9 +56,6 @@ export type Answer = (error: ErrorName) => void
 
 /** There may be more to answer; `hasNews`: there is something to tell even without records. */
 export type Wake = (hasNews: boolean) => void
-
-/** For so long after its last answer a consumer is expected to ask again. */
-const consumerReturnsMs = 5_000
 
 export class Partition {
   readonly topicId: string
@@ -365,15 +363,11 @@ export class Partition {
 
   #highWatermarkIs(highWatermark: number): void {
     this.#highWatermark = highWatermark
+    const unreadMs = this.#options.clock.monotonicMs() - this.#consumedMs
     // The replicas in sync have it; those that catch up read from the disk.
-    if (!this.#hasConsumers()) this.log.uncache(highWatermark)
+    if (!expectsConsumers(this.#consumersWaiting.size, unreadMs)) this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
     wake(this.#consumersWaiting)
-  }
-
-  #hasConsumers(): boolean {
-    if (this.#consumersWaiting.size > 0) return true
-    return this.#options.clock.monotonicMs() - this.#consumedMs < consumerReturnsMs
   }
 
   #leave(error: ErrorName): void {

@@ -140,3 +140,11 @@ function problemWithRead(
   if (error !== undefined) return error
   return isolation === 'replica' && !isLeader ? 'NOT_LEADER_OR_FOLLOWER' : undefined
 }
+
+/** For so long after its last answer a consumer is expected to ask again. */
+const consumerReturnsMs = 5_000
+
+/** Whether a partition will be read soon, whose last consumer was answered `unreadMs` ago. */
+export function expectsConsumers(parkedFetches: number, unreadMs: number): boolean {
+  return parkedFetches > 0 || unreadMs < consumerReturnsMs
+}
