@@ -7,15 +7,26 @@ import type { Comparison } from './compare.ts'
 
 const sizes = [32, 48, 64, 96, 128, 256, 1024, 6 * 1024, 16 * 1024, 1024 * 1024]
 
+/**
+ * Inputs begin all over a page. Folding copies them, and on AMD's Zen 3 is five times as slow from
+ * 31 of its 4,096 places: a single input that lay there would look like a regression.
+ */
+const [places, placeBytes] = [64, 64]
+
 export function comparisons(): Comparison[] {
   return sizes.map(size => {
-    const bytes = seededRandom('crc').bytes(size)
+    const memory = seededRandom('crc').bytes(size + places * placeBytes)
+    const inputs = Array.from({ length: places }, (_, i) => {
+      return memory.subarray(i * placeBytes, i * placeBytes + size)
+    })
+    let turn = 0
+    const next = (): Uint8Array => inputs[turn++ % places] as Uint8Array
     return {
       name: `checksum of ${size} bytes`,
       variants: [
-        { name: 'table', run: () => crc32cByTable(bytes) },
-        { name: 'native', run: () => crc32cNative(bytes) },
-        { name: 'as the broker does', run: () => crc32c(bytes) },
+        { name: 'table', run: () => crc32cByTable(next()) },
+        { name: 'native', run: () => crc32cNative(next()) },
+        { name: 'as the broker does', run: () => crc32c(next()) },
       ],
     }
   })
