@@ -17,6 +17,12 @@ const modules = {
   nats: 'github.com/nats-io/natscli/nats@v0.5.1',
 }
 
+/**
+ * Nobody answers what is asked before the election, and the tool waits 5 s for that whatever its
+ * `--timeout` is. So it is ended after this time, by which a start may seem longer than it is.
+ */
+const firstTryMs = 250
+
 export const nats: System = {
   name: 'nats',
 
@@ -58,7 +64,7 @@ export const nats: System = {
     },
 
     async firstRecord(servers) {
-      await publish(servers, 1, 100)
+      await publish(servers, 1, 100, firstTryMs)
     },
 
     produce(servers, { recordBytes }, records) {
@@ -77,12 +83,14 @@ async function publish(
   servers: readonly string[],
   messages: number,
   messageBytes: number,
+  timeoutMs = 0,
 ): Promise<number> {
-  const { stdout } = await run(join(programs, 'nats'), [
+  const args = [
     ...['--server', servers.map(server => `nats://${server}`).join(',')],
     ...['bench', 'js', 'pub', 'async', 'records', '--create', `--replicas=${servers.length}`],
     ...[`--msgs=${messages}`, `--size=${messageBytes}`, '--batch=500', '--no-progress'],
-  ])
+  ]
+  const { stdout } = await run(join(programs, 'nats'), args, { timeout: timeoutMs })
   const perSecond = /([\d,]+) msgs\/sec/.exec(stdout)?.[1]?.replaceAll(',', '')
   if (perSecond === undefined) throw new Error(`nats bench: ${stdout.slice(-500)}`)
   return Number(perSecond)

@@ -30,6 +30,8 @@ export const redis: System = {
       await mkdir(dir)
       const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', dir, '--save', '']
       args.push('--appendonly', 'yes', '--appendfsync', durability === 'fsync' ? 'always' : 'no')
+      // Else it waits 5 s for more replicas before it serves the first.
+      args.push('--repl-diskless-sync-delay', '0')
       if (i > 0) args.push('--replicaof', '127.0.0.1', `${firstPort}`)
       commands.push({ file: 'redis-server', args })
     }
