@@ -15,8 +15,13 @@ type Idle = (cluster: RunningCluster) => Promise<() => Promise<void>>
 
 const [idlePartitions, idleConnections] = [2_000, 1_000]
 
-/** While one producer goes on, so often it is there and not, in turns, for so long each time. */
-const [turns, turnMs] = [4, 3_000]
+/**
+ * While one producer goes on, it is there and not, in turns, for so long each time: as long as a
+ * follower with nothing to copy waits, so that its next request is within every turn.
+ */
+const turnMs = 3_000
+/** Turns differ by more than what is looked for, so there are as many as fit into this time. */
+const [allTurnsMs, leastTurns] = [150_000, 4]
 /** By then most of the code of the producer is compiled. */
 const warmUpMs = 10_000
 /** What has just come or gone is not idle yet: brokers still work on it. */
@@ -39,7 +44,8 @@ export async function speedBeside(
   await producer.speed(warmUpMs)
   const alone = [await turn()]
   const beside: Measurement[] = []
-  for (let i = 0; i < turns; i++) {
+  const endMs = performance.now() + allTurnsMs
+  while (beside.length < leastTurns || performance.now() < endMs) {
     const end = await begin(cluster)
     beside.push(await turn())
     await end()
