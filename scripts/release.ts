@@ -4,8 +4,9 @@
 
 import { spawnSync } from 'node:child_process'
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { type Plugin, rolldown } from 'rolldown'
+import { withPlainMembers } from './plain-members.ts'
 import { readFile, repositoryRoot } from './repository.ts'
 
 interface Manifest {
@@ -52,6 +53,11 @@ const nativeCode: Plugin = {
   },
 }
 
+const plainMembers: Plugin = {
+  name: 'plain members',
+  transform: (code, id) => withPlainMembers(relative(repositoryRoot, id), code),
+}
+
 const releases = join(repositoryRoot, 'dist')
 const directory = join(releases, 'klamm')
 
@@ -85,7 +91,7 @@ async function bundle(): Promise<string[]> {
     cwd: repositoryRoot,
     input: { ...Object.fromEntries(inputs), ...modules },
     external,
-    plugins: [nativeCode],
+    plugins: [nativeCode, plainMembers],
     // See `codeSplitting`.
     checks: { eval: false },
     platform: 'node',
