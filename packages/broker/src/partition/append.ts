@@ -9,7 +9,7 @@ import {
   RecordsError,
   readBatches,
   stampLogAppendTime,
-  verifyCrc,
+  verifyCrcs,
 } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { PartitionLeader } from '../replica/index.ts'
@@ -97,7 +97,9 @@ function append(
     // There are no transactions yet that could end: it would stay open for ever.
     return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not offered')
   }
-  if (!verifyCrc(records, 0)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  if (!verifyCrcs(records, headers)) {
+    return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  }
   let batch = records
   if (verdict.needsDeepInspection !== undefined) {
     const inspected = inspectRecords(records, header, verdict.needsDeepInspection, {

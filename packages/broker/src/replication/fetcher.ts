@@ -12,7 +12,7 @@ import {
   type FetchResponse,
   RecordsError,
   readBatches,
-  verifyCrc,
+  verifyCrcs,
 } from '@klamm/protocol'
 import { noRoomBytes, replicaFetchMaxBytes, replicaFetchMaxBytesPerPartition } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
@@ -374,11 +374,7 @@ function checkedAnswer(
 ): FetchedPartition | undefined {
   try {
     const batches = readBatches(bytes)
-    let at = 0
-    for (const { sizeInBytes } of batches) {
-      if (!verifyCrc(bytes, at)) return undefined
-      at += sizeInBytes
-    }
+    if (!verifyCrcs(bytes, batches)) return undefined
     const { epoch, endOffset } = answer.divergingEpoch
     return {
       error: errorNameOf(answer.errorCode),

@@ -13,6 +13,7 @@ import {
   stampMaxTimestamp,
   stampProducer,
   verifyCrc,
+  verifyCrcs,
 } from './batch-view.ts'
 import { readRecords } from './record-iterator.ts'
 import { errorNameOf } from './testing/error-name.ts'
@@ -44,6 +45,30 @@ test('the checksums of batches written by hand hold, and fail for any changed by
     const changed = twoRecords.slice()
     changed[at] = (changed[at] as number) ^ 0x10
     expect(verifyCrc(changed)).toBe(false)
+  }
+})
+
+test.each([
+  [10, 3],
+  [1_000, 100],
+  [150_000, 1],
+  [70_000, 3],
+])('of batches with %i bytes, %i of them, a changed one shows among all', (valueBytes, count) => {
+  const batches = Array.from({ length: count }, (_, timestamp) => {
+    const builder = new BatchBuilder()
+    builder.append({ key: null, value: new Uint8Array(valueBytes).fill(timestamp), timestamp })
+    return builder.build()
+  })
+  const bytes = concatBytes(batches)
+  expect(verifyCrcs(bytes, readBatches(bytes))).toBe(true)
+  let start = 0
+  for (const { length } of batches) {
+    for (const at of [batchField.crc, batchField.attributes, length - 1]) {
+      const changed = Uint8Array.from(bytes)
+      changed[start + at] = (changed[start + at] as number) ^ 0x10
+      expect(verifyCrcs(changed, readBatches(changed))).toBe(false)
+    }
+    start += length
   }
 })
 

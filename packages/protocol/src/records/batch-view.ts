@@ -12,6 +12,7 @@ import {
   readBatchHeader,
 } from './batch-header.ts'
 import { crc32c } from './crc32c.ts'
+import { crcSeries } from './crc32c-series.ts'
 import { RecordsError } from './records-error.ts'
 
 export interface WholeBatches {
@@ -104,6 +105,20 @@ function checkHeader(header: BatchHeader): void {
 export function verifyCrc(bytes: Uint8Array, at = 0): boolean {
   const stored = viewOf(bytes).readUInt32BE(at + batchField.crc)
   return crcOf(bytes, at) === stored
+}
+
+/**
+ * Whether the checksums of all batches hold, as `readBatches` has found them in the bytes. Faster
+ * than one by one when they are large or many; see `crcSeries`.
+ */
+export function verifyCrcs(bytes: Uint8Array, batches: readonly BatchHeader[]): boolean {
+  const series = crcSeries(bytes.length)
+  let at = 0
+  for (const { sizeInBytes, crc } of batches) {
+    series.add(bytes.subarray(at + batchField.attributes, at + sizeInBytes), crc)
+    at += sizeInBytes
+  }
+  return series.end()
 }
 
 /**

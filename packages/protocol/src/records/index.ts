@@ -35,6 +35,7 @@ export {
   stampMaxTimestamp,
   stampProducer,
   verifyCrc,
+  verifyCrcs,
   type WholeBatches,
 } from './batch-view.ts'
 export { compress, decompress } from './compression.ts'
