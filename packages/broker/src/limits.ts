@@ -23,6 +23,12 @@ export const maxClientRequestBytes = 256 * 1024 * 1024
 export const freeRequestBytesPerConnection = 64 * 1024
 
 /**
+ * Bytes of requests that have their memory before they have come, so that they are read to where
+ * they stay: of one, which is twice what producers send at most by default, and over all clients.
+ */
+export const advancedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
+
+/**
  * Bytes of answers read for clients and not taken by them yet, over all connections of one broker;
  * beyond this a fetch gets one batch, beyond twice as much it waits.
  */

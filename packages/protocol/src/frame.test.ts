@@ -91,6 +91,19 @@ test('a large frame has memory of its own, into which it is read', () => {
   expect(Buffer.compare(read ?? first, frame)).toBe(0)
 })
 
+test('also when little is missing of it; and it is not kept for what comes after', () => {
+  const reader = new FrameReader()
+  const stream = framed(new Uint8Array(1_000_000))
+  reader.push(stream.subarray(0, -10))
+  expect([reader.next(), reader.awaitedBytes]).toEqual([undefined, 1_000_000])
+  const rest = reader.room()
+  expect(rest.length).toBe(10)
+  reader.push(rest)
+  expect(reader.awaitedBytes).toBe(0)
+  expect(reader.next()?.buffer).toBe(rest.buffer)
+  expect(reader.room().buffer).not.toBe(rest.buffer)
+})
+
 test('room for a frame that claims to be endless grows with what comes of it', () => {
   const reader = new FrameReader({ maxFrameBytes: 0x7fffffff })
   reader.push(Uint8Array.of(0x7f, 0xff, 0xff, 0xff))

@@ -137,6 +137,11 @@ export class FrameReader {
     return this.#bufferedBytes
   }
 
+  /** Size of the frame that `hasNext` has found not to be whole; 0: there is none, so far. */
+  get awaitedBytes(): number {
+    return this.#missingBytes > 0 ? this.#frameBytes : 0
+  }
+
   /**
    * Memory for the next bytes, for who can read to where it likes: `push` takes the part that was
    * filled, from the beginning on, without copying it. To be called when `next` has no more; then a
@@ -231,7 +236,7 @@ export class FrameReader {
   /** Moves what is there to the beginning of new memory: that of the frame when it is known. */
   #newBlock(): Buffer {
     const bytes = this.#bufferedBytes
-    const neededBytes = Math.max(this.#frameBytes, bytes + smallChunkBytes)
+    const neededBytes = this.#missingBytes > 0 ? this.#frameBytes : bytes + smallChunkBytes
     const allowedBytes = Math.max(believedBytes, 2 * bytes)
     const size = Math.max(gatheringBytes, Math.min(neededBytes, allowedBytes))
     const block = Buffer.allocUnsafeSlow(size)
@@ -293,6 +298,7 @@ export class FrameReader {
       return
     }
     this.#chunks = []
-    if (!this.#givesRoom) this.#gathering = undefined
+    const isLeft = this.#givesRoom && this.#gatheredBytes !== this.#gathering?.length
+    if (!isLeft) this.#gathering = undefined
   }
 }

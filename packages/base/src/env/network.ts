@@ -17,8 +17,9 @@ export interface StreamHandlers {
   /**
    * Where the next bytes belong, one at least: a stream that can puts them there instead of into
    * memory of its own, and gives `onData` the part that it filled, from the beginning on.
+   * Undefined: anywhere.
    */
-  room?(): Uint8Array
+  room?(): Uint8Array | undefined
   /** The write queue has fallen below the low mark after `write` returned false. */
   onDrain?(): void
   /** The stream has ended, for whatever reason. Called exactly once, last. */

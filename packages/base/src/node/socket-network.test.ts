@@ -1,16 +1,16 @@
 // Real sockets against the contract, and what only they have: stale paths and system errors.
 
 import { spawn } from 'node:child_process'
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import type { Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Address, ByteStream } from '../env/index.ts'
 import { networkContract } from '../testing/network-contract.ts'
+import { testCertificate, testKey } from '../testing/test-certificate.ts'
 import { networkError } from './socket-errors.ts'
 import { SocketNetwork } from './socket-network.ts'
 
@@ -75,18 +75,27 @@ test('an error of the system is told by its code', () => {
   expect(networkError(odd, 'reading', 'closed').code).toBe('closed')
 })
 
-test('of a paused connection little more is read than was on its way', async () => {
-  const sockets: Socket[] = []
-  const onSocket = (message: unknown): void => {
-    sockets.push((message as { readonly socket: Socket }).socket)
-  }
-  subscribe('net.server.socket', onSocket)
-  const network = new SocketNetwork()
+const anyPort: Address = { kind: 'tcp', host: '127.0.0.1', port: 0 }
+
+const overTls = {
+  tlsListen: { cert: testCertificate, key: testKey },
+  tlsConnect: { rejectUnauthorized: false },
+}
+
+test.each([
+  { read: 'nothing more is read', options: {}, leastBytes: 0, mostBytes: 0 },
+  { read: 'under TLS little more', options: overTls, leastBytes: 1, mostBytes: 80 * 1024 },
+])('of a paused connection $read', async ({ options, leastBytes, mostBytes }) => {
+  using pause = vi.spyOn(Socket.prototype, 'pause')
+  let socket: Socket | undefined
+  const network = new SocketNetwork(options)
   const streams: ByteStream[] = []
-  const listener = await network.listen({ kind: 'tcp', host: '127.0.0.1', port: 0 }, stream => {
+  const listener = await network.listen(anyPort, stream => {
     streams.push(stream)
     stream.handle({ onData: chunk => stream.write([chunk]), onClose() {} })
-    if (streams.length === 1) stream.pause()
+    if (streams.length > 1) return
+    stream.pause()
+    socket = pause.mock.contexts.at(-1) as Socket
   })
   const [paused, echo] = [
     await network.connect(listener.address),
@@ -102,11 +111,40 @@ test('of a paused connection little more is read than was on its way', async () 
     echo.write([Uint8Array.of(1)])
     await echoed.promise
   }
-  unsubscribe('net.server.socket', onSocket)
   expect(paused.queuedBytes).toBeGreaterThan(0)
-  expect(sockets[0]?.readableLength).toBeGreaterThan(0)
-  expect(sockets[0]?.readableLength).toBeLessThanOrEqual(80 * 1024)
+  expect(socket?.bytesRead).toBeGreaterThanOrEqual(leastBytes)
+  expect(socket?.bytesRead).toBeLessThanOrEqual(mostBytes)
   for (const stream of [...streams, paused, echo]) stream.destroy()
+  await listener.close()
+})
+
+test('an accepted connection is read to where its receiver says, if it says so', async () => {
+  const network = new SocketNetwork()
+  const room = new Uint8Array(4)
+  const chunks: Uint8Array[] = []
+  const listener = await network.listen(anyPort, stream => {
+    stream.handle({
+      room: () => (chunks.length === 1 ? room : undefined),
+      onData(chunk) {
+        chunks.push(chunk)
+        stream.write([Uint8Array.of(1)])
+      },
+      onClose() {},
+    })
+  })
+  const client = await network.connect(listener.address)
+  let heard = Promise.withResolvers<void>()
+  client.handle({ onData: () => heard.resolve(), onClose() {} })
+  for (const byte of [1, 2, 3, 4]) {
+    heard = Promise.withResolvers<void>()
+    client.write([Uint8Array.of(byte)])
+    await heard.promise
+  }
+  // Looked at in the end: none was written over, and the others keep no more than themselves.
+  expect(chunks.map(chunk => [...chunk])).toEqual([[1], [2], [3], [4]])
+  expect(chunks.map(({ buffer }) => buffer.byteLength)).toEqual([1, 4, 1, 1])
+  expect(chunks[1]?.buffer).toBe(room.buffer)
+  client.destroy()
   await listener.close()
 })
 

@@ -31,8 +31,8 @@ import { tcpPlace } from './tcp-place.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
- * Also what Node goes on reading of a paused socket, beyond the chunk it has begun: thousands of
- * connections can be paused at once.
+ * Also what Node goes on reading of a paused socket under TLS, beyond the chunk it has begun:
+ * thousands of connections can be paused at once.
  */
 const acceptedMarkBytes = 16 * 1024
 
@@ -194,11 +194,14 @@ function listenOnce(
     throw new NetworkError('unreachable', `no socket listens on ${addressText(address)}`)
   }
   const options = { noDelay: true, keepAlive: true, highWaterMark: acceptedMarkBytes }
-  const onSocket = (socket: Socket): void => {
-    onStream(new SocketStream(socket, remoteOf(socket, address)))
-  }
   const server =
-    tls === undefined ? createServer(options, onSocket) : createTlsListener(tls, options, onSocket)
+    tls === undefined
+      ? createServer({ ...options, pauseOnConnect: true }, socket => {
+          onStream(plainStream(socket, remoteOf(socket, address)))
+        })
+      : createTlsListener(tls, options, socket => {
+          onStream(new SocketStream(socket, remoteOf(socket, address)))
+        })
   server.once('error', (error: Error) => {
     reject(networkError(error, `listening on ${addressText(address)}`, 'unreachable'))
   })
@@ -213,6 +216,14 @@ function listenOnce(
     },
   )
   return promise
+}
+
+function plainStream(accepted: Socket, remoteAddress: string): SocketStream {
+  const reads = new SocketReads()
+  const socket = reads.takeOver(accepted)
+  return socket === undefined
+    ? new SocketStream(accepted, remoteAddress)
+    : new SocketStream(socket, remoteAddress, reads)
 }
 
 function boundAddress(server: Server, asked: Address): Address {

@@ -75,6 +75,12 @@ export interface IdleLimits {
   readonly stalledMs: number
 }
 
+/**
+ * One for all. Fetch sessions keep a signal, that keeps its reason, and an error keeps whoever was
+ * at work when it was made: the connection, its socket, and the memory that this reads to.
+ */
+const connectionClosed = new Error('the connection closed')
+
 export class Connection {
   readonly id: number
   readonly listener: ListenerKind
@@ -150,9 +156,10 @@ export class Connection {
       finished: times => options.meter.finished(times, this.remoteAddress),
     })
     this.#stream.handle({
+      room: () => this.#room(),
       onData: chunk => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
-      onClose: error => this.#onClose(error),
+      onClose: () => this.#onClose(),
     })
   }
 
@@ -209,6 +216,13 @@ export class Connection {
     })
     this.#stream.destroy()
     this.#giveBack()
+  }
+
+  /** A large request is read to where it stays, if there is memory for that. */
+  #room(): Uint8Array | undefined {
+    const { awaitedBytes } = this.#frames
+    if (awaitedBytes <= freeRequestBytesPerConnection || this.#claim === undefined) return undefined
+    return this.#requestMemory?.advance(this.#claim, awaitedBytes) ? this.#frames.room() : undefined
   }
 
   #onData(chunk: Uint8Array): void {
@@ -270,6 +284,7 @@ export class Connection {
     const isToken = this.sasl?.expectsBareToken === true
     const times = meter.begin(frame, this.#lastReceivedMs, isToken)
     const ticket = this.#responses.enter(times)
+    if (this.#claim !== undefined) this.#requestMemory?.settle(this.#claim)
     this.#hasAsked = true
     this.#isActive()
     this.#requestsInFlight += 1
@@ -372,11 +387,7 @@ export class Connection {
     memory.changed(bytes - before)
   }
 
-  /**
-   * Nothing that waits here will be needed any more. What was received has to go at once: fetch
-   * sessions keep the signal, which keeps the error that it was aborted with, which keeps whoever
-   * was at work when it was made, and that is this connection.
-   */
+  /** Nothing that waits here will be needed any more. */
   #giveBack(): void {
     this.#frames.discard()
     this.#muted?.cancel()
@@ -385,12 +396,12 @@ export class Connection {
     this.#countAnswers()
   }
 
-  #onClose(error: Error | undefined): void {
+  #onClose(): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#giveBack()
     this.#responses.discard()
-    this.#abort.abort(error ?? new Error('the connection closed'))
+    this.#abort.abort(connectionClosed)
     this.#options.onClosed(this)
   }
 }

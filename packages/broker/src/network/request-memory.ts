@@ -4,7 +4,7 @@
 
 import { assert } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
-import { freeRequestBytesPerConnection } from '../limits.ts'
+import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
 
 /** Who holds the bytes: a connection. */
 export interface RequestHolder {
@@ -23,6 +23,8 @@ export interface RequestClaim {
   inProgressBytes: number
   /** When the last bytes of a large half frame came. */
   lastBytesMs: number
+  /** Size of the half frame if it has memory in advance; else 0. */
+  advancedBytes: number
 }
 
 interface Turn {
@@ -58,7 +60,8 @@ const stalledMs = 10_000
  * Always true, with `limitBytes` L, the longest frame F and n connections: no more than L + F and
  * a little per connection are held. The little is one chunk of its stream, which has arrived when
  * the memory is found to be used up, and `freeRequestBytesPerConnection`: who holds no more
- * than that is read in any case, so ordinary requests never stand in line behind large ones.
+ * than that is read in any case, so ordinary requests never stand in line behind large ones. On top
+ * come the few MiB of `advance`.
  *
  * Nothing waits for ever. Requests in progress end, by their time-outs if by nothing else. Half
  * frames could block each other, when all of the memory is taken by them and none is whole. So one
@@ -82,6 +85,7 @@ export class RequestMemory {
   /** Half frames beyond what is free, the oldest first. */
   readonly #large = new Set<RequestClaim>()
   #largeBytes = 0
+  #advancedBytes = 0
   #takenBytes = 0
   #isShort = false
   #turn: Turn | undefined
@@ -104,7 +108,7 @@ export class RequestMemory {
   }
 
   claim(holder: RequestHolder): RequestClaim {
-    return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0 }
+    return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0, advancedBytes: 0 }
   }
 
   /** What the connection holds now. */
@@ -139,6 +143,26 @@ export class RequestMemory {
     return this.#turn?.claim === claim
   }
 
+  /**
+   * Whether the half frame of so many bytes may have all of its memory now. If so it may until
+   * `settle`. Who is refused is read all the same, in pieces that are joined: so those who announce
+   * and do not send take nothing from others but a little speed.
+   */
+  advance(claim: RequestClaim, frameBytes: number): boolean {
+    if (claim.advancedBytes > 0) return true
+    const { each, all } = advancedRequestBytes
+    if (this.#isShort || frameBytes > Math.min(each, all - this.#advancedBytes)) return false
+    claim.advancedBytes = frameBytes
+    this.#advancedBytes += frameBytes
+    return true
+  }
+
+  /** The half frame is whole, or gone. */
+  settle(claim: RequestClaim): void {
+    this.#advancedBytes -= claim.advancedBytes
+    claim.advancedBytes = 0
+  }
+
   /** The connection does not want to read at the moment, for reasons of its own. */
   leave(claim: RequestClaim): void {
     this.#line.delete(claim)
@@ -152,6 +176,7 @@ export class RequestMemory {
   /** The connection is gone: so is its half frame; what is in progress is still told by `holds`. */
   end(claim: RequestClaim): void {
     this.leave(claim)
+    this.settle(claim)
     this.holds(claim, 0, claim.inProgressBytes)
   }
 

@@ -1,0 +1,118 @@
+// Large requests are read to where they stay, as far as there is memory to give in advance.
+
+import { present } from '@klamm/base'
+import type { ByteStream, Network, StreamHandlers } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
+import { expect, test } from 'vitest'
+import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
+import { RequestMemory } from './request-memory.ts'
+import { ids, listening, request } from './testing/listening.ts'
+
+const { each, all } = advancedRequestBytes
+const mib = 1024 * 1024
+
+/** A socket that asks for room after every read, as real ones do. */
+class Socket implements ByteStream {
+  readonly remoteAddress = '10.0.0.1:1'
+  readonly queuedBytes = 0
+  room: Uint8Array | undefined
+  #handlers: StreamHandlers | undefined
+
+  handle(handlers: StreamHandlers): void {
+    this.#handlers = handlers
+  }
+
+  receives(bytes: Uint8Array): this {
+    const handlers = present(this.#handlers, 'the connection was accepted')
+    for (let at = 0; at < bytes.length; ) {
+      const room = this.room ?? new Uint8Array(64 * 1024)
+      const part = bytes.subarray(at, at + room.length)
+      room.set(part)
+      at += part.length
+      handlers.onData(room.subarray(0, part.length))
+      this.room = handlers.room?.()
+    }
+    return this
+  }
+
+  destroy(): void {
+    this.#handlers?.onClose(undefined)
+  }
+
+  write = (): boolean => true
+  pause(): void {}
+  resume(): void {}
+  end(): void {}
+}
+
+async function broker(limitBytes = 256 * mib) {
+  const clock = new TestClock()
+  const memory = new RequestMemory({ limitBytes, clock })
+  let accept = (_: ByteStream): void => {}
+  const network: Network = {
+    async listen(address, onStream) {
+      accept = onStream
+      return { address, close: async () => {} }
+    },
+    connect: () => Promise.reject(new Error('it only listens')),
+  }
+  const { asked } = await listening({ network, requestMemory: memory }, clock)
+  /** Has sent the first 100 bytes of such a request. */
+  const begins = (bytes: number, id = 0): Socket => {
+    const socket = new Socket()
+    accept(socket)
+    return socket.receives(request(id, bytes).subarray(0, 100))
+  }
+  return { memory, asked, begins }
+}
+
+test('the rest of a large request has its place, and only what has come counts', async () => {
+  const { memory, asked, begins } = await broker()
+  const socket = begins(mib, 1)
+  expect(socket.room?.length).toBe(4 + mib - 100)
+  expect(memory.takenBytes).toBe(96)
+  socket.receives(request(1, mib).subarray(100)).receives(request(2)).receives(request(3, mib))
+  expect(ids(asked)).toEqual([1, 2, 3])
+  expect(socket.room).toBeUndefined()
+})
+
+test('small requests and huge ones get nothing in advance', async () => {
+  const { begins } = await broker()
+  expect(begins(freeRequestBytesPerConnection).room).toBeUndefined()
+  expect(begins(each + 1).room).toBeUndefined()
+})
+
+test('who announces and does not send uses up the advance, and others are served', async () => {
+  const { asked, begins } = await broker()
+  const silent = Array.from({ length: 100 }, () => begins(each))
+  expect(silent.filter(({ room }) => room !== undefined)).toHaveLength(all / each)
+  const honest = begins(mib, 1)
+  expect(honest.room).toBeUndefined()
+  honest.receives(request(1, mib).subarray(100))
+  expect(ids(asked)).toEqual([1])
+})
+
+test.each([
+  ['its request is whole', (socket: Socket) => socket.receives(request(0, each).subarray(100))],
+  ['it closes', (socket: Socket) => socket.destroy()],
+])('the advance of a connection is there for another when %s', async (_, end) => {
+  const { begins } = await broker()
+  const [first] = Array.from({ length: all / each }, () => begins(each))
+  end(present(first, 'there are some'))
+  expect(begins(each).room).toBeDefined()
+  expect(begins(each).room).toBeUndefined()
+})
+
+test('nothing is given in advance while the memory for requests is used up', async () => {
+  const { begins } = await broker(mib)
+  begins(mib).receives(request(0, mib).subarray(100))
+  expect(begins(mib).room).toBeUndefined()
+})
+
+test('the signal of a closed connection keeps nothing that is its own', async () => {
+  const { asked, begins } = await broker()
+  for (const id of [1, 2]) begins(96, id).destroy()
+  const [one, other] = asked.map(({ connection }) => connection.signal.reason)
+  expect(one).toBeInstanceOf(Error)
+  expect(one).toBe(other)
+})
