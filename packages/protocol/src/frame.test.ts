@@ -110,7 +110,10 @@ test('room for a frame that claims to be endless grows with what comes of it', (
   expect(reader.next()).toBeUndefined()
   const room = reader.room()
   expect(room.length).toBe(32 * 1024 * 1024)
-  reader.push(room)
+  reader.push(room.subarray(0, 1))
+  // Not moved for each piece.
+  expect(reader.room().buffer === room.buffer).toBe(true)
+  reader.push(room.subarray(1))
   expect(reader.next()).toBeUndefined()
   expect(reader.room().length).toBe(room.length)
 })

@@ -149,8 +149,10 @@ export class FrameReader {
    */
   room(): Uint8Array {
     this.#givesRoom = true
-    const neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
     let block = this.#gathering
+    let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
+    // Such a one is as large as it may be so far: it is filled before all is moved to a larger one.
+    if (block !== undefined && block.length >= believedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#gatheredBytes < neededBytes) {
       block = this.#newBlock()
     }
