@@ -5,8 +5,8 @@ import { matchesGlob } from 'node:path'
 import { parseSync, Visitor } from 'rolldown/utils'
 
 /**
- * What every request and every batch passes through. Plain fields show when an object is logged,
- * so nothing belongs here that keeps a password or a key.
+ * What every request and every batch passes through. Plain fields would show if such an object were
+ * logged, with the bytes of requests; the classes that keep passwords and keys are elsewhere.
  */
 const busyFiles = [
   'packages/base/src/{,env/}*.ts',

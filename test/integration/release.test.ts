@@ -2,9 +2,10 @@
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { globSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { installRelease } from '../../scripts/release.ts'
@@ -24,6 +25,17 @@ afterAll(() => rm(directory, { recursive: true, force: true }))
 
 test('a name and a version', async () => {
   expect((await klamm('--version')).trim()).toMatch(/^\d+\.\d+\.\d+$/)
+})
+
+test('what batches pass through has plain members, what knows of secrets has not', () => {
+  const code = globSync(join(dirname(command), '*.js')).map(path => readFileSync(path, 'utf8'))
+  const withPrivate = code
+    .flatMap(text => text.split(/^\/\/ (?=packages\/|node_modules\/)/m))
+    .filter(part => part.includes('this.#'))
+    .map(part => part.slice(0, part.indexOf('\n')))
+  const busy = /^packages\/broker\/src\/(?:network|partition|replica|replication|storage)\//
+  expect(withPrivate.filter(path => busy.test(path))).toEqual([])
+  expect(withPrivate).toContain('packages/protocol/src/sasl/scram.ts')
 })
 
 test.each(['worker', 'process', 'inline'])('a cluster in mode %s', async mode => {
