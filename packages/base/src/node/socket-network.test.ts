@@ -9,10 +9,12 @@ import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
 import { expect, test, vi } from 'vitest'
 import type { Address, ByteStream } from '../env/index.ts'
+import { seededRandom } from '../random.ts'
 import { networkContract } from '../testing/network-contract.ts'
 import { testCertificate, testKey } from '../testing/test-certificate.ts'
 import { networkError } from './socket-errors.ts'
 import { SocketNetwork } from './socket-network.ts'
+import { SocketReads } from './socket-reads.ts'
 
 networkContract('TCP', async () => {
   const network = new SocketNetwork()
@@ -83,19 +85,19 @@ const overTls = {
 }
 
 test.each([
-  { read: 'nothing more is read', options: {}, leastBytes: 0, mostBytes: 0 },
-  { read: 'under TLS little more', options: overTls, leastBytes: 1, mostBytes: 80 * 1024 },
-])('of a paused connection $read', async ({ options, leastBytes, mostBytes }) => {
-  using pause = vi.spyOn(Socket.prototype, 'pause')
+  ['plain', {}],
+  ['TLS', overTls],
+])('of a paused connection little more is read than was on its way: %s', async (_, options) => {
+  // The last that a socket hears before it is handed over as a stream.
+  using on = vi.spyOn(Socket.prototype, 'on')
   let socket: Socket | undefined
   const network = new SocketNetwork(options)
   const streams: ByteStream[] = []
   const listener = await network.listen(anyPort, stream => {
     streams.push(stream)
+    socket ??= on.mock.contexts.at(-1) as Socket
     stream.handle({ onData: chunk => stream.write([chunk]), onClose() {} })
-    if (streams.length > 1) return
-    stream.pause()
-    socket = pause.mock.contexts.at(-1) as Socket
+    if (streams.length === 1) stream.pause()
   })
   const [paused, echo] = [
     await network.connect(listener.address),
@@ -112,8 +114,8 @@ test.each([
     await echoed.promise
   }
   expect(paused.queuedBytes).toBeGreaterThan(0)
-  expect(socket?.bytesRead).toBeGreaterThanOrEqual(leastBytes)
-  expect(socket?.bytesRead).toBeLessThanOrEqual(mostBytes)
+  expect(socket?.bytesRead).toBeGreaterThan(0)
+  expect(socket?.bytesRead).toBeLessThanOrEqual(80 * 1024)
   for (const stream of [...streams, paused, echo]) stream.destroy()
   await listener.close()
 })
@@ -146,6 +148,58 @@ test('an accepted connection is read to where its receiver says, if it says so',
   expect(chunks[1]?.buffer).toBe(room.buffer)
   client.destroy()
   await listener.close()
+})
+
+test('a paused connection hears that the other side has gone', async () => {
+  const network = new SocketNetwork()
+  const closed = Promise.withResolvers<Error | undefined>()
+  const listener = await network.listen(anyPort, stream => {
+    stream.handle({ onData() {}, onClose: closed.resolve })
+    stream.pause()
+  })
+  const client = await network.connect(listener.address)
+  client.destroy()
+  expect(await closed.promise).toBeUndefined()
+  await listener.close()
+})
+
+test('with pauses between reads all comes in order, and before the end', async () => {
+  const network = new SocketNetwork()
+  const sent = seededRandom('pauses').bytes(2_000_000)
+  const chunks: Uint8Array[] = []
+  const closed = Promise.withResolvers<unknown>()
+  const listener = await network.listen(anyPort, stream => {
+    const memory = new Uint8Array(sent.length + 1)
+    let at = 0
+    stream.handle({
+      room: () => (chunks.length % 3 === 0 ? undefined : memory.subarray(at, at + 5_000)),
+      onData(chunk) {
+        chunks.push(chunk)
+        at += chunk.length
+        if (chunks.length % 4 === 0) return
+        stream.pause()
+        setImmediate(() => stream.resume())
+      },
+      onClose: closed.resolve,
+    })
+  })
+  const client = await network.connect(listener.address)
+  client.handle({ onData() {}, onClose() {} })
+  client.write([sent])
+  client.end()
+  await closed.promise
+  expect(Buffer.concat(chunks).equals(sent)).toBe(true)
+  await listener.close()
+})
+
+test('a receiver that throws loses its socket, which would write over what it was given', () => {
+  const reads = new SocketReads()
+  const socket = new Socket()
+  reads.attach(socket)
+  reads.receiver = { onData: () => expect.unreachable('a bug'), onClose() {} }
+  reads.resume()
+  expect(() => reads.options.callback(1, Buffer.alloc(4))).toThrow('a bug')
+  expect(socket.destroyed).toBe(true)
 })
 
 test('sockets may be made by somebody else: any duplex stream that says when it is ready', async () => {

@@ -18,6 +18,8 @@ export class SocketStream implements ByteStream {
   readonly certificateName: string | undefined
   readonly #socket: Socket
   readonly #reads: SocketReads | undefined
+  /** Whichever hands on what comes. */
+  readonly #source: Pick<SocketReads, 'pause' | 'resume'>
   #handlers: StreamHandlers | undefined
   #isCorked = false
   #mustDrain = false
@@ -37,14 +39,8 @@ export class SocketStream implements ByteStream {
     this.#reads = reads
     this.remoteAddress = remoteAddress
     this.certificateName = provenName(socket)
-    if (reads !== undefined) {
-      // Such a socket reads from the start, and nobody listens yet.
-      socket.pause()
-      // It also reads when it was paused right after it was resumed.
-      socket.on('resume', () => {
-        if (this.#isPaused && !this.#isEnding) socket.pause()
-      })
-    }
+    reads?.attach(socket)
+    this.#source = reads ?? socket
     // What a program makes its connections of need not be a socket of Node's in everything.
     if ('setNoDelay' in socket) socket.setNoDelay(true)
     socket.on('drain', () => this.#onDrain())
@@ -75,8 +71,8 @@ export class SocketStream implements ByteStream {
         if (!this.#isEnding) this.#handlers?.onData(chunk)
       })
     }
-    if (this.#isPaused) this.#socket.pause()
-    else this.#socket.resume()
+    if (this.#isPaused) this.#source.pause()
+    else this.#source.resume()
     // It may have closed between being made and being handled.
     if (this.#isClosed) setImmediate(() => this.#tell())
   }
@@ -97,12 +93,12 @@ export class SocketStream implements ByteStream {
 
   pause(): void {
     this.#isPaused = true
-    if (this.#handlers !== undefined && !this.#isEnding) this.#socket.pause()
+    if (this.#handlers !== undefined && !this.#isEnding) this.#source.pause()
   }
 
   resume(): void {
     this.#isPaused = false
-    if (this.#handlers !== undefined) this.#socket.resume()
+    if (this.#handlers !== undefined) this.#source.resume()
   }
 
   end(): void {
@@ -112,7 +108,7 @@ export class SocketStream implements ByteStream {
     this.#uncork()
     this.#socket.end()
     // What still comes in is thrown away, but it must be read to see the other side close.
-    this.#socket.resume()
+    this.#source.resume()
     this.#linger = setTimeout(() => this.#socket.destroy(), lingerMs)
     this.#linger.unref()
   }

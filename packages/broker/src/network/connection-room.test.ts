@@ -5,6 +5,7 @@ import type { ByteStream, Network, StreamHandlers } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
+import { settled } from '../testing/turns.ts'
 import { RequestMemory } from './request-memory.ts'
 import { ids, listening, request } from './testing/listening.ts'
 
@@ -101,6 +102,16 @@ test.each([
   end(present(first, 'there are some'))
   expect(begins(each).room).toBeDefined()
   expect(begins(each).room).toBeUndefined()
+})
+
+test('but not while a request of the closed one is at work, which keeps its socket', async () => {
+  const { asked, begins } = await broker()
+  begins(96, 1).receives(request(2, each).subarray(0, 100)).destroy()
+  for (let others = 1; others < all / each; others++) begins(each)
+  expect(begins(each).room).toBeUndefined()
+  asked[0]?.answer(undefined)
+  await settled()
+  expect(begins(each).room).toBeDefined()
 })
 
 test('nothing is given in advance while the memory for requests is used up', async () => {

@@ -373,6 +373,8 @@ export class Connection {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isGone ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
+    // Not before: a request in progress keeps the socket, and that the room it was to read into.
+    if (this.#isGone && this.#requestsInFlight === 0) this.#requestMemory?.settle(this.#claim)
   }
 
   #countAnswers(): void {
@@ -393,6 +395,7 @@ export class Connection {
     this.#muted?.cancel()
     this.#muted = undefined
     if (this.#claim !== undefined) this.#requestMemory?.end(this.#claim)
+    this.#countRequests()
     this.#countAnswers()
   }
 

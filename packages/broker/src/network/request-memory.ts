@@ -157,7 +157,7 @@ export class RequestMemory {
     return true
   }
 
-  /** The half frame is whole, or gone. */
+  /** The half frame is whole, or nothing keeps its memory any more. */
   settle(claim: RequestClaim): void {
     this.#advancedBytes -= claim.advancedBytes
     claim.advancedBytes = 0
@@ -176,7 +176,6 @@ export class RequestMemory {
   /** The connection is gone: so is its half frame; what is in progress is still told by `holds`. */
   end(claim: RequestClaim): void {
     this.leave(claim)
-    this.settle(claim)
     this.holds(claim, 0, claim.inProgressBytes)
   }
 
