@@ -1,7 +1,7 @@
 // `npm run bench:cluster -- --against kafka`: Klamm and another system, the same load in turns.
 //
 //   --against nats              or redis: see the README for how they are loaded
-//   --rows produce-1k,latency   some of the rows; all of them take an hour
+//   --rows produce-1k,latency   some of the rows; three rounds of all take 80 minutes
 //   --rounds 5                  turns of each system; who begins changes from round to round
 //   --minutes 20                no more rounds than fit
 //   --json FILE  --chart FILE   what was found, for programs; a chart as SVG
