@@ -150,6 +150,23 @@ test('an accepted connection is read to where its receiver says, if it says so',
   await listener.close()
 })
 
+test('a socket that cannot be taken over is used as it is', async () => {
+  expect(new SocketReads().takeOver(new Socket())).toBeUndefined()
+  using takeOver = vi.spyOn(SocketReads.prototype, 'takeOver').mockReturnValue(undefined)
+  const network = new SocketNetwork()
+  const listener = await network.listen(anyPort, stream => {
+    stream.handle({ onData: chunk => stream.write([chunk]), onClose() {} })
+  })
+  const client = await network.connect(listener.address)
+  const echoed = Promise.withResolvers<Uint8Array>()
+  client.handle({ onData: echoed.resolve, onClose() {} })
+  client.write([Uint8Array.of(7)])
+  expect([...(await echoed.promise)]).toEqual([7])
+  expect(takeOver).toHaveBeenCalledOnce()
+  client.destroy()
+  await listener.close()
+})
+
 test('a paused connection hears that the other side has gone', async () => {
   const network = new SocketNetwork()
   const closed = Promise.withResolvers<Error | undefined>()
