@@ -20,6 +20,18 @@ test('a segment is worth emptying when less than half of all is wanted: the empt
   expect(worstSegment([segment(1, 100, 2), segment(2, 100, 1), segment(3, 100, 99)])?.id).toBe(2)
 })
 
+test('what goes next is not moved just before', async () => {
+  expect(worstSegment([segment(1, 100, 1)])).toBeUndefined()
+  expect(worstSegment([segment(1, 100, 1), segment(2, 100, 98)])?.id).toBe(1)
+  const store = await open(new CrashEngine(), { segmentBytes: 3_000 })
+  const log = store.log('queue-0')
+  for (let i = 0; i < 20; i++) {
+    await fillSegments(store, [log], 5)
+    await log.setLogStartOffset(log.logEndOffset - 3)
+    expect(await reclaimAll(store)).toBe(0)
+  }
+})
+
 /** One log keeps everything and writes little, another writes much and keeps nothing. */
 async function pinned(engine: CrashEngine) {
   const store = await open(engine, { segmentBytes: 3_000 })

@@ -22,6 +22,9 @@ interface Victim {
   hasMoved: boolean
 }
 
+/** The log with this number, unless it is gone or damaged. */
+type LogOf = (number: number) => StoredLog | undefined
+
 type Moves = Map<StoredLog, readonly BatchInfo[]>
 
 /** With less to gain a segment is not worth emptying even on a full disk. */
@@ -30,9 +33,9 @@ const wastefulShare = 0.1
 
 /**
  * The segment to empty next, if that is worth it: when less than half of what all segments hold is
- * wanted. Then there is more to gain than to move, and what is about to go anyway is seldom moved
- * just before. `roomBytes`: the disk is full, so that any gain is worth it; what is moved has to
- * fit into them.
+ * wanted, so that there is more to gain than to move; and when there is more to gain than one
+ * segment, since so much is unwanted wherever logs lose their beginning, beside what goes next.
+ * `roomBytes`: the disk is full, so that any gain is worth it; what is moved has to fit into them.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -46,7 +49,7 @@ export function worstSegment(
     if (segment.liveBytes > (roomBytes ?? Number.POSITIVE_INFINITY)) continue
     if (worst === undefined || liveShare(segment) < liveShare(worst)) worst = segment
   }
-  if (worst === undefined || liveBytes * 2 < bytes) return worst
+  if (worst === undefined || bytes - liveBytes > Math.max(liveBytes, worst.bytes)) return worst
   return roomBytes !== undefined && isWasteful(worst) ? worst : undefined
 }
 
@@ -62,31 +65,28 @@ function liveShare({ bytes, liveBytes }: Segment): number {
 
 export class Reclaimer {
   readonly #log: Logger
+  readonly #logOf: LogOf
   #victim: Victim | undefined
   /** Segments that hold something which cannot be moved. */
   readonly #givenUp = new Set<Segment>()
 
-  constructor(log: Logger) {
+  constructor(log: Logger, logOf: LogOf) {
     this.#log = log
+    this.#logOf = logOf
   }
 
   /**
-   * Moves a little out of one of these segments, which nobody writes to any more; `logs` by their
-   * numbers, without those that are damaged. `roomBytes` as for `worstSegment`. Resolves with true
-   * when there may be more to do.
+   * Moves a little out of one of these segments, which nobody writes to any more. `roomBytes` as
+   * for `worstSegment`. Resolves with true when there may be more to do.
    */
-  async step(
-    segments: readonly Segment[],
-    logs: ReadonlyMap<number, StoredLog>,
-    roomBytes: number | undefined,
-  ): Promise<boolean> {
+  async step(segments: readonly Segment[], roomBytes: number | undefined): Promise<boolean> {
     const victim = this.#victimOf(segments, roomBytes)
     if (victim === undefined) return false
     // Others fill the disk as well, other brokers perhaps by moving what they hold. Whoever stops
     // in time leaves them the room to finish, and has more of it when they have.
     if (victim.segment.liveBytes > (roomBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
-      const moves = findMoves(victim, logs)
+      const moves = findMoves(victim, this.#logOf)
       if (moves === undefined) this.#ended(victim)
       else await Promise.all([...moves].map(([log, batches]) => log.move(batches)))
     } catch (error) {
@@ -120,7 +120,7 @@ export class Reclaimer {
 }
 
 /** What to move next: of each log at most one run of batches. Undefined: all was looked at. */
-function findMoves(victim: Victim, logs: ReadonlyMap<number, StoredLog>): Moves | undefined {
+function findMoves(victim: Victim, logOf: LogOf): Moves | undefined {
   const { environment, id } = victim.segment
   const moves: Moves = new Map()
   for (let count = 0; count < stepRecords; count++) {
@@ -128,7 +128,7 @@ function findMoves(victim: Victim, logs: ReadonlyMap<number, StoredLog>): Moves 
     if (stored === undefined && moves.size === 0) return undefined
     if (stored === undefined) break
     const record = new IndexRecord(stored, segmentName(id))
-    if (!addMoves(moves, record, logs)) break
+    if (!addMoves(moves, record, logOf)) break
     victim.sequence += 1 + record.header.valueCount
   }
   victim.hasMoved ||= moves.size > 0
@@ -136,18 +136,14 @@ function findMoves(victim: Victim, logs: ReadonlyMap<number, StoredLog>): Moves 
 }
 
 /** False when some of the record has to wait for the next step. */
-function addMoves(
-  moves: Moves,
-  record: IndexRecord,
-  logs: ReadonlyMap<number, StoredLog>,
-): boolean {
+function addMoves(moves: Moves, record: IndexRecord, logOf: LogOf): boolean {
   const { checkpointRows, segmentId } = record.header
   let leftBytes = stepBytes
   for (const batches of moves.values()) leftBytes -= bytesOf(batches)
   for (let row = checkpointRows; row < record.rowCount; row++) {
     const kind = record.kind(row)
     if (kind !== rowKind.batch && kind !== rowKind.replacement) continue
-    const log = logs.get(record.logNumber(row))
+    const log = logOf(record.logNumber(row))
     const baseOffset = record.baseOffset(row)
     if (log?.isAt(baseOffset, segmentId, record.valueSequence(row)) !== true) continue
     const moving = moves.get(log)

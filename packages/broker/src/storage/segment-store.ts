@@ -129,7 +129,9 @@ class Store implements SegmentStore {
       onCommitted: () => cache.trim(),
       onFailure: error => this.#failed(error, options),
     })
-    this.#reclaimer = new Reclaimer(options.log)
+    this.#reclaimer = new Reclaimer(options.log, number =>
+      this.#sound(table.get(number)?.id, number),
+    )
     this.#context = {
       queue: this.#queue,
       segments,
@@ -209,10 +211,8 @@ class Store implements SegmentStore {
     this.#refuse()
     // The segment that is written to cannot go: another one takes its place.
     if (roomBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
-    const logs = new Map<number, StoredLog>()
-    for (const [id, log] of this.#logs) if (!this.#corrupt.has(id)) logs.set(log.number, log)
     const segments = this.#segments.wantedBefore(this.#queue.checkpointedSegment)
-    return this.#reclaimer.step(segments, logs, roomBytes)
+    return this.#reclaimer.step(segments, roomBytes)
   }
 
   resume(): void {
@@ -224,6 +224,12 @@ class Store implements SegmentStore {
     this.#isClosed = true
     await this.#queue.idle()
     await this.#segments.close()
+  }
+
+  /** A log that has begun anew, or was deleted and made again, has its id and another number. */
+  #sound(id: string | undefined, number: number): StoredLog | undefined {
+    const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)
+    return log?.number === number ? log : undefined
   }
 
   #newState(id: string, startOffset: number): LogState {
