@@ -17,7 +17,8 @@ export function wantedWaitMs(
 ): number {
   // Those that are left out, as for a throttle, have to wait until this request is answered.
   if (asked < manyPartitions || asked < followed) return usualWaitMs
-  return Math.min(Math.max(usualWaitMs, Math.floor(quietMs)), longestWaitMs)
+  // A usual wait comes first: at its end it hears that the last records are committed.
+  return quietMs < usualWaitMs ? usualWaitMs : longestWaitMs
 }
 
 /**

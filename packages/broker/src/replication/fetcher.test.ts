@@ -371,7 +371,7 @@ test('beside a partition that is held up, idle ones do not wait for longer', asy
 
 test.each([
   [49, [500, 500, 500, 500, 500, 500]],
-  [50, [500, 500, 1_000, 2_000, 3_000, 3_000]],
+  [50, [500, 3_000, 3_000, 3_000, 3_000, 3_000]],
 ])('%i partitions without news wait for it %j ms', async (count, expected) => {
   const { partitions, leader, add, wait } = await fetching(count)
   for (const partition of partitions) add(partition)
