@@ -12,6 +12,7 @@ export class Bell {
 
   /** Ends every wait that has begun. Who waits later hears nothing of it. */
   ring(): void {
+    if (this.#waiting.size === 0) return
     for (const heard of [...this.#waiting]) heard()
   }
 

@@ -128,6 +128,8 @@ export class BatchChunk {
   holding(offset: number): number {
     let low = this.#first
     let high = this.#end
+    // Most readers are at the end, and each row on the way there is a miss of the cache.
+    if (high - low > 2 && this.lastOffset(high - 3) < offset) low = high - 2
     while (low < high) {
       const middle = (low + high) >>> 1
       if (this.lastOffset(middle) < offset) low = middle + 1
