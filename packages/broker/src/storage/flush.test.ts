@@ -13,7 +13,7 @@ const shim = join(directory, 'shim.so')
 const control = join(directory, 'control')
 
 // While the control file is there, fdatasync waits so many ms, or fails when it holds a negative
-// number.
+// number. With -2 writes fail.
 const source = `
   #define _GNU_SOURCE
   #include <dlfcn.h>
@@ -21,15 +21,28 @@ const source = `
   #include <stdio.h>
   #include <stdlib.h>
   #include <unistd.h>
-  int fdatasync(int fd) {
-    static int (*real)(int);
-    if (!real) real = (int (*)(int)) dlsym(RTLD_NEXT, "fdatasync");
+  static int controlled(void) {
     FILE *control = fopen(getenv("FLUSH_CONTROL"), "r");
     int ms = 0;
     if (control) {
       if (fscanf(control, "%d", &ms) != 1) ms = 0;
       fclose(control);
     }
+    return ms;
+  }
+  ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at) {
+    static ssize_t (*real)(int, const void *, size_t, off64_t);
+    if (!real) real = dlsym(RTLD_NEXT, "pwrite64");
+    if (controlled() == -2) { errno = ENOSPC; return -1; }
+    return real(fd, bytes, count, at);
+  }
+  ssize_t pwrite(int fd, const void *bytes, size_t count, off_t at) {
+    return pwrite64(fd, bytes, count, at);
+  }
+  int fdatasync(int fd) {
+    static int (*real)(int);
+    if (!real) real = (int (*)(int)) dlsym(RTLD_NEXT, "fdatasync");
+    int ms = controlled();
     if (ms < 0) { errno = EIO; return -1; }
     usleep(ms * 1000);
     return real(fd);
@@ -79,6 +92,29 @@ describe.runIf(canCompile)('with a shim under LMDB', () => {
     expect(seen).toEqual({ unhandled: [], codes: ['io', 'io', 'io', 'io', 'io', 'io'] })
   })
 
+  test('so is a failed write of the event loop', () => {
+    const seen = inChild(
+      `
+      const environment = engine.open('a', { appendOnly: true })
+      await environment.commit([put('first')])
+      control(-2)
+      const second = environment.commit([put('second')])
+      const { hasFailed } = environment
+      control(0)
+      const outcomes = await Promise.allSettled([
+        second,
+        environment.commit([put('third')]),
+        environment.sync(),
+        (async () => environment.get(key('first')))(),
+      ])
+      await engine.close()
+      say({ hasFailed, codes: outcomes.map(({ reason }) => reason?.code) })
+    `,
+      'os',
+    )
+    expect(seen).toEqual({ hasFailed: true, codes: ['io', 'io', 'io', 'io'] })
+  })
+
   test('a store on it stops, and acknowledges nothing of what failed', () => {
     const seen = inChild(`
       const failures = []
@@ -111,7 +147,7 @@ function compile(): boolean {
 }
 
 /** Runs code under the shim; gives the last thing it said. */
-function inChild(code: string): Record<string, unknown> {
+function inChild(code: string, durability = 'fsync'): Record<string, unknown> {
   const data = mkdtempSync(join(directory, 'data-'))
   const here = (file: string): string => new URL(file, import.meta.url).href
   const script = `
@@ -120,7 +156,8 @@ function inChild(code: string): Record<string, unknown> {
     import { openLmdbEngine } from '${here('./lmdb-engine.ts')}'
     import { openSegmentStore } from '${here('./segment-store.ts')}'
     import { makeBatch } from '${here('./testing/batches.ts')}'
-    const engine = openLmdbEngine({ directory: ${JSON.stringify(data)}, durability: 'fsync' })
+    const options = ${JSON.stringify({ directory: data, durability })}
+    const engine = openLmdbEngine({ ...options, clock: { monotonicMs: () => 0 } })
     const key = name => new TextEncoder().encode(name)
     const put = name => ({ key: key(name), value: key(name) })
     const control = ms => writeFileSync(process.env.FLUSH_CONTROL, String(ms))

@@ -30,6 +30,30 @@ test('LMDB is opened with the flags that are safe, and with no other', async () 
   }
 })
 
+test.each([
+  ['os', true, true],
+  ['os', false, false],
+  ['fsync', true, false],
+] as const)('with %s, append-only %s: made at once is %s', async (durability, appendOnly, is) => {
+  const engine = open(await temporary(), { durability, clock: { monotonicMs: () => 0 } })
+  const environment = engine.open('a', { appendOnly })
+  const commit = (key: number, bytes: number) => {
+    const done = environment.commit([{ key: Uint8Array.of(key), value: new Uint8Array(bytes) }])
+    return { done, isMade: environment.get(Uint8Array.of(key)) !== undefined }
+  }
+  const beforeBirth = commit(1, 10)
+  await beforeBirth.done
+  const alone = commit(2, 10)
+  await alone.done
+  const [large, behind] = [commit(3, 100_000), commit(4, 10)]
+  await behind.done
+  const again = commit(5, 10)
+  const made = [beforeBirth, alone, large, behind, again].map(({ isMade }) => isMade)
+  expect(made).toEqual([false, is, false, false, is])
+  await environment.close()
+  expect(valuesIn(engine, 'a')).toHaveLength(5)
+})
+
 test('lmdb-js keeps nothing of an environment that was closed', async () => {
   const engine = open(await temporary())
   const before = databases().size

@@ -2,6 +2,7 @@
 
 import { assert } from '@klamm/base'
 import {
+  type Clock,
   type Durability,
   type Environment,
   type EnvironmentOptions,
@@ -10,7 +11,9 @@ import {
   StorageError,
   silentLogger,
 } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
 import { DataDirectory } from './data-directory.ts'
+import { DirectCommits } from './direct-commits.ts'
 import { freeBytes } from './disk-files.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 
@@ -21,6 +24,8 @@ export interface LmdbEngineOptions {
   readonly log?: Logger
   /** The present run of the operating system; for tests. */
   readonly bootId?: string
+  /** By which commits are timed; for tests. */
+  readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
 export interface LmdbEngine extends StorageEngine {
@@ -41,14 +46,17 @@ class Engine implements LmdbEngine {
   readonly durability: Durability
   readonly #directory: DataDirectory
   readonly #log: Logger
+  readonly #direct: DirectCommits | undefined
   readonly #open = new Map<string, LmdbEnvironment>()
   /** Closed ones whose files can be those of others. */
   readonly #reusable = new Set<string>()
   #isClosed = false
 
-  constructor({ directory, durability, log = silentLogger, bootId }: LmdbEngineOptions) {
+  constructor(options: LmdbEngineOptions) {
+    const { directory, durability, log = silentLogger, bootId, clock = nodeClock } = options
     this.durability = durability
     this.#log = log
+    this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     this.#directory = new DataDirectory(directory, durability, bootId)
   }
 
@@ -86,6 +94,8 @@ class Engine implements LmdbEngine {
       path,
       database,
       isFlushing: this.durability === 'fsync',
+      // Others read pages again that may have left memory long ago.
+      direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {
         this.#open.delete(name)

@@ -7,8 +7,8 @@
 // - `noSync` only for durability 'os'; see DataDirectory for what it costs.
 // - LMDB detects no corruption: checksums and presence checks are the business of the stores.
 //
-// Commits and flushes run on libuv's thread pool, one thread per environment that writes, together
-// with file deletion, DNS and compression: set UV_THREADPOOL_SIZE to 8 or more before the start.
+// Flushes, and commits but those of direct-commits.ts, share libuv's thread pool with file deletion
+// and DNS, a thread per environment: set UV_THREADPOOL_SIZE to 8 or more before the start.
 
 import { assert, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -20,6 +20,7 @@ import {
   StorageError,
 } from '@klamm/base/env'
 import * as lmdb from 'lmdb'
+import type { DirectCommits } from './direct-commits.ts'
 import { freeBytes } from './disk-files.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
@@ -67,6 +68,8 @@ export interface LmdbEnvironmentOptions {
   readonly database: Database
   /** Whether a commit flushes by itself. */
   readonly isFlushing: boolean
+  /** Undefined: all commits are made by the pool. */
+  readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed: () => void
   /** A new environment: resolves when it is durable, before any commit counts. */
@@ -88,8 +91,10 @@ export class LmdbEnvironment implements Environment {
     this.name = options.name
     this.#options = options
     this.#database = options.database
+    if (options.born === undefined) return
+    options.direct?.notBefore(options.born)
     // A failure is reported by the commits, which all wait for it.
-    if (options.born !== undefined) this.#settled = options.born.catch(() => {})
+    this.#settled = options.born.catch(() => {})
   }
 
   get hasFailed(): boolean {
@@ -98,6 +103,7 @@ export class LmdbEnvironment implements Environment {
 
   commit(puts: readonly Put[]): Promise<void> {
     const outcome = this.#commit(puts)
+    this.#options.direct?.notBefore(outcome)
     this.#settled = outcome.catch(() => {})
     return outcome
   }
@@ -109,14 +115,25 @@ export class LmdbEnvironment implements Environment {
       assert(key.length >= 1 && key.length <= 64, 'a key has 1 to 64 bytes')
     }
     const database = this.#database
-    // A batch is atomic; the writer may join several batches to one transaction.
-    const written = database.batch(() => {
+    const write = (): void => {
       for (const { key, value } of puts) {
         if (value === null) void database.remove(key)
         else void database.put(key, value instanceof Uint8Array ? value : concatBytes(value))
       }
-    })
-    await this.#outcome(written)
+    }
+    if (this.#isMadeAtOnce(puts, write)) return
+    // A batch is atomic; the writer may join several batches to one transaction.
+    await this.#outcome(database.batch(write))
+  }
+
+  #isMadeAtOnce(puts: readonly Put[], write: () => void): boolean {
+    const { direct } = this.#options
+    if (direct === undefined) return false
+    try {
+      return direct.attempt(puts, () => this.#database.transactionSync(write))
+    } catch (error) {
+      throw this.#fail(error)
+    }
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -249,6 +266,7 @@ export class LmdbEnvironment implements Environment {
   async #flush(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     nativeOf(this.#database).sync(error => (error ? reject(error) : resolve()))
+    this.#options.direct?.notBefore(promise)
     this.#flushed = Promise.allSettled([this.#flushed, promise])
     try {
       await promise
