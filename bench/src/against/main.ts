@@ -48,14 +48,9 @@ const comparable = chosen.filter(row => {
   return reason === undefined
 })
 
-const versions: string[] = []
-for (const system of [klamm, other]) {
-  try {
-    versions.push(await system.install())
-  } catch (error) {
-    fail(`${system.name} is missing here: ${error instanceof Error ? error.message : error}`)
-  }
-}
+const versions = [await install(klamm), await install(other)]
+// Klamm is loaded with Kafka's tools, whatever it is compared with.
+if (other !== kafka) await install(kafka)
 // Whoever interrupts it leaves no brokers behind.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 const found = await takeTurns([klamm, other], comparable, {
@@ -88,6 +83,15 @@ if (values.page !== undefined) {
     costs: costs && values.costs && beside(values.costs),
   })
   await writeFile(path, page)
+}
+
+/** Resolves with its version. */
+async function install(system: System): Promise<string> {
+  try {
+    return await system.install()
+  } catch (error) {
+    fail(`${system.name} is missing here: ${error instanceof Error ? error.message : error}`)
+  }
 }
 
 function fail(message: string): never {

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -27,9 +27,12 @@ export const kafka: System = {
 
   async install() {
     if (!existsSync(libraries)) {
-      await mkdir(libraries, { recursive: true })
-      const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${libraries}`]
+      // What a failed download leaves must not pass for an installation.
+      const partial = `${libraries}.partial`
+      await mkdir(partial, { recursive: true })
+      const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${partial}`]
       await run('mvn', ['-q', '-B', '-f', pom, ...copy])
+      await rename(partial, libraries)
     }
     const printed = await kafkaTool('kafka.Kafka', ['--version'])
     return `Apache Kafka ${printed.trim().split(' ')[0]}`
