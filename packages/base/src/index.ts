@@ -19,6 +19,7 @@ export {
 export { constants } from './constants.ts'
 export { durationMs } from './duration.ts'
 export { Heap } from './heap.ts'
+export { hostProblem } from './host.ts'
 export { type Random, seededRandom } from './random.ts'
 export { RollingHash } from './rolling-hash.ts'
 export { type SortedEntry, SortedMap } from './sorted-map.ts'

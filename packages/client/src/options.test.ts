@@ -10,6 +10,7 @@ test.each([
   ['[::1]:9093', { kind: 'tcp', host: '::1', port: 9093 }],
   ['[fe80::1]', { kind: 'tcp', host: 'fe80::1', port: 9092 }],
   ['::1', { kind: 'tcp', host: '::1', port: 9092 }],
+  ['1:2:3:4:5:6:7:8', { kind: 'tcp', host: '1:2:3:4:5:6:7:8', port: 9092 }],
   ['unix:/run/klamm.sock', { kind: 'unix', path: '/run/klamm.sock' }],
 ])('%s is an address', (text, address) => {
   expect(resolveOptions({ brokers: text }).bootstrap).toEqual([address])
@@ -19,6 +20,30 @@ test('addresses come as a list or separated by commas', () => {
   const expected = ['a', 'b'].map(host => ({ kind: 'tcp', host, port: 9092 }))
   expect(resolveOptions({ brokers: 'a, b' }).bootstrap).toEqual(expected)
   expect(resolveOptions({ brokers: ['a', 'b'] }).bootstrap).toEqual(expected)
+})
+
+test.each<[unknown, string]>([
+  ['9093', '127.0.0.1:9093'],
+  [9093, '127.0.0.1:9093'],
+  [[9093], '127.0.0.1:9093'],
+  [['a:1', ' 9093 '], '127.0.0.1:9093'],
+  ['localhost:9092,9093', '127.0.0.1:9093'],
+  ['9093:9093', '127.0.0.1:9093'],
+  [':9093', '127.0.0.1:9093'],
+  ['[9093]', '127.0.0.1:9093'],
+  ['127.1:9093', '127.0.0.1:9093'],
+  ['0177.0.0.1:9093', '127.0.0.1:9093'],
+  ['0x7f', '127.0.0.1:PORT'],
+  ['127.0.0.1:9093:9093', 'is not host:port'],
+  [{ host: 'a' }, 'must be a string or an array of strings'],
+])('the parser rejects %j, which has no usable host', (brokers, message) => {
+  const resolve = () => resolveOptions({ brokers: brokers as string })
+  expect(resolve).toThrow(message)
+  expect(resolve).toThrow(KafkaError)
+})
+
+test.each(['kafka://alice:secret@a:1', 'alice:secret@a:1'])('%s is not repeated whole', brokers => {
+  expect(() => resolveOptions({ brokers })).toThrow(/^(?!.*secret).*@a:1/)
 })
 
 test('what is left out has a default', () => {

@@ -1,7 +1,7 @@
 // What a `Kafka` is made with, and what is true when something is left out.
 
 import type { BackoffOptions } from '@klamm/base'
-import type { Address, Logger } from '@klamm/base/env'
+import { type Address, hostProblem, type Logger } from '@klamm/base/env'
 import type { LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
 import { KafkaError } from './errors.ts'
@@ -59,7 +59,7 @@ export const maxRequestTimeoutMs = 2 ** 31 - 1
 /** Throws ERR_INVALID_ARGUMENT with a message that names the option. */
 export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   const { brokers, clientId = 'klamm', retry = {} } = options
-  const texts = (typeof brokers === 'string' ? brokers.split(',') : (brokers ?? []))
+  const texts = entriesOf(brokers)
     .map(text => `${text}`.trim())
     .filter(text => text !== '')
   if (texts.length === 0) throw invalid('brokers: at least one `host:port` is needed')
@@ -84,6 +84,13 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   }
 }
 
+/** JavaScript programs pass numbers too; the parser then suggests the address. */
+function entriesOf(brokers: unknown): readonly unknown[] {
+  if (Array.isArray(brokers)) return brokers
+  if (typeof brokers !== 'object' || brokers === null) return `${brokers ?? ''}`.split(',')
+  throw invalid('brokers must be a string or an array of strings, got an object')
+}
+
 /** `host:port`, `host`, `[v6]:port`, `[v6]`, a bare IPv6 address, `unix:/path`. */
 export function parseAddress(text: string): Address {
   if (text.startsWith('unix:')) {
@@ -91,19 +98,20 @@ export function parseAddress(text: string): Address {
     if (path === '') throw invalid('brokers: `unix:` without a path')
     return { kind: 'unix', path }
   }
+  const shown = text.replace(/^([a-z_]+:\/\/)?.*@/i, '$1***@')
   if (/^[a-z_]+:\/\//i.test(text)) {
-    throw invalid(`brokers: ${text} is a URL; write host:port (TLS is the option \`ssl\`)`)
+    throw invalid(`brokers: ${shown} is a URL; write host:port (TLS is the option \`ssl\`)`)
   }
-  // More than one colon without brackets can only be an address of IPv6 without port.
-  const isBareV6 = text.indexOf(':') !== text.lastIndexOf(':') && !text.startsWith('[')
-  const match = isBareV6
-    ? [text, text, undefined]
-    : /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(text)
-  const host = isBareV6 ? text : (match?.[1] ?? match?.[2])
-  if (match === null || host === undefined) throw invalid(`brokers: ${text} is not host:port`)
-  const port = isBareV6 || match[3] === undefined ? defaultPort : Number(match[3])
-  if (port < 1 || port > 65_535) throw invalid(`brokers: ${text}: ports are 1 to 65535`)
-  return { kind: 'tcp', host, port }
+  // IPv6 without brackets has no port: it has `::`, or all of its groups.
+  const isBareV6 = /^(?!\[)[^@]*::[^@]*$|^(?:[\da-f]+:){6}[^@]+$/i.test(text)
+  const match = isBareV6 ? [text, text] : /^(?:\[([^\]]+)\]|([^:[\]@]*))(?::(\d+))?$/.exec(text)
+  const host = match?.[1] ?? match?.[2]
+  if (host === undefined) throw invalid(`brokers: ${shown} is not host:port`)
+  const port = match?.[3] === undefined ? undefined : Number(match[3])
+  if (port === 0 || (port ?? 0) > 65_535) throw invalid(`brokers: ${shown}: ports are 1 to 65535`)
+  const problem = hostProblem(host, port)
+  if (problem !== undefined) throw invalid(`brokers: invalid address '${shown}': ${problem}`)
+  return { kind: 'tcp', host, port: port ?? defaultPort }
 }
 
 /** A positive number that was given, or the default. */

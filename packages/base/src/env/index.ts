@@ -1,5 +1,6 @@
 // The Env interfaces and the tools of asynchronous drivers. No I/O in here.
 
+export { hostProblem } from '../host.ts'
 export { addressText } from './address.ts'
 export { Bell } from './bell.ts'
 export type { Clock, Timer } from './clock.ts'

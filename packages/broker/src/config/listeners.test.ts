@@ -29,6 +29,8 @@ test('names, protocols and what clients are told', () => {
 test.each([
   [{}, 'at least one'],
   [{ listeners: '127.0.0.1:9092' }, "'127.0.0.1:9092' is not NAME://host:port"],
+  [{ listeners: 'SSL://127.1:9093' }, 'as in 127.0.0.1:9093'],
+  [{ listeners: 'SSL://a:1', 'advertised.listeners': 'SSL://9093:9093' }, 'write 127.0.0.1:9093'],
   [{ listeners: 'SSL://a:70000' }, 'is not NAME://host:port'],
   [{ listeners: 'SSL://a:1,ssl://a:2' }, 'SSL appears more than once'],
   [{ listeners: 'EXTERNAL://a:1' }, 'does not say what EXTERNAL speaks'],

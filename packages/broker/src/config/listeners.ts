@@ -1,6 +1,7 @@
 // The listeners of a broker, as Kafka's configs say them: `listeners`, `advertised.listeners` and
 // `listener.security.protocol.map`, and configs of a single one, `listener.name.<name>.<config>`.
 
+import { hostProblem } from '@klamm/base'
 import { listOf } from './definition.ts'
 import { staticBrokerDefinitions } from './definitions.ts'
 
@@ -74,11 +75,13 @@ function endpointsOf(
     const match = /^([A-Za-z0-9_-]+):\/\/(?:\[([^\]]*)\]|([^:[\]]*)):(\d{1,5})$/.exec(text)
     const port = Number(match?.[4])
     if (match === null || port > 65_535) return `${config}: '${text}' is not NAME://host:port`
-    const [, name = '', v6, host = ''] = match
+    const [, name = '', v6, host = v6 ?? ''] = match
+    const problem = host === '' ? undefined : hostProblem(host, port)
+    if (problem !== undefined) return `${config}: invalid address '${text}': ${problem}`
     if (endpoints.some(each => each.name === name.toUpperCase())) {
       return `${config}: ${name.toUpperCase()} appears more than once`
     }
-    endpoints.push({ name: name.toUpperCase(), host: v6 ?? host, port })
+    endpoints.push({ name: name.toUpperCase(), host, port })
   }
   return endpoints
 }

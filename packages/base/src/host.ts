@@ -1,0 +1,32 @@
+// Checks the host of an address that a user wrote, before it reaches the resolver. The resolver
+// reads far more than dotted quads as IPv4 addresses (inet_aton): `9092` is 0.0.35.132 and
+// `010.0.0.1` is 8.0.0.1, so a forgotten host would send credentials and records to a stranger.
+
+const octet = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
+const dottedQuad = new RegExp(`^(?:${octet}\\.){3}${octet}$`)
+const number = /^(?:\d+|0x[\da-f]*)$/i
+
+/**
+ * Why `host` cannot be used, as a phrase for an error message; undefined for a host name, a dotted
+ * quad or an IPv6 address (without brackets). `port` is used in the suggested correction.
+ */
+export function hostProblem(host: string, port?: number): string | undefined {
+  const example = `127.0.0.1:${port ?? 'PORT'}`
+  if (host === '') return `the host is missing; for this machine write ${example}`
+  // The resolver stops reading at a NUL, and on some systems at a space.
+  if (/[\s\p{Cc}]/u.test(host)) return 'a host must not contain spaces or control characters'
+  if (dottedQuad.test(host) || !isNumeric(host)) return undefined
+  if (/^[1-9]\d*$/.test(host) && Number(host) <= 65_535) {
+    return `${host} is a number, not a host; for that port on this machine write 127.0.0.1:${host}`
+  }
+  return (
+    `${host} is not a host name, and an IPv4 address must be four decimal numbers from 0 to 255 ` +
+    `without leading zeros, as in ${example}`
+  )
+}
+
+function isNumeric(host: string): boolean {
+  // Node maps a name to ASCII before resolving it (UTS 46), which turns `９０９２` into `9092`.
+  const mapped = host.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '')
+  return mapped.split(/[.。]/).every(label => label === '' || number.test(label))
+}
