@@ -25,7 +25,7 @@ export function readCommandConfig(path: string): Login {
 }
 
 /** Throws ConfigError when the file cannot be read. */
-export function textOf(path: string): string {
+function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {

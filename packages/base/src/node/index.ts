@@ -20,4 +20,5 @@ export {
 } from './socket-network.ts'
 export { SocketStream } from './socket-stream.ts'
 export { tcpPlace } from './tcp-place.ts'
+export { decodeText, detectEncoding, readTextFile, readUserFile } from './text-file.ts'
 export { siblingUrl } from './worker-url.ts'

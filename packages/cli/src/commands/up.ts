@@ -1,14 +1,14 @@
 // klamm up: a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
 import { collectByAllMemory } from '@klamm/base/collector'
-import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { Command, Option } from 'commander'
 import { pair, whole } from '../arguments.ts'
-import { textOf } from '../command-config.ts'
+import { readConfigFile, warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
+import { parseUsersFile, type User } from '../users-file.ts'
 import { setPassword } from './user.ts'
 
 interface UpOptions {
@@ -62,8 +62,8 @@ export function upCommand(): Command {
     .addOption(
       new Option(
         '--users <file>',
-        'clients have to log in, at first as one of these: name:password in each line; ' +
-          'the first may do everything, unless super.users says who',
+        'require authentication; the initial users, one name:password per line. ' +
+          'The first is the super user unless super.users is set',
       ).env('KLAMM_USERS_FILE'),
     )
     .option('--allow-unauthenticated', 'listen beyond this machine though nobody has to log in')
@@ -71,7 +71,7 @@ export function upCommand(): Command {
 }
 
 async function up(options: UpOptions): Promise<void> {
-  const users = options.users === undefined ? [] : usersIn(options.users)
+  const users = options.users === undefined ? [] : readUsers(options.users)
   // Nobody else could say what the others may do.
   const first = users.slice(0, 1).map(({ name }) => ['super.users', `User:${name}`])
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
@@ -106,25 +106,17 @@ async function up(options: UpOptions): Promise<void> {
 }
 
 /** To a cluster that has run without users before; else nobody could log in to it. */
-async function addFirst(cluster: Cluster, users: NonNullable<ClusterSpec['users']>): Promise<void> {
+async function addFirst(cluster: Cluster, users: readonly User[]): Promise<void> {
   if (users.length === 0) return
   await using admin = cluster.client().admin()
   if ((await admin.describeScramUsers()).length > 0) return
   for (const { name, password } of users) await setPassword(admin, name, password)
 }
 
-function usersIn(path: string): NonNullable<ClusterSpec['users']> {
-  return textOf(path)
-    .split('\n')
-    .filter(line => line.trim() !== '')
-    .map((line, i) => {
-      const [, name, password] = /^([^:]+):(.+?)\r?$/.exec(line) ?? []
-      // Not the line itself: it has a password.
-      if (name === undefined || password === undefined) {
-        throw new ConfigError(`--users: line ${i + 1} is no name:password`)
-      }
-      return { name, password }
-    })
+function readUsers(path: string): User[] {
+  const { users, warnings } = parseUsersFile(readConfigFile(path), path)
+  for (const warning of warnings) warn(warning)
+  return [...users]
 }
 
 function announce(cluster: Cluster, { mode, durability, data }: UpOptions): void {

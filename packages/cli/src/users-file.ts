@@ -1,0 +1,81 @@
+// The users file of `klamm up --users`: one `name:password` per line.
+
+import { ConfigError } from '@klamm/base/env'
+
+export interface User {
+  readonly name: string
+  readonly password: string
+}
+
+export interface UsersFile {
+  /** In the order of the file; never empty. */
+  readonly users: readonly User[]
+  /** What the parser changed or skipped and the author may not expect. No passwords. */
+  readonly warnings: readonly string[]
+}
+
+/** `#` as in shell scripts, `;` as in INI files, `//` as in source code. */
+const comment = /^(?:#|;|\/\/)/
+
+/** A column header left over from a spreadsheet. As the first user it would be the super user. */
+const header = /^"?(?:name|user|user ?name|login)"?\s*:\s*"?(?:password|pass|passwd|pwd?)"?$/i
+
+/** Invisible characters, which arrive with copied text and make a name impossible to type. */
+const invisible = /[\p{Cc}\p{Cf}]/u
+
+/**
+ * `text` has LF line ends. Skips empty lines and comment lines and trims spaces around names and
+ * passwords. Throws ConfigError with the line number, never with the line: it contains a password.
+ */
+export function parseUsersFile(text: string, path: string): UsersFile {
+  const users = new Map<string, { readonly password: string; readonly lineNumber: number }>()
+  const warnings: string[] = []
+  for (const [i, rawLine] of text.split('\n').entries()) {
+    const line = rawLine.trim()
+    if (line === '' || comment.test(line)) continue
+    const at = `${path}: line ${i + 1}`
+    if (header.test(line)) {
+      warnings.push(`${at} is a column header and is skipped; begin it with # or remove it`)
+      continue
+    }
+    const { name, password } = parseUser(line, at)
+    const earlier = users.get(name)
+    if (earlier === undefined) users.set(name, { password, lineNumber: i + 1 })
+    else if (earlier.password !== password) {
+      throw new ConfigError(
+        `${at}: user '${name}' has a different password on line ${earlier.lineNumber}; remove one`,
+      )
+    }
+    const doubt = doubtAbout(rawLine.slice(rawLine.indexOf(':') + 1))
+    if (doubt !== undefined) warnings.push(`${at}: ${doubt}`)
+  }
+  // Without users the cluster would accept every client, the opposite of what --users asks for.
+  if (users.size === 0) throw new ConfigError(`${path} has no users; add a line name:password`)
+  return { users: [...users].map(([name, { password }]) => ({ name, password })), warnings }
+}
+
+function parseUser(line: string, at: string): User {
+  const colon = line.indexOf(':')
+  if (colon === -1) throw new ConfigError(`${at} must have the form name:password; it has no colon`)
+  const name = line.slice(0, colon).trim()
+  const password = line.slice(colon + 1).trim()
+  if (name === '') throw new ConfigError(`${at}: the user name is empty`)
+  if (password === '') throw new ConfigError(`${at}: the password is empty`)
+  if (invisible.test(name)) {
+    throw new ConfigError(`${at}: the user name contains an invisible character; type it again`)
+  }
+  return { name, password }
+}
+
+/** `written` is everything after the colon. */
+function doubtAbout(written: string): string | undefined {
+  const password = written.trim()
+  if (/\s#/.test(password)) {
+    return 'the text from # on is part of the password; a comment must be on a line of its own'
+  }
+  if (/^(["']).*\1$/.test(password)) return 'the quotes are part of the password'
+  if (/^\$(?:2[aby]|apr1|[156])\$|^\{SHA\}/.test(password)) {
+    return 'the password looks like a hash; it is used as plain text'
+  }
+  return password === written ? undefined : 'spaces around the password are ignored'
+}
