@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Network } from '@klamm/base/env'
-import { nodeClock, siblingUrl } from '@klamm/base/node'
+import { launchOptions, nodeClock, siblingUrl } from '@klamm/base/node'
 import { brokerSockets } from './broker-sockets.ts'
 import type { ProcessData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
@@ -41,9 +41,10 @@ export class ProcessLauncher implements Launcher {
 
   async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const { brokerId } = options
+    const { execArgv = [], env } = launchOptions('process')
     const child = fork(fileURLToPath(siblingUrl('./process-main', import.meta.url)), {
-      execArgv: heapFlags(options.heapMiB),
-      env: { UV_THREADPOOL_SIZE: threadPoolSize, ...process.env },
+      execArgv: [...execArgv, ...heapFlags(options.heapMiB)],
+      env: { UV_THREADPOOL_SIZE: threadPoolSize, ...env },
       serialization: 'advanced',
     })
     const data: ProcessData = { options, socketDirectory: this.socketDirectory }

@@ -1,7 +1,7 @@
 // Nodes in worker threads, connected by message ports.
 
 import { Worker } from 'node:worker_threads'
-import { nodeClock, PortHub, PortNetwork, siblingUrl } from '@klamm/base/node'
+import { launchOptions, nodeClock, PortHub, PortNetwork, siblingUrl } from '@klamm/base/node'
 import type { ThreadData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -19,6 +19,7 @@ export class WorkerLauncher implements Launcher {
     const clients = this.#clients.attach(`broker-${brokerId}`)
     const data: ThreadData = { options, peers, clients }
     const worker = new Worker(siblingUrl('./thread-main', import.meta.url), {
+      ...launchOptions('thread'),
       workerData: data,
       transferList: [peers, clients],
       name: `klamm broker ${brokerId}`,

@@ -1,7 +1,7 @@
 // The cleaner in a thread of its own, so that compaction does not hold up the broker's event loop.
 // The thread starts with the first task and ends when there was none for a while.
 
-import { siblingUrl } from '@klamm/base/node'
+import { launchOptions, siblingUrl } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
 import type { Cleaned, Cleaner, CleanTask, NoteKeysTask } from './cleaner.ts'
 
@@ -36,5 +36,11 @@ export class PooledCleaner implements Cleaner {
 async function openPool(): Promise<Piscina> {
   const { Piscina } = await import('piscina')
   const filename = siblingUrl('cleaner', import.meta.url).href
-  return new Piscina({ filename, minThreads: 0, maxThreads: 1, idleTimeout: idleTimeoutMs })
+  return new Piscina({
+    ...launchOptions('thread'),
+    filename,
+    minThreads: 0,
+    maxThreads: 1,
+    idleTimeout: idleTimeoutMs,
+  })
 }

@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
+import { launchOptions } from '@klamm/base/node'
 import { checkSpec } from '../spec.ts'
 import { readJournal } from './journal.ts'
 import { ProcessLine } from './process-line.ts'
@@ -29,8 +30,9 @@ export function spawnSupervisor(
   const log = openSync(join(directory, logName), 'a', 0o600)
   try {
     const stdio = ['ignore' as const, log, log, line]
-    const options = { detached: true, stdio, serialization: 'advanced' } as const
-    const child = spawn(node, [main, directory], options)
+    const { execArgv = [], env } = launchOptions('process')
+    const options = { detached: true, stdio, env, serialization: 'advanced' } as const
+    const child = spawn(node, [...execArgv, main, directory], options)
     child.unref()
     return child
   } finally {

@@ -1,0 +1,98 @@
+// The Node.js flags and environment of every worker thread and child process that Klamm starts.
+// Both inherit flags from the host program by default, including flags that only make sense for the
+// host's own entry point.
+
+/** Spread this into the options of `new Worker`, `new Piscina`, `fork` or `spawn`. */
+export interface LaunchOptions {
+  readonly execArgv?: string[]
+  readonly env?: Record<string, string>
+}
+
+interface Host {
+  readonly execArgv: readonly string[]
+  readonly env: Readonly<Record<string, string | undefined>>
+}
+
+/** A flag by its name with dashes, and the arguments that spell it and its value. */
+interface Flag {
+  readonly name: string
+  readonly args: readonly string[]
+}
+
+/**
+ * Flags that a child process must not find in NODE_OPTIONS: it would reject its entry file, wait
+ * for a debugger, compete for the host's inspector port, or become a file watcher.
+ */
+const hostOnly = /^--(input-type|entry-url|debug-port|inspect(-.+)?|watch(-.+)?)$/
+
+/**
+ * Flags that apply per thread, each also with `no-`. `new Worker` throws when it is given a V8 flag
+ * or a process-wide flag explicitly; those apply to every thread anyway.
+ */
+const perThread = [
+  /^(r|require|import|(experimental-)?loader|C|conditions|preserve-symlinks(-main)?)$/,
+  /^(experimental-)?(strip-types|transform-types|require-module|detect-module|package-map)$/,
+  /^(enable-source-maps|addons|global-search-paths|frozen-intrinsics|unhandled-rejections)$/,
+  /^((trace-|redirect-)?warnings|disable-warning|(pending-|throw-|trace-)?deprecation)$/,
+  /^(tls-(min|max)-v1\.\d|tls-keylog|trace-tls|dns-result-order|network-family-autoselection)$/,
+  /^((experimental-)?permission|allow-(addons|child-process|fs-read|fs-write|net|wasi|worker))$/,
+]
+
+/**
+ * A thread inherits the host's flags, except for `--input-type`, with which Node.js refuses to load
+ * an entry file. A process gets none of the host's command-line flags, and NODE_OPTIONS without the
+ * flags that concern only the host.
+ */
+export function launchOptions(kind: 'thread' | 'process', host: Host = process): LaunchOptions {
+  const inEnvironment = flagsIn(splitOptions(host.env.NODE_OPTIONS ?? ''))
+  if (kind === 'process') {
+    const kept = inEnvironment.filter(({ name }) => !hostOnly.test(name))
+    return { execArgv: [], env: environmentWith(kept, host) }
+  }
+  const onCommandLine = flagsIn(host.execArgv)
+  const all = [...onCommandLine, ...inEnvironment]
+  // Node's own inheritance is exact, and covers flags that the list above does not know.
+  if (!all.some(({ name }) => name === '--input-type')) return {}
+  return {
+    execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),
+    env: environmentWith(inEnvironment.filter(isPerThread), host),
+  }
+}
+
+function isPerThread({ name }: Flag): boolean {
+  const bare = name.replace(/^--?(no-)?/, '')
+  return perThread.some(pattern => pattern.test(bare))
+}
+
+/** Node.js takes no separate value that starts with a dash, so every such argument is a flag. */
+function flagsIn(args: readonly string[]): Flag[] {
+  const flags: { name: string; args: string[] }[] = []
+  for (const arg of args) {
+    const [name = ''] = arg.split('=', 1)
+    if (arg.startsWith('-')) flags.push({ name: name.replaceAll('_', '-'), args: [arg] })
+    else flags.at(-1)?.args.push(arg)
+  }
+  return flags
+}
+
+/** Spaces separate arguments, except within double quotes, where a backslash escapes. */
+function splitOptions(text: string): string[] {
+  const args = text.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/gs) ?? []
+  return args.map(arg => {
+    return arg.replaceAll(/"((?:\\.|[^"\\])*)"/gs, (_, inner) => inner.replaceAll(/\\(.)/gs, '$1'))
+  })
+}
+
+function quoted(arg: string): string {
+  return /[ "]/.test(arg) ? `"${arg.replaceAll(/["\\]/g, '\\$&')}"` : arg
+}
+
+function environmentWith(flags: readonly Flag[], host: Host): Record<string, string> {
+  const env: Record<string, string> = {}
+  for (const [name, value] of Object.entries(host.env)) if (value !== undefined) env[name] = value
+  delete env.NODE_OPTIONS
+  // Set by `node --watch`: the child would report every import on the channel to its parent.
+  delete env.WATCH_REPORT_DEPENDENCIES
+  if (flags.length > 0) env.NODE_OPTIONS = flags.flatMap(({ args }) => args.map(quoted)).join(' ')
+  return env
+}
