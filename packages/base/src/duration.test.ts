@@ -8,9 +8,20 @@ test.each([
   ['2h', 7_200_000],
   ['7d', 604_800_000],
   ['7', undefined],
-  ['1.5h', undefined],
+  ['1.5h', 5_400_000],
+  ['6 h', 21_600_000],
+  ['6H', 21_600_000],
+  ['90min', 5_400_000],
+  ['2 Days', 172_800_000],
+  ['1h30m', 5_400_000],
+  ['1h 30', undefined],
+  ['1M', undefined],
+  ['1.500s', undefined],
+  ['1,5h', undefined],
+  ['12 May 2026', undefined],
+  ['', undefined],
   ['-1s', undefined],
-  ['1s ', undefined],
+  ['1s ', 1_000],
 ])('%s is %s ms', (text, ms) => {
   expect(durationMs(text)).toBe(ms)
 })

@@ -1,9 +1,28 @@
-// Lengths of time as people write them.
+// Durations as people write them.
 
-const unitsMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const units: readonly (readonly [RegExp, number])[] = [
+  [/^(?:ms|msecs?|millis|milliseconds?)$/i, 1],
+  [/^(?:s|secs?|seconds?)$/i, 1_000],
+  // A capital M alone may mean months.
+  [/^m$/, 60_000],
+  [/^(?:mins?|minutes?)$/i, 60_000],
+  [/^(?:h|hrs?|hours?)$/i, 3_600_000],
+  [/^(?:d|days?)$/i, 86_400_000],
+  [/^(?:w|weeks?)$/i, 604_800_000],
+]
 
-/** `500ms`, `90s`, `15m`, `2h`, `7d` in ms; undefined when it is none. */
+/** Rejects `1.500s`, which is one and a half seconds in some countries and 25 minutes in others. */
+const term = /(\d{1,12}(?:\.\d{1,2})?)\s*([a-z]+)\s*/giy
+
+/** `500ms`, `90min`, `6 h`, `1.5 days`, `1h30m` in whole ms; undefined when it is no duration. */
 export function durationMs(text: string): number | undefined {
-  const [, count, unit] = /^(\d{1,12})(ms|s|m|h|d)$/.exec(text) ?? []
-  return count === undefined ? undefined : Number(count) * unitsMs[unit as keyof typeof unitsMs]
+  const trimmed = text.trim()
+  let [totalMs, length] = [0, 0]
+  for (const [whole, count, unit = ''] of trimmed.matchAll(term)) {
+    const unitMs = units.find(([pattern]) => pattern.test(unit))?.[1]
+    if (unitMs === undefined) return undefined
+    totalMs += Number(count) * unitMs
+    length += whole.length
+  }
+  return length > 0 && length === trimmed.length ? Math.round(totalMs) : undefined
 }

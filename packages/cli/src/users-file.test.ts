@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseUsersFile } from './users-file.ts'
+import { differences, parseUsersFile } from './users-file.ts'
 
 const parse = (text: string) => parseUsersFile(text, 'users.txt')
 const alice = { name: 'alice', password: 'a secret' }
@@ -65,4 +65,12 @@ test.each([
 
 test.each(['', '# alice:secret\n'])('%j does not start a cluster without authentication', text => {
   expect(() => parse(text)).toThrow('users.txt has no users')
+})
+
+test('stored users made from comments, and users that the cluster lacks, are reported', () => {
+  expect(differences([alice], ['alice', 'bob'])).toEqual([])
+  expect(differences([alice], ['# name'])).toEqual([
+    expect.stringContaining("a user '# name', which looks like a comment"),
+    expect.stringContaining("to add alice, run 'klamm user create'"),
+  ])
 })

@@ -79,3 +79,27 @@ function doubtAbout(written: string): string | undefined {
   }
   return password === written ? undefined : 'spaces around the password are ignored'
 }
+
+/**
+ * Warnings about the users that a cluster has stored. The file applies only to a cluster without
+ * users, and a data directory may hold users that an earlier release made from comment lines.
+ */
+export function differences(users: readonly User[], stored: readonly string[]): string[] {
+  const names = new Set(stored)
+  const missing = users.map(({ name }) => name).filter(name => !names.has(name))
+  const warnings = stored
+    .filter(name => comment.test(name.trim()))
+    .map(
+      name =>
+        `the cluster has a user '${name}', which looks like a comment of the users file; ` +
+        "remove it with 'klamm user delete'",
+    )
+  if (missing.length > 0) {
+    const listed = missing.slice(0, 5).join(', ') + (missing.length > 5 ? ', …' : '')
+    warnings.push(
+      'the users file applies only to a cluster without users; ' +
+        `to add ${listed}, run 'klamm user create'`,
+    )
+  }
+  return warnings
+}

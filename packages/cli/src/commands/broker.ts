@@ -1,7 +1,6 @@
 // klamm broker: one broker of a cluster on several hosts, in the foreground; and what is done with
 // the brokers of a cluster.
 
-import { readFile } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { collectAfterStart } from '@klamm/base/collector'
 import { addressText, ConfigError } from '@klamm/base/env'
@@ -10,6 +9,7 @@ import type { Admin } from '@klamm/client'
 import type { BrokerSettings } from '@klamm/cluster/hosts'
 import { Command } from 'commander'
 import { whole } from '../arguments.ts'
+import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
 import { printRows, say, write } from '../output.ts'
@@ -121,7 +121,7 @@ async function runBroker(path: string): Promise<void> {
   nodeModule('http')
   nodeModule('cluster')
   collectAfterStart()
-  const settings = readBrokerFile(await contentOf(path))
+  const settings = parseConfigFile(path, readBrokerFile)
   const stopped = new AbortController()
   const failure = Promise.withResolvers<never>()
   failure.promise.catch(() => undefined)
@@ -152,13 +152,4 @@ function placesOf({ listeners }: BrokerSettings): string {
       addressText({ kind: 'tcp', ...advertised }),
     )
     .join(', ')
-}
-
-async function contentOf(path: string): Promise<string> {
-  try {
-    return await readFile(path, 'utf8')
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new ConfigError(`the configuration cannot be read: ${reason}`, { cause: error })
-  }
 }

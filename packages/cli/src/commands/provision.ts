@@ -1,13 +1,12 @@
 // klamm provision: a cluster that is made and kept as a file says, and goes on without a terminal.
 
-import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Operation, ProvisionedCluster, ProvisionSpec } from '@klamm/cluster/provision'
 import { Command, Option } from 'commander'
 import { duration, whole } from '../arguments.ts'
+import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
 import { isForPeople, printFacts, printJson, printRows, say, write } from '../output.ts'
@@ -149,27 +148,20 @@ function destroy(): Command {
 async function given(command: Command) {
   const options = command.optsWithGlobals<ProvisionOptions>()
   const { parseProvision, ProvisionedCluster } = await import('@klamm/cluster/provision')
-  const spec = withPaths(parseProvision(await contentOf(options.file)), dirname(options.file))
+  const spec = withPaths(parseConfigFile(options.file, parseProvision), dirname(options.file))
   const cluster = new ProvisionedCluster(resolve(options.home), `${spec.name ?? ''}`)
   return { options, spec, cluster }
 }
 
-/** Files of a spec are found from where it is. */
+/** Resolves the TLS files against the spec's directory. The spec is not validated yet. */
 function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
   const tls = spec.access?.tls
-  if (spec.access === undefined || tls === undefined) return spec
+  if (spec.access === undefined || typeof tls?.keystore !== 'string') return spec
   const keystore = resolve(directory, tls.keystore)
-  const truststore = tls.truststore && { truststore: resolve(directory, tls.truststore) }
-  return { ...spec, access: { ...spec.access, tls: { keystore, ...truststore } } }
-}
-
-async function contentOf(path: string): Promise<string> {
-  try {
-    return await readFile(path, 'utf8')
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new ConfigError(`the file cannot be read: ${reason}`, { cause: error })
+  const truststore = typeof tls.truststore === 'string' && {
+    truststore: resolve(directory, tls.truststore),
   }
+  return { ...spec, access: { ...spec.access, tls: { ...tls, keystore, ...truststore } } }
 }
 
 async function existing(cluster: ProvisionedCluster) {

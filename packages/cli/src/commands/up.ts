@@ -1,6 +1,7 @@
 // klamm up: a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
 import { collectByAllMemory } from '@klamm/base/collector'
+import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { Command, Option } from 'commander'
@@ -8,7 +9,7 @@ import { pair, whole } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
-import { parseUsersFile, type User } from '../users-file.ts'
+import { differences, parseUsersFile, type User } from '../users-file.ts'
 import { setPassword } from './user.ts'
 
 interface UpOptions {
@@ -72,8 +73,7 @@ export function upCommand(): Command {
 
 async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
-  // Nobody else could say what the others may do.
-  const first = users.slice(0, 1).map(({ name }) => ['super.users', `User:${name}`])
+  const config = { ...superUserConfig(users, options.config), ...options.config }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
   const { durability, data } = options
   const cluster = await startCluster({
@@ -86,7 +86,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     slowRequestMs: options.slowRequestMs,
     supervise: true,
-    config: { ...Object.fromEntries(first), ...options.config },
+    config,
     users,
     ...(options.allowUnauthenticated && { allowUnauthenticated: true }),
   })
@@ -95,7 +95,7 @@ async function up(options: UpOptions): Promise<void> {
     await cluster.serveMetrics(options.metricsPort)
     const ready = await Promise.race([cluster.ready().then(() => true), isStopping])
     if (ready === true) {
-      await addFirst(cluster, users)
+      await addInitialUsers(cluster, users)
       announce(cluster, options)
       const loss = await Promise.race([isStopping, cluster.lost])
       if (loss instanceof Error) throw loss
@@ -105,12 +105,27 @@ async function up(options: UpOptions): Promise<void> {
   }
 }
 
-/** To a cluster that has run without users before; else nobody could log in to it. */
-async function addFirst(cluster: Cluster, users: readonly User[]): Promise<void> {
+/** Without a super user, no client could create the first ACL. */
+function superUserConfig(
+  [first]: readonly User[],
+  config: UpOptions['config'],
+): Record<string, string> {
+  if (first === undefined || config?.['super.users'] !== undefined) return {}
+  if (first.name.includes(';')) {
+    throw new ConfigError(
+      `--users: the first user is the super user, and super.users cannot hold a name with ';'`,
+    )
+  }
+  return { 'super.users': `User:${first.name}` }
+}
+
+/** Creates the users in a cluster that has none; otherwise the stored users stay unchanged. */
+async function addInitialUsers(cluster: Cluster, users: readonly User[]): Promise<void> {
   if (users.length === 0) return
   await using admin = cluster.client().admin()
-  if ((await admin.describeScramUsers()).length > 0) return
-  for (const { name, password } of users) await setPassword(admin, name, password)
+  const stored = (await admin.describeScramUsers()).map(({ user }) => user)
+  if (stored.length > 0) for (const warning of differences(users, stored)) warn(warning)
+  else for (const { name, password } of users) await setPassword(admin, name, password)
 }
 
 function readUsers(path: string): User[] {

@@ -1,11 +1,13 @@
 // klamm user: who may log in with a password. Passwords are asked for or read from standard input:
 // on a command line everybody on the machine could see them.
 
-import { text } from 'node:stream/consumers'
+import { Buffer } from 'node:buffer'
 import { isCancel, password as prompt } from '@clack/prompts'
 import { ConfigError } from '@klamm/base/env'
+import { decodeText } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import { Command } from 'commander'
+import { warn } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
 import { printRows, say } from '../output.ts'
@@ -14,6 +16,8 @@ const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
 
 /** The most that Kafka takes: what is stored cannot be guessed fast. */
 const iterations = 16_384
+
+const maxPasswordBytes = 64 * 1024
 
 export function userCommand(): Command {
   return new Command('user')
@@ -98,7 +102,7 @@ export async function setPassword(admin: Admin, user: string, password: string):
 }
 
 async function newPassword(user: string): Promise<string> {
-  if (process.stdin.isTTY !== true) return (await text(process.stdin)).replace(/\r?\n$/, '')
+  if (process.stdin.isTTY !== true) return await pipedPassword()
   const ask = async (message: string): Promise<string> => {
     const answer = await prompt({ message, output: process.stderr })
     if (isCancel(answer)) throw new ConfigError('nothing was changed')
@@ -106,5 +110,22 @@ async function newPassword(user: string): Promise<string> {
   }
   const password = await ask(`Password of ${user}`)
   if (password === (await ask('The same again'))) return password
-  throw new ConfigError('these were two different ones; nothing was changed')
+  throw new ConfigError('passwords do not match; nothing was changed')
+}
+
+async function pipedPassword(): Promise<string> {
+  const name = 'the password on standard input'
+  let bytes = Buffer.alloc(0)
+  for await (const chunk of process.stdin) {
+    bytes = Buffer.concat([bytes, chunk])
+    if (bytes.length > maxPasswordBytes) {
+      throw new ConfigError(`${name} must be at most ${maxPasswordBytes} bytes`)
+    }
+  }
+  const text = decodeText(bytes, { name, fallback: 'windows-1252', onFallback: warn })
+  const password = text.replace(/\n$/, '')
+  if (/^\s|\s$|\n/.test(password)) {
+    warn(`${name} has surrounding spaces or several lines; they are part of the password`)
+  }
+  return password
 }

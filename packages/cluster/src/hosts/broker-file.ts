@@ -1,14 +1,15 @@
 // The file by which an operator says what one broker is: one file per host, each the same but for
 // its own id and addresses.
 
-import { type Address, addressText, ConfigError } from '@klamm/base/env'
+import { type Address, addressText, ConfigError, hostProblem } from '@klamm/base/env'
 import { type ListenerPlan, securityProtocols } from '@klamm/broker/config'
-import { parse, YAMLParseError } from 'yaml'
 import { z } from 'zod'
 import { replicationDefaults } from '../config-defaults.ts'
-import { checkedConfig, unknownName } from '../config-names.ts'
+import { checkedConfig } from '../config-names.ts'
 import { checkedListeners, isLoopback } from '../listeners.ts'
 import type { Durability } from '../spec.ts'
+import { readYaml } from '../yaml/read-yaml.ts'
+import { validationError } from '../yaml/validation-error.ts'
 
 export type TcpAddress = Address & { readonly kind: 'tcp' }
 
@@ -16,8 +17,10 @@ const address = z.string().transform((text, context): TcpAddress => {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d+)$/.exec(text)
   const host = match?.[1] ?? match?.[2]
   const port = Number(match?.[3])
-  if (host !== undefined && port > 0 && port <= 65_535) return { kind: 'tcp', host, port }
-  context.addIssue({ code: 'custom', message: `'${text}' is not host:port` })
+  const isValid = host !== undefined && hostProblem(host) === undefined
+  if (isValid && port > 0 && port <= 65_535) return { kind: 'tcp', host, port }
+  const example = /^:?(\d{1,5})$/.exec(text)?.[1] ?? '9092'
+  context.addIssue({ code: 'custom', message: `must be host:port, such as 127.0.0.1:${example}` })
   return z.NEVER
 })
 
@@ -38,7 +41,7 @@ const peerTls = z.strictObject({
    * The whole name in the certificate of each broker, such as `CN=broker-{id},O=Example`. Left out:
    * any certificate of the authority may claim any id.
    */
-  name: z.string().includes('{id}', { error: 'it has to contain {id}' }).optional(),
+  name: z.string().includes('{id}', { error: 'must contain {id}' }).optional(),
 })
 
 /** What clients speak there; they log in where it begins with SASL, as they do where users are. */
@@ -48,7 +51,9 @@ const peerListener = listener.extend({ tls: peerTls.optional() })
 const brokerFile = z.strictObject({
   id: z.number().int().min(0).max(2_147_483_647),
   /** 22 characters, the same for all brokers of the cluster; `klamm cluster new-id` makes one. */
-  cluster: z.string().regex(/^[A-Za-z0-9_-]{22}$/, 'an id of 22 characters is needed'),
+  cluster: z
+    .string()
+    .regex(/^[A-Za-z0-9_-]{22}$/, "must be an id of 22 characters from 'klamm cluster new-id'"),
   /** What fails together: a rack, a host, a data centre. Replicas are spread over zones. */
   zone: z.string().min(1),
   data: z.string().min(1),
@@ -56,7 +61,7 @@ const brokerFile = z.strictObject({
   clients: clientListener.optional(),
   peers: peerListener,
   /** The brokers that vote on the metadata at first, by id, and where the others reach them. */
-  voters: z.record(z.string().regex(/^\d+$/, 'the key is the id of a broker'), address),
+  voters: z.record(z.string().regex(/^\d+$/, 'must be a broker id'), address),
   durability: z.enum(['fsync', 'os']).default('fsync'),
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
   /** Where metrics and health are served; left out: 127.0.0.1:9404, unless that is in use. */
@@ -101,9 +106,11 @@ export interface BrokerSettings {
 
 /** `text` is YAML. Throws ConfigError that says what is wrong, where, and what would be right. */
 export function readBrokerFile(text: string): BrokerSettings {
+  const schema = z.toJSONSchema(brokerFile, { io: 'input' })
+  const values = readYaml(text, 'broker', schema)
   // Code that zod would write for the schema pays only when it is used often.
-  const parsed = brokerFile.safeParse(parseYaml(text), { jitless: true })
-  if (!parsed.success) throw new ConfigError(parsed.error.issues.map(sentence).join('; '))
+  const parsed = brokerFile.safeParse(values, { jitless: true })
+  if (!parsed.success) throw validationError(parsed.error.issues, values, schema)
   const { data } = parsed
   const config = checkedConfig(data.config)
   const { allowUnauthenticated } = data
@@ -142,15 +149,6 @@ export function readBrokerFile(text: string): BrokerSettings {
   }
 }
 
-function parseYaml(text: string): unknown {
-  try {
-    return parse(text)
-  } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error
-    throw new ConfigError(error.message, { cause: error })
-  }
-}
-
 /** The listener for clients in the words of Kafka's configs. */
 function withClients(
   config: ReadonlyMap<string, string>,
@@ -177,23 +175,4 @@ function bothEnds(name: string, { listen, advertise }: z.infer<typeof listener>)
 
 function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::'
-}
-
-/** By where they stand in the file. */
-const shapes = new Map<string, z.ZodObject>([
-  ['clients', clientListener],
-  ['peers', peerListener],
-  ['peers.tls', peerTls],
-])
-
-function sentence(issue: z.core.$ZodIssue): string {
-  const at = issue.path.join('.')
-  if (issue.code !== 'unrecognized_keys') {
-    const message = issue.message.replace(/^Invalid input: /, '')
-    if (at === '') return message
-    return message.endsWith('received undefined') ? `${at}: it has to be said` : `${at}: ${message}`
-  }
-  const names = Object.keys((shapes.get(at) ?? brokerFile).shape)
-  const prefix = at === '' ? '' : `${at}: `
-  return issue.keys.map(key => prefix + unknownName(key, names)).join('; ')
 }

@@ -29,33 +29,87 @@ test('sizes and times are read as people write them', () => {
 })
 
 test.each([
+  ['10Gi', 10 * 2 ** 30],
+  ['10 GiB', 10 * 2 ** 30],
+  ['10gib', 10 * 2 ** 30],
+  ['1.5GiB', 1.5 * 2 ** 30],
+  ['10GB', 10e9],
+  ['500M', 500e6],
+])('the size %s is %d bytes', (size, bytes) => {
+  const spec = { ...least, ...parseProvision(`storage: { size: ${size} }`) }
+  expect(checkProvision(spec).storage.size).toBe(bytes)
+})
+
+test('keys, choices, durations and principals may be spelled as people spell them', () => {
+  const spec = parseProvision(`
+Name: lab
+network: { subnets: { 1: 127.0.1.0/24 } }
+broker_type: Small
+brokers-per-zone: "2"
+storage:
+  size: 1Gi
+  autoExpand: { targetUtilization: 60, maximum: 2 GB, cooldown: 6 h, checkEvery: 90min }
+access: { listeners: [{ protocol: sasl_plaintext, port: 9092 }], sasl: [scram-sha-256] }
+topics:
+#  - name: orders
+acls:
+  - { principal: "user: ada", resourceType: TRANSACTIONAL_ID, resourceName: 007, operation: Write }
+`)
+  expect(checkProvision(spec)).toMatchObject({
+    name: 'lab',
+    brokerType: 'small',
+    brokersPerZone: 2,
+    storage: { autoExpand: { maximum: 2e9, cooldown: 21_600_000, checkEvery: 5_400_000 } },
+    access: { listeners: [{ protocol: 'SASL_PLAINTEXT' }], sasl: ['SCRAM-SHA-256'] },
+    topics: [],
+    acls: [
+      {
+        principal: 'User:ada',
+        resourceType: 'transactionalId',
+        resourceName: '007',
+        operation: 'write',
+      },
+    ],
+  })
+})
+
+test.each([
+  ['network: { subnets: { a: 127.0.1.0/24 }, allow: }', 'network.allow has no value'],
   ['brokerPerZone: 2', "there is no 'brokerPerZone'; did you mean 'brokersPerZone'?"],
   ['topics: [{ name: a, partition: 3 }]', "topics.0: there is no 'partition'"],
-  ['topics: [{ name: a }, { name: a }]', 'topics: a is there twice'],
+  ['topics: [{ name: a }, { name: a }]', 'topics: a is listed twice'],
   [
     'access: { listeners: [{ protocol: PLAINTEXT, port: 1 }, { protocol: SSL, port: 1 }] }',
-    'access.listeners: port 1 is there twice',
+    'access.listeners: port 1 is listed twice',
   ],
-  ['storage: { size: 10 GB }', 'storage.size: a size like 100GiB is wanted'],
+  [
+    'storage: { size: 10 }',
+    "storage.size must be a size with a unit, such as 100GiB or 1.5TB, got '10'",
+  ],
+  ['storage: { size: 1.500GiB }', 'storage.size must be a size'],
+  ['storage: { size: 10 Gbit }', 'storage.size must be a size'],
   ['storage: { size: 2GiB, autoExpand: { targetUtilization: 60, maximum: 1GiB } }', 'less than'],
-  ['brokerType: m5.large', "brokerType: there is no 'm5.large'; there are small, medium,"],
+  [
+    'brokerType: m5.large',
+    "brokerType must be one of small, medium, large, xlarge, got 'm5.large'",
+  ],
   ['config: { min.insync.replica: 2 }', "did you mean 'min.insync.replicas'?"],
   ['topics: [{ name: a, config: { retention.sm: 1 } }]', "did you mean 'retention.ms'?"],
   ['users: [{ name: ada, password: secret }]', 'need one where somebody logs in'],
   ['topics: [{ name: a, replicas: 2 }]', 'a: 2 replicas need as many brokers, not 1'],
-  ['topics: [{ name: a b }]', 'topics.0.name: letters, digits,'],
+  ['topics: [{ name: a b }]', 'topics.0.name must be 1 to 249 letters, digits,'],
   ['access: { listeners: [{ protocol: SSL, port: 9092 }] }', 'access.tls: SSL needs a keystore'],
   ['network: { subnets: { a: 127.0.1.0/24, b: 127.0.1.0/25 } }', 'overlap'],
-  ['network: { subnets: { a: 127.0.1.0 } }', 'a network like 10.0.1.0/24 is wanted'],
+  ['network: { subnets: { a: 127.0.1.0 } }', 'must be a CIDR block such as 10.0.1.0/24'],
 ])('%s is refused', (line, reason) => {
   const said = parseProvision(line)
   expect(() => checkProvision({ ...least, ...said })).toThrow(reason)
 })
 
 test('a file that says nothing is told, and a name that leads to another directory', () => {
-  expect(() => parseProvision('# later')).toThrow('the file says nothing')
+  expect(() => parseProvision('# later')).toThrow('the file is empty')
   expect(() => new ProvisionedCluster('/home', '..')).toThrow(
-    "small letters, digits and hyphens, not '..'",
+    "lowercase letters, digits and hyphens, got '..'",
   )
 })
 

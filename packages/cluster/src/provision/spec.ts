@@ -5,33 +5,38 @@ import { durationMs } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
 import { securityProtocols } from '@klamm/broker/config'
 import { aclOperations } from '@klamm/client'
-import { parse, stringify, YAMLParseError } from 'yaml'
+import { stringify } from 'yaml'
 import { z } from 'zod'
-import { checkedConfig, checkTopicConfig, unknownName } from '../config-names.ts'
+import { checkedConfig, checkTopicConfig } from '../config-names.ts'
 import { checkSpec } from '../spec.ts'
+import { readYaml } from '../yaml/read-yaml.ts'
+import { validationError } from '../yaml/validation-error.ts'
 import { type BrokerTypeName, brokerTypes } from './broker-types.ts'
 import { isSecretConfig } from './plan-steps.ts'
 import { startSpec } from './settings.ts'
+import { sizeBytes } from './size.ts'
 
-const units = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }
+/** A number with a unit, such as `10GiB`. The pattern is for editors; `parse` decides. */
+function quantity(parse: (text: string) => number | undefined, rule: string) {
+  return z
+    .string(rule)
+    .regex(/^\s*\d.*[A-Za-z]\s*$/, { error: rule, abort: true })
+    .transform((text, context) => {
+      const value = parse(text)
+      if (value === undefined) context.addIssue({ code: 'custom', message: rule })
+      return value ?? z.NEVER
+    })
+}
 
-/** Both forms are told to editors; what comes out is bytes. */
-const size = z
-  .string('a size like 100GiB is wanted')
-  .regex(/^\d+(KiB|MiB|GiB|TiB)$/, 'a size like 100GiB is wanted')
-  .transform(text => Number.parseInt(text, 10) * units[text.slice(-3) as keyof typeof units])
-
-const duration = z
-  .string('a time like 6h is wanted')
-  .regex(/^\d+(ms|s|m|h|d)$/, 'a time like 6h is wanted')
-  .transform(text => durationMs(text) ?? 0)
+const size = quantity(sizeBytes, 'must be a size with a unit, such as 100GiB or 1.5TB')
+const duration = quantity(durationMs, 'must be a duration with a unit, such as 6h or 90min')
 
 const port = z.number().int().min(1).max(65_535)
 
 const namePattern = /^[a-z0-9][a-z0-9-]{0,62}$/
-const nameRule = 'small letters, digits and hyphens'
+const nameRule = 'must be 1 to 63 lowercase letters, digits and hyphens'
 
-const anyNetwork = z.union([z.cidrv4(), z.cidrv6()], 'a network like 10.0.0.0/8 is wanted')
+const anyNetwork = z.union([z.cidrv4(), z.cidrv6()], 'must be a CIDR block such as 10.0.0.0/8')
 
 const configs = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({})
 
@@ -44,7 +49,7 @@ const autoExpand = z.strictObject({
   /** In percent of the volume: when the fullest broker has used so much, all volumes grow. */
   targetUtilization: z.number().int().min(10).max(80),
   /** The least that is added; it is a tenth of the volume when that is more. */
-  step: size.default(10 * units.GiB),
+  step: size.default(10 * 2 ** 30),
   /** No volume grows beyond it. */
   maximum: size,
   /** Between two times. */
@@ -54,7 +59,9 @@ const autoExpand = z.strictObject({
 })
 
 const topic = z.strictObject({
-  name: z.string().regex(/^[\w.-]{1,249}$/, 'letters, digits, dots, hyphens and underscores'),
+  name: z
+    .string()
+    .regex(/^[\w.-]{1,249}$/, 'must be 1 to 249 letters, digits, dots, hyphens and underscores'),
   partitions: z.number().int().min(1).default(1),
   /** Copies of each partition; left out, as the cluster decides. */
   replicas: z.number().int().min(1).optional(),
@@ -62,7 +69,7 @@ const topic = z.strictObject({
 })
 
 const acl = z.strictObject({
-  principal: z.string().regex(/^[^:]+:.+$/, 'User:alice is wanted'),
+  principal: z.string().regex(/^[^:]+:.+$/, 'must be a principal such as User:alice'),
   resourceType: z.enum(['topic', 'group', 'cluster', 'transactionalId']),
   resourceName: z.string().min(1),
   patternType: z.enum(['literal', 'prefixed']).default('literal'),
@@ -77,8 +84,8 @@ const schema = z.strictObject({
   network: z.strictObject({
     /** The zones by their names, each with its network: brokers take their addresses there. */
     subnets: z
-      .record(z.string().min(1), z.cidrv4('a network like 10.0.1.0/24 is wanted'))
-      .refine(zones => Object.keys(zones).length > 0, 'at least one zone is needed'),
+      .record(z.string().min(1), z.cidrv4('must be a CIDR block such as 10.0.1.0/24'))
+      .refine(zones => Object.keys(zones).length > 0, 'must have at least one zone'),
     /** From where clients may connect, to one port or to all; left out: from everywhere. */
     allow: z
       .array(z.strictObject({ from: anyNetwork, port: port.optional() }))
@@ -134,8 +141,7 @@ export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
 /** Throws ConfigError that says what is wrong, where, and what was probably meant. */
 export function checkProvision(spec: ProvisionSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)
-  if (!parsed.success)
-    throw new ConfigError(parsed.error.issues.map(issue => sentence(issue, spec)).join('\n'))
+  if (!parsed.success) throw validationError(parsed.error.issues, spec, provisionJsonSchema())
   const { topics, users, acls, access, config } = parsed.data
   checkedConfig(config)
   for (const [i, topic] of topics.entries()) checkTopicConfig(`topics.${i}.config`, topic.config)
@@ -148,8 +154,11 @@ export function checkProvision(spec: ProvisionSpec): CheckedProvision {
     ['topics', topics.map(({ name }) => name)],
     ['users', users.map(({ name }) => name)],
   ] as const) {
-    const twice = names.find((name, i) => names.indexOf(name) !== i)
-    if (twice !== undefined) throw new ConfigError(`${what}: ${twice} is there twice`)
+    const seen = new Set<string>()
+    for (const name of names) {
+      if (seen.has(name)) throw new ConfigError(`${what}: ${name} is listed twice`)
+      seen.add(name)
+    }
   }
   checkMeans(parsed.data)
   const { size: volume, autoExpand: growth } = parsed.data.storage
@@ -188,7 +197,10 @@ export function checkChange(
     throw new ConfigError('network.subnets: a cluster stays in the networks it was made in')
   }
   if (storage.size < old.storage.size) {
-    throw new ConfigError('storage.size: volumes never shrink, for they would have to be copied')
+    throw new ConfigError(
+      `storage.size: volumes never shrink; it must be at least ${before.storage.size} ` +
+        `(${old.storage.size} bytes), got ${storage.size} bytes`,
+    )
   }
 }
 
@@ -205,47 +217,22 @@ export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'
 
 /** It becomes that of a directory, which is deleted with the cluster. Throws ConfigError. */
 export function checkName(name: string): void {
-  if (name === '') throw new ConfigError('name: it has to be said')
-  if (!namePattern.test(name)) throw new ConfigError(`name: ${nameRule}, not '${name}'`)
+  if (name === '') throw new ConfigError('name is required')
+  if (!namePattern.test(name)) throw new ConfigError(`name ${nameRule}, got '${name.slice(0, 80)}'`)
 }
 
-/** What the text of a file says. Throws ConfigError. */
+/** Parses the text of a cluster.yaml; `checkProvision` validates the result. Throws ConfigError. */
 export function parseProvision(text: string): ProvisionSpec {
-  try {
-    const said: unknown = parse(text)
-    if (typeof said !== 'object' || said === null) throw new ConfigError('the file says nothing')
-    // What it is shows when it is checked.
-    return said as ProvisionSpec
-  } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error
-    throw new ConfigError(error.message, { cause: error })
+  const spec = readYaml(text, 'cluster', provisionJsonSchema()) as ProvisionSpec
+  // Principals match exactly, so a DENY for `user:alice` would silently apply to no one.
+  for (const acl of Array.isArray(spec.acls) ? spec.acls : []) {
+    if (typeof acl?.principal !== 'string') continue
+    acl.principal = acl.principal.replace(/^user\s*:\s*/i, 'User:')
   }
+  return spec
 }
 
 /** The same as a file again. */
 export function textOfProvision(spec: object): string {
   return stringify(spec).trimEnd()
-}
-
-function sentence(issue: z.core.$ZodIssue, spec: unknown): string {
-  const at = issue.path.join('.')
-  const prefix = at === '' ? '' : `${at}: `
-  if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map(key => prefix + unknownName(key, keysAt(issue.path))).join('\n')
-  }
-  const given = issue.path.reduce<unknown>((part, key) => Object(part)[key], spec)
-  if (given === undefined || given === null) return `${prefix}it has to be said`
-  if (issue.code !== 'invalid_value') return `${prefix}${issue.message}`
-  return `${prefix}there is no '${given}'; there are ${issue.values.map(String).join(', ')}`
-}
-
-/** What the part of a spec at `path` may consist of. */
-function keysAt(path: readonly PropertyKey[]): readonly string[] {
-  let part: z.core.JSONSchema.BaseSchema = provisionJsonSchema()
-  for (const key of path) {
-    const inside = typeof key === 'number' ? part.items : part.properties?.[String(key)]
-    if (typeof inside !== 'object' || Array.isArray(inside)) return []
-    part = inside
-  }
-  return Object.keys(part.properties ?? {})
 }

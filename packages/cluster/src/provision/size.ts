@@ -1,0 +1,17 @@
+// Storage sizes as people write them.
+
+/** A decimal point before exactly three digits is rejected: it may separate thousands. */
+const sizePattern = /^(\d+(?:\.(?:\d{1,2}|\d{4,}))?)\s*(?:([kmgtp])(i?)b?|b)$/i
+
+/**
+ * `10GiB`, `10Gi` and `1.5 GiB` are powers of 1,024; `10GB` and `10G` are powers of 1,000, as in
+ * Kubernetes. Undefined when the text is no size. A number without a unit is none: Kafka would mean
+ * bytes and Amazon MSK gibibytes.
+ */
+export function sizeBytes(text: string): number | undefined {
+  const [, count, prefix, binary] = sizePattern.exec(text.trim()) ?? []
+  if (count === undefined) return undefined
+  const exponent = prefix === undefined ? 0 : 'kmgtp'.indexOf(prefix.toLowerCase()) + 1
+  const bytes = Math.round(Number(count) * (binary ? 1_024 : 1_000) ** exponent)
+  return Number.isFinite(bytes) ? bytes : undefined
+}

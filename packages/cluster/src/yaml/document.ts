@@ -1,0 +1,90 @@
+// Parses the text of a YAML configuration file within fixed limits. Errors give a line and a column
+// and never quote the text, as the parser's own messages do: the text contains passwords.
+
+import { Buffer } from 'node:buffer'
+import { ConfigError } from '@klamm/base/env'
+import {
+  Composer,
+  type CST,
+  type ErrorCode,
+  isScalar,
+  Lexer,
+  LineCounter,
+  type ParsedNode,
+  Parser,
+} from 'yaml'
+
+/** Enough for about 5,000 topics or ACLs. */
+export const maxYamlBytes = 512 * 1024
+
+/** Levels of nesting. The deepest valid setting is at level 4; the parser recurses per level. */
+export const maxYamlDepth = 32
+
+export interface YamlDocument {
+  /** Undefined: the file is empty or has only comments. */
+  readonly root: ParsedNode | undefined
+  /** The error for a problem at an offset of the text. */
+  errorAt(offset: number, problem: string): ConfigError
+}
+
+const quoteIt = 'put the value in single quotes'
+
+const problems: Partial<Readonly<Record<ErrorCode, string>>> = {
+  TAB_AS_INDENT: 'YAML does not allow tabs for indentation; use spaces',
+  BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
+  BAD_DQ_ESCAPE: `a backslash in double quotes begins an escape sequence; ${quoteIt}`,
+  BAD_SCALAR_START: `a plain value cannot begin with this character; ${quoteIt}`,
+  BLOCK_AS_IMPLICIT_KEY: `the indentation is wrong, or a value contains ': '; ${quoteIt}`,
+  MULTILINE_IMPLICIT_KEY: "expected 'key: value', with a space after the colon",
+  MISSING_CHAR: 'a colon and space, a comma, a closing quote or a closing bracket is missing',
+  TAG_RESOLVE_FAILED: `a value that begins with ! is a YAML tag; ${quoteIt}`,
+}
+
+/** Throws ConfigError. */
+export function parseYamlDocument(text: string): YamlDocument {
+  const bytes = Buffer.byteLength(text)
+  if (bytes > maxYamlBytes) {
+    throw new ConfigError(`a YAML file must be at most ${maxYamlBytes} bytes, got ${bytes}`)
+  }
+  const lines = new LineCounter()
+  lines.addNewLine(0)
+  const errorAt = (offset: number, problem: string): ConfigError => {
+    const { line, col } = lines.linePos(offset)
+    return new ConfigError(`line ${line}, column ${col}: ${problem}`)
+  }
+  // The library's check for duplicate keys takes quadratic time; values.ts does it.
+  const composer = new Composer({ uniqueKeys: false })
+  let root: ParsedNode | undefined
+  for (const { contents, errors, warnings } of composer.compose(tokens(text, lines, errorAt))) {
+    // An unknown tag is only a warning, but it turns the password `!secret` into an empty string.
+    const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')
+    if (error !== undefined) {
+      throw errorAt(error.pos[0], problems[error.code] ?? 'invalid YAML syntax')
+    }
+    if (contents === null || (isScalar(contents) && contents.value === null)) continue
+    if (root !== undefined) {
+      throw errorAt(contents.range[0], 'a second YAML document begins here; only one is allowed')
+    }
+    root = contents
+  }
+  return { root, errorAt }
+}
+
+function* tokens(
+  text: string,
+  lines: LineCounter,
+  errorAt: YamlDocument['errorAt'],
+): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine)
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      // The composer would collect an error for every further token of a file that is not YAML.
+      if (token.type === 'error') throw errorAt(token.offset, 'invalid YAML syntax')
+      yield token
+    }
+    if (parser.stack.length > maxYamlDepth) {
+      throw errorAt(parser.offset, `nesting exceeds the limit of ${maxYamlDepth} levels`)
+    }
+  }
+  yield* parser.end()
+}

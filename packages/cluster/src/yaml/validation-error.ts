@@ -1,0 +1,86 @@
+// The message for settings that do not match their schema: the key, the rule and the value.
+
+import { ConfigError } from '@klamm/base/env'
+import type { z } from 'zod'
+import { unknownName } from '../config-names.ts'
+import { type JsonSchema, memberSchema } from './values.ts'
+
+/** A file of another kind has a problem on every line; the first few tell enough. */
+const maxProblems = 5
+
+/** Characters of a key or value that a message quotes. */
+const maxQuoted = 80
+
+const typeNames: Readonly<Record<string, string>> = {
+  object: 'a map of keys and values',
+  record: 'a map of keys and values',
+  array: 'a list',
+  string: 'a string',
+  number: 'a number',
+  int: 'an integer',
+  boolean: 'true or false',
+}
+
+/** Settings whose values may be, or contain, a secret. */
+const secretKeys = new Set<PropertyKey>(['users', 'config', 'metricsToken'])
+
+/** One line. `input` is what was validated against `schema`. */
+export function validationError(
+  issues: readonly z.core.$ZodIssue[],
+  input: unknown,
+  schema: JsonSchema,
+): ConfigError {
+  const problems = issues.flatMap((issue): (() => string)[] => {
+    if (issue.code !== 'unrecognized_keys') return [() => invalidValue(issue, input)]
+    return issue.keys.map(key => () => unknownKey(key, issue.path, schema))
+  })
+  const shown = problems.slice(0, maxProblems).map(describe => describe())
+  const more = problems.length - shown.length
+  return new ConfigError([...shown, ...(more > 0 ? [`and ${more} more problems`] : [])].join('; '))
+}
+
+function unknownKey(key: string, path: readonly PropertyKey[], schema: JsonSchema): string {
+  const { properties = {} } = path.reduce(memberSchema, schema)
+  const problem = unknownName(shortened(key), Object.keys(properties))
+  return path.length === 0 ? problem : `${pathText(path)}: ${problem}`
+}
+
+function invalidValue(issue: z.core.$ZodIssue, input: unknown): string {
+  const at = pathText(issue.path)
+  const value = issue.path.reduce<unknown>((part, key) => Object(part)[key], input)
+  if (value === undefined) return `${at} is required`
+  if (value === null) return `${at} has no value`
+  const isShown = typeof value !== 'object' && !issue.path.some(key => secretKeys.has(key))
+  const got = isShown && issue.code !== 'invalid_key' ? `, got '${shortened(`${value}`)}'` : ''
+  return `${at} ${ruleOf(issue)}${got}`
+}
+
+/** Messages that the schemas set themselves begin with "must". */
+function ruleOf(issue: z.core.$ZodIssue): string {
+  if (issue.message.startsWith('must')) return issue.message
+  switch (issue.code) {
+    case 'invalid_type':
+      return `must be ${typeNames[issue.expected] ?? issue.expected}`
+    case 'invalid_value':
+      return `must be one of ${issue.values.map(String).join(', ')}`
+    case 'too_small':
+      if (issue.origin === 'string') return `must have a length of at least ${issue.minimum}`
+      if (issue.origin === 'array') return 'must not be empty'
+      return `must be ${issue.inclusive ? 'at least' : 'greater than'} ${issue.minimum}`
+    case 'too_big':
+      return `must be at most ${issue.maximum}`
+    case 'invalid_key':
+      return `is not a valid key: it ${issue.issues.map(ruleOf).join(' and ')}`
+    default:
+      return `is invalid (${issue.message})`
+  }
+}
+
+function pathText(path: readonly PropertyKey[]): string {
+  return path.length === 0 ? 'the configuration' : path.map(key => shortened(String(key))).join('.')
+}
+
+function shortened(text: string): string {
+  const line = text.replaceAll('\n', '\\n')
+  return line.length > maxQuoted ? `${line.slice(0, maxQuoted)}…` : line
+}

@@ -1,0 +1,166 @@
+// Turns a YAML document into plain values, guided by the schema of the file. YAML guesses types
+// from spelling, so the password 007 would be the number 7 and the port "9092" a string. Here the
+// schema decides, and keys and choices match in any letter case. The caller validates the result.
+
+import {
+  type Alias,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  type ParsedNode,
+  type Scalar,
+  visit,
+  type YAMLMap,
+} from 'yaml'
+import type { z } from 'zod'
+import { maxYamlDepth, type YamlDocument } from './document.ts'
+
+export type JsonSchema = z.core.JSONSchema.BaseSchema
+
+/** Values after aliases are expanded. Ten lines of aliases can stand for billions. */
+const maxYamlValues = 200_000
+
+const booleans = new Map([
+  ...['true', 'yes', 'on'].map(word => [word, true] as const),
+  ...['false', 'no', 'off'].map(word => [word, false] as const),
+])
+
+/** Where a node stands: what the schema expects there, and under which key. */
+interface Position {
+  readonly schema: JsonSchema
+  readonly key: string
+  readonly depth: number
+}
+
+/** Undefined for an empty document. Throws ConfigError. */
+export function valuesOf(document: YamlDocument, schema: JsonSchema): unknown {
+  if (document.root === undefined) return undefined
+  return new ValueReader(document, document.root).read(document.root, { schema, key: '', depth: 0 })
+}
+
+/** The part of an object or array schema that describes one member; `{}` when it is unknown. */
+export function memberSchema(schema: JsonSchema, key: PropertyKey): JsonSchema {
+  const { items, properties = {}, additionalProperties } = schema
+  const named = Object.hasOwn(properties, key) ? properties[String(key)] : additionalProperties
+  const member = typeof key === 'number' ? items : named
+  return typeof member === 'object' && !Array.isArray(member) ? member : {}
+}
+
+class ValueReader {
+  readonly #errorAt: YamlDocument['errorAt']
+  readonly #targets = new Map<Alias, ParsedNode | undefined>()
+  #count = 0
+
+  constructor({ errorAt }: YamlDocument, root: ParsedNode) {
+    this.#errorAt = errorAt
+    const anchors = new Map<string, ParsedNode>()
+    visit(root, {
+      Node: (_key, node) => {
+        if (isAlias(node)) this.#targets.set(node, anchors.get(node.source))
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node as ParsedNode)
+      },
+    })
+  }
+
+  read(node: ParsedNode | null, position: Position): unknown {
+    if (node === null) return null
+    const { schema, key, depth } = position
+    const offset = node.range[0]
+    this.#count += 1
+    if (this.#count > maxYamlValues) {
+      throw this.#errorAt(offset, `aliases expand to more than ${maxYamlValues} values`)
+    }
+    if (depth > maxYamlDepth) {
+      throw this.#errorAt(offset, `nesting exceeds the limit of ${maxYamlDepth} levels`)
+    }
+    if (isMap(node)) return this.#readMap(node, position)
+    if (isSeq(node)) {
+      const inside = { schema: memberSchema(schema, 0), key, depth: depth + 1 }
+      return node.items.map(item => this.read(item, inside))
+    }
+    if (isAlias(node)) {
+      const target = this.#targets.get(node)
+      if (target !== undefined) return this.read(target, position)
+      throw this.#errorAt(offset, 'a value that begins with * is a YAML alias; put it in quotes')
+    }
+    if (node.anchor !== undefined && node.source === '') {
+      throw this.#errorAt(offset, 'a value that begins with & is a YAML anchor; put it in quotes')
+    }
+    return scalarValue(node, position)
+  }
+
+  #readMap(map: YAMLMap.Parsed, { schema, key: mapKey, depth }: Position): object {
+    const entries = new Map<string, unknown>()
+    const merged: object[] = []
+    for (const pair of map.items) {
+      const written = this.#keyOf(pair.key, pair.value)
+      if (written === '<<') {
+        merged.push(...this.#readMerged(pair.value, { schema, key: mapKey, depth: depth + 1 }))
+        continue
+      }
+      const key = spelledAsIn(Object.keys(schema.properties ?? {}), written)
+      if (entries.has(key)) throw this.#errorAt(pair.key.range[0], 'this key is already set above')
+      const member = memberSchema(schema, key)
+      const value = this.read(pair.value, { schema: member, key, depth: depth + 1 })
+      entries.set(key, value ?? emptyValue(member))
+    }
+    // Own keys win over merged ones, and earlier merged maps over later ones.
+    return Object.fromEntries([...merged.reverse().flatMap(Object.entries), ...entries])
+  }
+
+  /** The maps after a merge key: `<<: *defaults` or `<<: [*a, *b]`. */
+  #readMerged(value: ParsedNode | null, position: Position): readonly object[] {
+    return (isSeq(value) ? (value.items as ParsedNode[]) : [value]).map(node => {
+      const map = this.read(node, position)
+      if (typeof map === 'object' && map !== null && !Array.isArray(map)) return map
+      throw this.#errorAt(value?.range[0] ?? 0, 'the value of << must be a map or a list of maps')
+    })
+  }
+
+  #keyOf(key: ParsedNode, value: ParsedNode | null): string {
+    const target = isAlias(key) ? this.#targets.get(key) : key
+    if (!isScalar(target)) throw this.#errorAt(key.range[0], 'a key must be a plain name')
+    // In `{ password:a,b }` both halves of the password are keys, and unknown keys are printed.
+    if (value === null) {
+      const problem = "expected 'key: value'; put a value that contains a comma in quotes"
+      throw this.#errorAt(key.range[0], problem)
+    }
+    return target.source ?? ''
+  }
+}
+
+/** `topics:` with every entry commented out is an empty list, where that is also the default. */
+function emptyValue(schema: JsonSchema): unknown {
+  const json = JSON.stringify(schema.default)
+  return json === '[]' || json === '{}' ? JSON.parse(json) : null
+}
+
+function scalarValue({ value, source }: Scalar.Parsed, { schema, key }: Position): unknown {
+  if (value === null) return null
+  const choices = schema.anyOf ?? [schema]
+  const types = choices.flatMap(({ type }) => type ?? [])
+  const words = choices.flatMap(each => each.enum ?? each.const ?? []).map(String)
+  const isNumber = types.includes('number') || types.includes('integer')
+  if (isNumber && types.includes('string')) return configValue(value, source, key)
+  if (isNumber) return typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value
+  const flag = types.includes('boolean') ? booleans.get(source.toLowerCase()) : undefined
+  if (flag !== undefined) return flag
+  return types.includes('string') ? spelledAsIn(words, source) : value
+}
+
+/** The value of a Kafka config is a string, number or boolean, and ends up as a string. */
+function configValue(value: unknown, source: string, key: string): unknown {
+  if (`${value}` === source) return value
+  // Leading zeros, and 64-bit integers that a number would round.
+  const isDigits = /^-?\d+$/.test(source)
+  return isDigits || /password|secret|\.key$/.test(key) ? source : value
+}
+
+/** The one of `names` that differs only in letter case, hyphens and underscores; else `written`. */
+function spelledAsIn(names: readonly string[], written: string): string {
+  if (names.length === 0 || names.includes(written)) return written
+  const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()
+  const wanted = plain(written)
+  return names.find(name => plain(name) === wanted) ?? written
+}
