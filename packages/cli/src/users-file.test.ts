@@ -37,6 +37,7 @@ test('a password may contain colons and number signs', () => {
 
 test.each([
   ['pw # the admin', 'part of the password'],
+  ['p\u00a0w', 'non-breaking space'],
   ['"pw"', 'quotes are part of the password'],
   ['$2y$05$abc', 'looks like a hash'],
 ])('the password %j is used as written, with a warning', (password, warning) => {

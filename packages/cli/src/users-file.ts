@@ -73,6 +73,9 @@ function doubtAbout(written: string): string | undefined {
   if (/\s#/.test(password)) {
     return 'the text from # on is part of the password; a comment must be on a line of its own'
   }
+  if (invisible.test(password) || password.includes('\u00a0')) {
+    return 'the password contains a non-breaking space or an invisible character'
+  }
   if (/^(["']).*\1$/.test(password)) return 'the quotes are part of the password'
   if (/^\$(?:2[aby]|apr1|[156])\$|^\{SHA\}/.test(password)) {
     return 'the password looks like a hash; it is used as plain text'

@@ -17,6 +17,9 @@ import {
 /** Enough for about 5,000 topics or ACLs. */
 export const maxYamlBytes = 512 * 1024
 
+/** Keys, values, punctuation and spaces; parse time follows their number. A topic has about 30. */
+const maxYamlTokens = 250_000
+
 /** Levels of nesting. The deepest valid setting is at level 4; the parser recurses per level. */
 export const maxYamlDepth = 32
 
@@ -52,6 +55,13 @@ export function parseYamlDocument(text: string): YamlDocument {
     const { line, col } = lines.linePos(offset)
     return new ConfigError(`line ${line}, column ${col}: ${problem}`)
   }
+  // Text copied from a web page has them. They look like spaces, and YAML reads them as letters.
+  const nonBreaking = /^[ -]*(?:\w[\w.-]*:)?\u00a0/m.exec(text)
+  if (nonBreaking !== null) {
+    const offset = nonBreaking.index + nonBreaking[0].length - 1
+    for (const { index } of text.slice(0, offset).matchAll(/\n/g)) lines.addNewLine(index + 1)
+    throw errorAt(offset, 'this is a non-breaking space; replace it with an ordinary space')
+  }
   // The library's check for duplicate keys takes quadratic time; values.ts does it.
   const composer = new Composer({ uniqueKeys: false })
   let root: ParsedNode | undefined
@@ -76,7 +86,12 @@ function* tokens(
   errorAt: YamlDocument['errorAt'],
 ): Generator<CST.Token> {
   const parser = new Parser(lines.addNewLine)
+  let count = 0
   for (const lexeme of new Lexer().lex(text)) {
+    count += 1
+    if (count > maxYamlTokens) {
+      throw errorAt(parser.offset, `the file exceeds the limit of ${maxYamlTokens} YAML tokens`)
+    }
     for (const token of parser.next(lexeme)) {
       // The composer would collect an error for every further token of a file that is not YAML.
       if (token.type === 'error') throw errorAt(token.offset, 'invalid YAML syntax')

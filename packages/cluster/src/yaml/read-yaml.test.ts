@@ -105,6 +105,8 @@ test.each([
   ['nested brackets', `a: ${'['.repeat(20_000)}${']'.repeat(20_000)}`, 'limit of 32 levels'],
   ['nested lists', `a:\n${'- '.repeat(20_000)}x`, 'limit of 32 levels'],
   ['a megabyte', 'a: b\n'.repeat(200_000), 'must be at most 524288 bytes, got 1000000'],
+  ['an endless list', `a: [${'1,'.repeat(200_000)}]`, 'limit of 250000 YAML tokens'],
+  ['a non-breaking space', '# a\nname:\u00a0a', 'line 2, column 6: this is a non-breaking space'],
   ['a thousand unknown keys', manyKeys.join('\n'), 'more problems'],
   ['a repeated key', 'name: a\nName: b', 'line 2, column 1: this key is already set'],
   ['two documents', 'name: a\n---\nname: b', 'line 3, column 1: a second YAML document'],
