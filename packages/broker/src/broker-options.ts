@@ -49,6 +49,11 @@ export interface BrokerOptions {
   readonly listeners: readonly ListenerOptions[]
   /** Where clients of this process connect, by `peer` addresses: they are its own. */
   readonly within?: Network | undefined
+  /**
+   * The same for all brokers that one process starts, across their restarts. Group members that
+   * joined through `within` under another run id have ended with their process.
+   */
+  readonly runId?: string | undefined
   /** Who may log in when the cluster is new. */
   readonly firstUsers?: readonly UserCredential[]
   /** Where brokers of other hosts reach this one; left out where `peer` addresses are enough. */

@@ -223,6 +223,8 @@ export class BrokerParts implements AsyncDisposable {
       env: this.#env,
       config: groupConfig(staticLayers(this.#options.config)),
       partitionCount: () => this.quorum.image.topics.byName(offsetsTopic)?.partitions.length ?? 0,
+      topicIdOf: topic => this.quorum.image.topics.byName(topic)?.id,
+      runId: this.#options.runId,
       onBug: this.#whole.onFailure,
     })
   }

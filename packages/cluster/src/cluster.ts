@@ -1,5 +1,6 @@
 // A cluster of brokers that this process has: start, stop, kill and restart of its nodes.
 
+import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { createLogger, loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
@@ -82,6 +83,7 @@ const maxFailures = 100
 export class Cluster implements AsyncDisposable {
   readonly #launcher: Launcher
   readonly #members: ClusterMembers
+  readonly #runId = uuidFrom(systemRandom())
   readonly #options = new Map<number, NodeOptions>()
   /** What brokers are to be from their next start on, where that is something else. */
   readonly #nextOptions = new Map<number, NodeOptions>()
@@ -353,7 +355,8 @@ export class Cluster implements AsyncDisposable {
     await this.#ending.get(brokerId)
     const options = this.#nextOptions.get(brokerId) ?? this.#optionsOf(brokerId)
     const early: Error[] = []
-    const node = await this.#launcher.launch(options, {
+    const launched = { ...options, runId: this.#runId }
+    const node = await this.#launcher.launch(launched, {
       onFailure: (id, error) => {
         early.push(error)
         this.#failed(id, error)

@@ -8,6 +8,8 @@ import type { Durability } from './spec.ts'
 export interface NodeOptions {
   readonly brokerId: number
   readonly clusterId: string
+  /** Identifies the `Cluster` that launched the node, and with it its in-process clients. */
+  readonly runId?: string | undefined
   readonly zone: string
   readonly directoryId: string
   /** Who votes on the metadata when the cluster is new. */

@@ -107,6 +107,7 @@ async function open(
       contacts: options.contacts,
       listeners: await Promise.all(listeners.map(plan => listenerOf(plan, config, log))),
       within: clients,
+      runId: options.runId,
       firstUsers,
       peerEndpoint: options.peerEndpoint,
       slowRequestMs: options.slowRequestMs,

@@ -45,6 +45,7 @@ const offset = {
   metadata: 'x',
   commitTimestamp: 1_700_000_000_000,
   expireTimestamp: 1_700_000_000_001,
+  taggedExpireTimestamp: -1,
   topicId: sampleUuid,
 }
 
@@ -78,6 +79,7 @@ const member = {
   subscription: Uint8Array.of(1, 2),
   assignment: Uint8Array.of(3),
   protocols: [],
+  runId: '',
 }
 const group = {
   protocolType: 'consumer',

@@ -16,6 +16,9 @@ import {
 } from './schema.ts'
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
 
+/** Fields that are not Kafka's have numbers that Kafka's are far from reaching. */
+const ownTag = 10_000
+
 /** v0 was written by brokers before 0.9, with its own value layout; v1 by all since. */
 export const OffsetCommitKey = dataSchema({
   name: 'OffsetCommitKey',
@@ -44,6 +47,8 @@ export const OffsetCommitValue = dataSchema({
     expireTimestamp: int64({ since: 1, until: 1, default: -1 }),
     /** The zero uuid when unknown. */
     topicId: uuid({ since: 4, tag: 0 }),
+    /** Ours, and ignored by Kafka's tools: `expireTimestamp` in the version with a topic id. */
+    taggedExpireTimestamp: int64({ since: 4, tag: ownTag, default: -1 }),
   },
 })
 
@@ -53,9 +58,6 @@ export const GroupMetadataKey = dataSchema({
   flexibleSince: Number.POSITIVE_INFINITY,
   fields: { group: string() },
 })
-
-/** Fields that are not Kafka's have numbers that Kafka's are far from reaching. */
-const ownTag = 10_000
 
 /**
  * v1 adds rebalanceTimeout (KIP-62), v2 currentStateTimestamp (KIP-211), v3 groupInstanceId
@@ -92,12 +94,21 @@ export const GroupMetadataValue = dataSchema({
        * its metadata for each. Empty: only the one that was chosen.
        */
       protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: ownTag }),
+      /** Ours: the run of the embedded cluster that an in-process member belongs to, or empty. */
+      runId: string({ since: 4, tag: ownTag + 1 }),
     }),
   },
 })
 
-export interface OffsetCommitValueMessage extends Message<typeof OffsetCommitValue.fields> {}
-export interface GroupMetadataValueMessage extends Message<typeof GroupMetadataValue.fields> {}
+type Optional<T, K extends keyof T> = Omit<T, K> & Partial<Pick<T, K>>
+type StoredGroup = Message<typeof GroupMetadataValue.fields>
+
+export interface OffsetCommitValueMessage
+  extends Optional<Message<typeof OffsetCommitValue.fields>, 'taggedExpireTimestamp'> {}
+
+export interface GroupMetadataValueMessage extends Omit<StoredGroup, 'members'> {
+  readonly members: readonly Optional<StoredGroup['members'][number], 'runId'>[]
+}
 
 export type CoordinatorKey =
   | {
@@ -137,7 +148,8 @@ export function decodeCoordinatorKey(key: Uint8Array): CoordinatorKey {
 
 /** v3 can be read by every broker since 2.1; v1 alone keeps expireTimestamp, v4 alone topicId. */
 export function encodeOffsetCommitValue(value: OffsetCommitValueMessage, version = 3): Uint8Array {
-  return encodeVersioned(OffsetCommitValue, version, value)
+  const { taggedExpireTimestamp = -1 } = value
+  return encodeVersioned(OffsetCommitValue, version, { ...value, taggedExpireTimestamp })
 }
 
 /** Throws DecodeError, also for a version that is not known. */
@@ -149,7 +161,8 @@ export function encodeGroupMetadataValue(
   value: GroupMetadataValueMessage,
   version = 3,
 ): Uint8Array {
-  return encodeVersioned(GroupMetadataValue, version, value)
+  const members = value.members.map(member => ({ ...member, runId: member.runId ?? '' }))
+  return encodeVersioned(GroupMetadataValue, version, { ...value, members })
 }
 
 /** Throws DecodeError, also for a version that is not known. */

@@ -12,6 +12,7 @@ import {
 } from '@klamm/protocol'
 import type { JoinReply } from '../coordinator/groups/types.ts'
 import { hostOf } from '../network/connection-limits.ts'
+import { owner } from '../security/principal.ts'
 import type { BrokerServices } from '../services.ts'
 import { handler } from './handler.ts'
 
@@ -38,6 +39,8 @@ export const joinGroup = handler({
         clientId: context.clientId ?? '',
         // As Kafka shows it to administrators.
         clientHost: `/${hostOf(context.remoteAddress)}`,
+        // Only the in-process listener grants this principal; no request or login can claim it.
+        isInProcess: context.principal === owner,
         requiresKnownMemberId: apiVersion >= 4,
         supportsSkippingAssignment: apiVersion >= 9,
       },

@@ -93,20 +93,22 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
     commitTimestamp: value.commitWallMs,
     expireTimestamp: expireWallMs ?? -1,
     topicId: topicId ?? zeroUuid,
+    taggedExpireTimestamp: expireWallMs ?? -1,
   }
-  // The oldest version that holds what there is: only v1 has a retention, only v4 a topic id.
-  if (expireWallMs !== undefined) return encodeOffsetCommitValue(message, 1)
-  return encodeOffsetCommitValue(message, topicId === undefined ? 3 : 4)
+  // The oldest version that holds every field: only v4 has a topic id, and v3 has no expiry.
+  if (topicId !== undefined) return encodeOffsetCommitValue(message, 4)
+  return encodeOffsetCommitValue(message, expireWallMs === undefined ? 3 : 1)
 }
 
 function decodeOffset(bytes: Uint8Array): CommittedOffset {
   const value = decodeOffsetCommitValue(bytes)
+  const expireWallMs = Math.max(value.expireTimestamp, value.taggedExpireTimestamp ?? -1)
   return {
     offset: value.offset,
     leaderEpoch: value.leaderEpoch,
     metadata: value.metadata,
     commitWallMs: value.commitTimestamp,
-    expireWallMs: value.expireTimestamp < 0 ? undefined : value.expireTimestamp,
+    expireWallMs: expireWallMs < 0 ? undefined : expireWallMs,
     topicId: value.topicId === zeroUuid ? undefined : value.topicId,
   }
 }
@@ -130,10 +132,13 @@ function encodeGroup(record: GroupMetadataRecord): Uint8Array {
         member.protocols.find(({ name }) => name === protocolName)?.metadata ?? new Uint8Array(0),
       assignment: member.assignment,
       protocols: member.protocols.length > 1 ? member.protocols : [],
+      runId: member.runId ?? '',
     })),
   }
-  // Again the oldest version that holds what there is: before v4 there is room for one protocol.
-  const isSimple = message.members.every(({ protocols }) => protocols.length === 0)
+  // The oldest version that holds every field: only v4 has tagged fields.
+  const isSimple = message.members.every(({ protocols, runId }) => {
+    return protocols.length === 0 && runId === ''
+  })
   return encodeGroupMetadataValue(message, isSimple ? 3 : 4)
 }
 
@@ -152,6 +157,7 @@ function decodeGroup(groupId: string, bytes: Uint8Array): GroupMetadataRecord {
       groupInstanceId: member.groupInstanceId ?? undefined,
       clientId: member.clientId,
       clientHost: member.clientHost,
+      runId: member.runId === '' ? undefined : member.runId,
       rebalanceTimeoutMs:
         member.rebalanceTimeout < 0 ? member.sessionTimeout : member.rebalanceTimeout,
       sessionTimeoutMs: member.sessionTimeout,

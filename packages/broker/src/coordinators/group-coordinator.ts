@@ -21,6 +21,11 @@ import type {
   SyncRequest,
 } from '../coordinator/groups/types.ts'
 
+export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
+  /** The client runs in the process that owns the cluster, and ends with it. */
+  readonly isInProcess?: boolean
+}
+
 /**
  * Every method runs its decision before it returns, so requests keep their order, and resolves
  * when the answer may be given: for whatever was logged, when it is committed.
@@ -33,7 +38,7 @@ export interface GroupCoordinator {
   /** The partition of `__consumer_offsets` that is home to a group. */
   partitionFor(groupId: string): number
   /** Resolves when the rebalance that the member takes part in is complete. */
-  joinGroup(request: JoinRequest, signal: AbortSignal): Promise<JoinReply>
+  joinGroup(request: JoinGroupCall, signal: AbortSignal): Promise<JoinReply>
   /** Resolves when the leader's assignment is committed. */
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply>
   heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName>

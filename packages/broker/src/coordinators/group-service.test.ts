@@ -14,13 +14,14 @@ const never = new AbortController().signal
 const all = { states: [], types: [] }
 const partitionCount = 4
 
-function service(count = partitionCount) {
+function service(count = partitionCount, topicIds = new Map([['t', 'AAECAwQFBgcICQoLDA0ODw']])) {
   const clock = new ManualClock()
   const env = { clock, random: seededRandom(1), log: silentLogger } as unknown as Env
   const groups = new GroupService({
     env,
     config: { ...defaultGroupConfig, initialRebalanceDelayMs: 0 },
     partitionCount: () => count,
+    topicIdOf: topic => topicIds.get(topic),
     onBug: error => {
       throw error
     },
@@ -305,4 +306,24 @@ test('groups of all partitions share what clients may have kept in memory', asyn
   await settled()
   expect([...errors]).toEqual(['COORDINATOR_NOT_AVAILABLE'])
   await groups[Symbol.asyncDispose]()
+})
+
+test.each([
+  { what: 'deleted', topicIds: new Map<string, string>(), offsets: [] },
+  { what: 're-created', topicIds: new Map([['t', 'AQECAwQFBgcICQoLDA0ODw']]), offsets: [] },
+  { what: 'unchanged', topicIds: new Map([['t', 'AAECAwQFBgcICQoLDA0ODw']]), offsets: [7] },
+])('a topic was $what while the group had no coordinator', async ({ topicIds, offsets }) => {
+  const { groups: before, logs } = await leading()
+  const commit = committing(7)
+  const topics = commit.topics.map(topic => ({ ...topic, topicId: 'AAECAwQFBgcICQoLDA0ODw' }))
+  await before.commitOffsets({ ...commit, topics }, never)
+  await before[Symbol.asyncDispose]()
+  const { clock, groups } = service(partitionCount, topicIds)
+  for (const [partition, log] of logs.entries()) groups.elected(partition, log)
+  await settled()
+  clock.advance(0)
+  await settled()
+  const request = { groupId: 'g', topics: undefined, requireStable: true }
+  const found = (await groups.fetchOffsets(request, never)).topics
+  expect(found.flatMap(({ partitions }) => partitions.map(({ offset }) => offset))).toEqual(offsets)
 })

@@ -6,6 +6,7 @@ import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { GroupChange } from '../coordinator/groups/effects.ts'
 import { topicKey } from '../coordinator/groups/effects.ts'
 import { Groups } from '../coordinator/groups/groups.ts'
+import { missedDeletions } from '../coordinator/groups/offset-decisions.ts'
 import type { GroupOperation, RequestOperation } from '../coordinator/groups/operation.ts'
 import type { GroupRecord } from '../coordinator/groups/records.ts'
 import type {
@@ -14,7 +15,6 @@ import type {
   GroupConfig,
   HeartbeatRequest,
   JoinReply,
-  JoinRequest,
   LeaveReply,
   LeaveRequest,
   ListedGroup,
@@ -35,7 +35,7 @@ import { groupReports } from '../observe/group-reports.ts'
 import type { GroupReport } from '../observe/report.ts'
 import { loadInProgress, notCoordinator } from './coordinator-errors.ts'
 import { groupCodec } from './group-codec.ts'
-import type { GroupCoordinator } from './group-coordinator.ts'
+import type { GroupCoordinator, JoinGroupCall } from './group-coordinator.ts'
 import { ShardDriver } from './shard-driver.ts'
 import type { ShardLog } from './shard-log.ts'
 
@@ -45,6 +45,10 @@ export interface GroupServiceOptions {
   readonly config: GroupConfig
   /** Partitions of `__consumer_offsets`; 0 while the topic does not exist. */
   readonly partitionCount: () => number
+  /** The id of the current topic of this name; undefined when there is none. */
+  readonly topicIdOf: (topic: string) => string | undefined
+  /** See `BrokerOptions`. */
+  readonly runId?: string | undefined
   /** A bug in a shard: the broker cannot be trusted any more. */
   readonly onBug: (error: unknown) => void
 }
@@ -75,9 +79,9 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   /** This broker leads the partition from now on: its groups are loaded from `log`, then served. */
   elected(partition: number, log: ShardLog): void {
     this.resigned(partition)
-    const { env, onBug } = this.#options
-    const machine = new Groups(this.#config)
-    const shard = ShardDriver.start({
+    const { env, onBug, runId, topicIdOf } = this.#options
+    const machine = new Groups(this.#config, runId)
+    const shard: GroupShard = ShardDriver.start({
       machine,
       codec: groupCodec,
       log,
@@ -85,6 +89,13 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
       logger: env.log.child({ topic: '__consumer_offsets', partition }),
       commitTimeoutMs: this.#config.commitTimeoutMs,
       nextTurn: () => this.#nextTurn(),
+      // This broker knows every topic that an earlier coordinator accepted offsets for: the topic
+      // precedes this election in the metadata log.
+      onLoaded: () => {
+        for (const operation of missedDeletions(machine.offsets, topicIdOf)) {
+          shard.schedule(topicKey(operation), operation)
+        }
+      },
       onBug,
     })
     this.#shards.set(partition, shard)
@@ -125,7 +136,8 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return shardPartition(groupId, count)
   }
 
-  joinGroup(request: JoinRequest, signal: AbortSignal): Promise<JoinReply> {
+  joinGroup({ isInProcess, ...joining }: JoinGroupCall, signal: AbortSignal): Promise<JoinReply> {
+    const request = { ...joining, runId: isInProcess === true ? this.#options.runId : undefined }
     const { groupId, groupInstanceId, clientId } = request
     const newMemberId = `${groupInstanceId ?? clientId}-${this.#uuid()}`
     return this.#runNamed(

@@ -30,6 +30,8 @@ export interface ShardDriverOptions<Operation, Entry, Change> {
   readonly commitTimeoutMs: number
   /** Resolves in another turn of the event loop, when this shard may go on loading. */
   readonly nextTurn: () => Promise<void>
+  /** Called when the log has been replayed, before the first request is served. */
+  readonly onLoaded?: () => void
   /** The shard or its log is broken in a way nobody foresaw. The broker must end. */
   readonly onBug: (error: unknown) => void
 }
@@ -159,6 +161,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     this.#shard.loaded(offset, this.#at)
     for (const { key, operation } of this.#scheduled) this.schedule(key, operation)
     this.#scheduled = []
+    this.#options.onLoaded?.()
     this.#settle()
     logger.info('coordinator shard loaded', {
       endOffset: offset,

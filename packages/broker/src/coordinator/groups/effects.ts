@@ -53,6 +53,11 @@ export class Effects {
     this.#records.push(record)
   }
 
+  /** Whether the operation has appended a record so far. */
+  get hasRecords(): boolean {
+    return this.#records.length > 0
+  }
+
   answer<Reply>(ticket: Ticket<Reply>, reply: Reply): void {
     this.#answers.push(answer(ticket, reply))
   }

@@ -4,6 +4,7 @@
 import { assert, unreachable } from '@klamm/base'
 import type { Instant } from '../shard/outcome.ts'
 import type { Machine } from '../shard/shard.ts'
+import { departureRecord, loadGroup } from './classic/departures.ts'
 import { ClassicGroup } from './classic/group.ts'
 import { heartbeat } from './classic/heartbeat.ts'
 import { join, validateJoin } from './classic/join.ts'
@@ -13,7 +14,6 @@ import {
   failedJoin,
   failedSync,
   joinExpired,
-  prepareRebalance,
   sessionExpired,
   syncExpired,
 } from './classic/rebalance.ts'
@@ -37,6 +37,7 @@ type Operation<Kind extends GroupOperation['kind']> = Extract<
  */
 export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange> {
   #config: GroupConfig
+  readonly #runId: string | undefined
   readonly #groups = new Map<string, ClassicGroup>()
   /** What the log says of each group. */
   readonly #logged = new Map<string, GroupMetadataRecord>()
@@ -44,8 +45,10 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
   /** Of `#groups`. */
   #groupBytes = 0
 
-  constructor(config: GroupConfig) {
+  /** `runId`: of the current run of an embedded cluster, see `JoinRequest`. */
+  constructor(config: GroupConfig, runId?: string) {
     this.#config = config
+    this.#runId = runId
   }
 
   /** What is decided from now on goes by this. */
@@ -146,18 +149,11 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     }
   }
 
-  /** Members of the groups in the log get a fresh session: nobody was listening to them. */
   loaded(at: Instant): GroupOutcome {
     const effects = new Effects(at, this.#config)
     const changes: GroupChange[] = []
     for (const record of this.#logged.values()) {
-      const group = ClassicGroup.fromRecord(record)
-      for (const { memberId, sessionTimeoutMs } of group.members.values()) {
-        effects.startSession(group.groupId, memberId, sessionTimeoutMs)
-      }
-      // The limit was lowered: whoever rejoins first stays.
-      if (group.members.size > this.#config.maxSize) prepareRebalance(group, effects)
-      changes.push({ kind: 'groupChanged', group })
+      changes.push({ kind: 'groupChanged', group: loadGroup(record, this.#runId, effects) })
     }
     effects.startExpiryTimer(false)
     return effects.outcome(changes)
@@ -244,6 +240,8 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
   #leave({ request, ticket }: Operation<'leave'>, effects: Effects): GroupOutcome {
     const group = this.#groups.get(request.groupId)?.clone() ?? new ClassicGroup(request.groupId)
     effects.answer(ticket, leave(group, request, effects))
+    // A retry gets UNKNOWN_MEMBER_ID, which clients take as success: the departure must be durable.
+    effects.waitForAppended()
     return this.#changed(group, effects)
   }
 
@@ -331,8 +329,13 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
 
   #changed(group: ClassicGroup, effects: Effects): GroupOutcome {
     const { groupId } = group
-    if (isUnused(group) && !this.#logged.has(groupId)) {
-      return effects.outcome([{ kind: 'groupForgotten', groupId }])
+    const logged = this.#logged.get(groupId)
+    if (logged === undefined) {
+      if (isUnused(group)) return effects.outcome([{ kind: 'groupForgotten', groupId }])
+    } else if (!effects.hasRecords) {
+      // Otherwise the operation has appended the group with its current members.
+      const departure = departureRecord(logged, group)
+      if (departure !== undefined) effects.append(departure)
     }
     return effects.outcome([{ kind: 'groupChanged', group }])
   }

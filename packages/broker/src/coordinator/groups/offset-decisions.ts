@@ -1,11 +1,12 @@
 // What is decided about committed offsets: who may commit, what a fetch sees, what is forgotten.
 
+import { zeroUuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ClassicGroup } from './classic/group.ts'
 import { extendSession } from './classic/heartbeat.ts'
 import { metadataOf } from './classic/member.ts'
 import { validateMember } from './classic/validate.ts'
-import type { Effects } from './effects.ts'
+import { type Effects, topicKey } from './effects.ts'
 import { metadataBytes, type Offsets, type View } from './offsets.ts'
 import type { CommitOperation, TopicDeletedOperation } from './operation.ts'
 import type { CommittedOffset } from './records.ts'
@@ -191,6 +192,28 @@ export function forgetTopic(
       count += 1
     }
   }
+}
+
+/**
+ * The deletions that the coordinator missed while the shard had no leader, or whose tombstones were
+ * lost in a fail-over. `topicIdOf` returns the id of the current topic of a name.
+ */
+export function missedDeletions(
+  offsets: Offsets,
+  topicIdOf: (topic: string) => string | undefined,
+): Iterable<TopicDeletedOperation> {
+  const missed = new Map<string, TopicDeletedOperation>()
+  for (const groupId of offsets.groupIds()) {
+    offsets.visit('appended', groupId, (topic, _partition, value) => {
+      const currentId = topicIdOf(topic)
+      if (currentId !== undefined && isOfTopic(value, currentId)) return true
+      // The zero id spares what is committed for a topic that is created before the operation runs.
+      const operation = { kind: 'topicDeleted', topic, topicId: value.topicId ?? zeroUuid } as const
+      missed.set(topicKey(operation), operation)
+      return true
+    })
+  }
+  return missed.values()
 }
 
 /** From when on the retention counts: the group being empty, or the commit if that came later. */

@@ -3,7 +3,7 @@
 
 import type { MemberProtocol } from './types.ts'
 
-/** A group as it was when its leader had assigned, or when it became empty. */
+/** A group as it was when its leader had assigned, or when it became empty; see departures.ts. */
 export interface GroupMetadataRecord {
   readonly kind: 'groupMetadata'
   readonly groupId: string
@@ -23,7 +23,10 @@ export interface GroupMetadataMember {
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
+  /** Set for in-process members: the run of the cluster that they belong to. */
+  readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number
+  /** Zero: the member has left or was removed since the assignment. */
   readonly sessionTimeoutMs: number
   /** As it joined, by preference: all that the next coordinator has to know to let others in. */
   readonly protocols: readonly MemberProtocol[]

@@ -58,6 +58,8 @@ export interface JoinRequest {
   readonly protocols: readonly MemberProtocol[]
   readonly clientId: string
   readonly clientHost: string
+  /** Set when the client runs in the process that owns the cluster: the id of the current run. */
+  readonly runId?: string | undefined
   /** A dynamic member must come back with the id it is given (KIP-394; version 4 and later). */
   readonly requiresKnownMemberId: boolean
   /** A rejoining static leader may be told not to assign (KIP-814; version 9 and later). */

@@ -68,6 +68,7 @@ export type GroupMachine = Machine<GroupOperation, GroupRecord, GroupChange>
 interface TestShardOptions {
   readonly config?: Partial<GroupConfig>
   readonly log?: TestLog
+  readonly runId?: string
   readonly nowMs?: number
   /** Puts a mistake around the groups, to see whether somebody notices. */
   readonly wrap?: (groups: Groups) => GroupMachine
@@ -92,7 +93,7 @@ export class TestShard {
 
   constructor(options: TestShardOptions = {}) {
     this.config = { ...defaultGroupConfig, initialRebalanceDelayMs: 0, ...options.config }
-    this.groups = new Groups(this.config)
+    this.groups = new Groups(this.config, options.runId)
     this.log = options.log ?? { batches: [], endOffset: 0 }
     this.#nowMs = options.nowMs ?? 0
     this.#onAnswer = options.onAnswer ?? (() => {})

@@ -60,6 +60,7 @@ export class ClassicGroup {
       group.#members.set(member.memberId, {
         ...member,
         isNew: false,
+        isOrphaned: false,
         awaitingJoin: undefined,
         awaitingSync: undefined,
       })
@@ -295,6 +296,7 @@ export class ClassicGroup {
       groupInstanceId: member.groupInstanceId,
       clientId: member.clientId,
       clientHost: member.clientHost,
+      runId: member.runId,
       rebalanceTimeoutMs: member.rebalanceTimeoutMs,
       sessionTimeoutMs: member.sessionTimeoutMs,
       protocols: member.protocols,

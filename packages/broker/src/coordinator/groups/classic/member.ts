@@ -9,6 +9,10 @@ export interface Member {
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
+  /** Set for in-process members: the run of the cluster that they belong to. */
+  readonly runId?: string | undefined
+  /** Its process ended with an earlier run of the cluster, so no rebalance waits for it. */
+  readonly isOrphaned: boolean
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
   /** What the member can do, in its order of preference. */
@@ -35,6 +39,8 @@ export function newMember(memberId: string, request: JoinRequest): Member {
     groupInstanceId: request.groupInstanceId,
     clientId: request.clientId,
     clientHost: request.clientHost,
+    runId: request.runId,
+    isOrphaned: false,
     sessionTimeoutMs: request.sessionTimeoutMs,
     rebalanceTimeoutMs: rebalanceTimeoutOf(request),
     protocols: request.protocols,
@@ -49,6 +55,8 @@ export function newMember(memberId: string, request: JoinRequest): Member {
 export function withRequest(member: Member, request: JoinRequest): Member {
   return {
     ...member,
+    runId: request.runId,
+    isOrphaned: false,
     sessionTimeoutMs: request.sessionTimeoutMs,
     rebalanceTimeoutMs: rebalanceTimeoutOf(request),
     protocols: request.protocols,

@@ -17,6 +17,9 @@ export function rebalanceOrComplete(group: ClassicGroup, effects: Effects): void
 export function prepareRebalance(group: ClassicGroup, effects: Effects): void {
   const { groupId } = group
   if (group.state === 'completingRebalance') dropAssignment(group, effects)
+  for (const { memberId, isOrphaned } of [...group.members.values()]) {
+    if (isOrphaned) removeMember(group, memberId, effects)
+  }
   group.clearPendingSyncs()
   effects.stopSyncTimer(groupId)
   const isInitial = group.state === 'empty'

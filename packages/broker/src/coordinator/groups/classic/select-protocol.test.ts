@@ -13,6 +13,7 @@ function members(...lists: readonly (readonly string[])[]): readonly Member[] {
     protocols: names.map(name => ({ name, metadata: new Uint8Array(0) })),
     assignment: new Uint8Array(0),
     isNew: false,
+    isOrphaned: false,
     awaitingJoin: undefined,
     awaitingSync: undefined,
   }))

@@ -1,0 +1,68 @@
+// Members that a new coordinator must not wait for: those that left or were removed after the last
+// assignment was stored, and in-process members of an earlier run of the cluster.
+//
+// A departure is stored as the last group record with the member's session timeout set to zero.
+// Any coordinator that reads Kafka's format, including older releases, expires such a member as
+// soon as it has loaded the group, and rebalances. A record without the member would load as a
+// stable group in which its partitions have no owner.
+
+import type { Effects } from '../effects.ts'
+import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
+import { ClassicGroup } from './group.ts'
+import { prepareRebalance, removeMember } from './rebalance.ts'
+
+/** The record to append when `group` has lost members that `logged` still counts on. */
+export function departureRecord(
+  logged: GroupMetadataRecord,
+  group: ClassicGroup,
+): GroupMetadataRecord | undefined {
+  const isRemoved = (member: GroupMetadataMember): boolean => {
+    if (hasDeparted(member) || group.member(member.memberId) !== undefined) return false
+    // A restarted static member has a new member id and has not left.
+    const { groupInstanceId } = member
+    return groupInstanceId === undefined || group.staticMemberId(groupInstanceId) === undefined
+  }
+  if (!logged.members.some(isRemoved)) return undefined
+  const members = logged.members.map(member => {
+    return isRemoved(member) ? { ...member, sessionTimeoutMs: 0 } : member
+  })
+  return { ...logged, members }
+}
+
+/**
+ * The group as a new coordinator serves it. Remaining members get a fresh session. A static member
+ * of an earlier run keeps its partitions for its successor (KIP-345), until a rebalance starts.
+ */
+export function loadGroup(
+  record: GroupMetadataRecord,
+  runId: string | undefined,
+  effects: Effects,
+): ClassicGroup {
+  const group = ClassicGroup.fromRecord(record)
+  let hasLostMembers = false
+  for (const member of [...group.members.values()]) {
+    const isOrphaned = member.runId !== undefined && member.runId !== runId
+    if (hasDeparted(member) || (isOrphaned && member.groupInstanceId === undefined)) {
+      group.remove(member.memberId)
+      hasLostMembers = true
+      continue
+    }
+    group.update({ ...member, isOrphaned })
+    effects.startSession(group.groupId, member.memberId, member.sessionTimeoutMs)
+  }
+  // When `group.max.size` was lowered, the members that rejoin first stay.
+  if (!hasLostMembers && group.members.size <= effects.config.maxSize) return group
+  if ([...group.members.values()].some(({ isOrphaned }) => !isOrphaned)) {
+    prepareRebalance(group, effects)
+    return group
+  }
+  // Loading cannot append the record of the empty group, so the join timer does.
+  for (const memberId of [...group.members.keys()]) removeMember(group, memberId, effects)
+  group.transition('preparingRebalance', effects.at.wallMs)
+  effects.startJoinTimer(group.groupId, 0)
+  return group
+}
+
+function hasDeparted({ sessionTimeoutMs }: GroupMetadataMember): boolean {
+  return sessionTimeoutMs === 0
+}

@@ -1,0 +1,13 @@
+// A service that embeds a cluster and a consumer, sends the consumer's assignment to its parent
+// process, and runs until it is killed.
+
+import { startCluster } from '@klamm/cluster'
+
+const { spec, options } = JSON.parse(process.argv[2] ?? '')
+const cluster = await startCluster(spec)
+await cluster.ready()
+const kafka = cluster.client()
+await kafka.admin().createTopics({ topics: [{ topic: 'jobs' }], ifNotExists: true })
+const consumer = kafka.consumer(options)
+await consumer.joined()
+process.send?.(consumer.assignment())
