@@ -9,11 +9,13 @@ import {
   SocketNetwork,
   systemRandom,
   systemSecrets,
+  type TrackedTask,
+  trackedTask,
 } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
 import type { KafkaOptions } from './options.ts'
 
-export { nodeClock, systemRandom }
+export { nodeClock, systemRandom, type TrackedTask, trackedTask }
 
 /** Node's own, but for what the options bring themselves. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {

@@ -2,20 +2,21 @@
 
 import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
-import { createLogger, loadModule, nodeClock, systemRandom } from '@klamm/base/node'
+import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
 import { Faults } from './faults/faults.ts'
 import { ReachingWithin } from './in-process.ts'
 import type { Launcher, NodeHandle } from './launcher.ts'
-import { Members } from './members.ts'
+import type { Members } from './members.ts'
 import type { MovableClock } from './movable-clock.ts'
 import { emptyBroker, forgetBroker, spreadPartitions } from './moves/move-partitions.ts'
 import type { NodeOptions } from './node-options.ts'
 import { askState } from './observe/ask-state.ts'
 import type { NodeState } from './observe/health.ts'
 import type { ObserveServer } from './observe/http.ts'
+import { OpenClients } from './open-clients.ts'
 import { type SocketFactory, socketFactoryOn } from './process-socket.ts'
-import { type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
+import { type ClusterSpec, checkSpec } from './spec.ts'
 import { Supervisor, type SupervisorOptions } from './supervise/supervisor.ts'
 
 export interface BrokerAddress {
@@ -31,43 +32,6 @@ export interface BrokerAddress {
   }[]
 }
 
-/**
- * Starts a cluster. Resolves when every broker listens; `ready` tells when they serve. Rejects with
- * ConfigError when the operator can mend the reason: a port in use, a directory of another cluster.
- */
-export function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
-  return startWith(newLauncher, spec)
-}
-
-/** The same for whoever launches the brokers himself. The launcher is closed with the cluster. */
-export async function startWith(
-  openLauncher: (mode: ClusterMode) => Promise<Launcher>,
-  spec: ClusterSpec,
-): Promise<Cluster> {
-  const checked = checkSpec(spec)
-  await using stack = new AsyncDisposableStack()
-  const launcher = stack.use(await openLauncher(checked.mode))
-  const { supervise, logLevel } = checked
-  const supervision = { clock: nodeClock, random: systemRandom() }
-  const cluster = new Cluster(
-    launcher,
-    await Members.open(checked, stack),
-    supervise ? { ...supervision, log: createLogger({ level: logLevel }) } : undefined,
-  )
-  stack.defer(() => cluster.close())
-  if (checked.metricsPort !== undefined) await cluster.serveMetrics(checked.metricsPort)
-  await cluster.start()
-  cluster.own(stack.move())
-  return cluster
-}
-
-/** Only what the mode needs is loaded: without brokers in this thread, nothing of a broker. */
-async function newLauncher(mode: ClusterMode): Promise<Launcher> {
-  if (mode === 'worker') return new (await import('./launch-worker.ts')).WorkerLauncher()
-  if (mode === 'process') return (await import('./launch-process.ts')).ProcessLauncher.open()
-  return new (await import('./launch-inline.ts')).InlineLauncher()
-}
-
 /** What a cluster needs of Members. */
 export type ClusterMembers = Pick<
   Members,
@@ -79,6 +43,9 @@ export type Supervision = Pick<SupervisorOptions, 'clock' | 'random' | 'log'>
 
 /** A broker that breaks at every start would fill the memory in the end. */
 const maxFailures = 100
+
+/** How long `close` waits for open consumers, and then for open producers, in ms. */
+const clientsTimeoutMs = 5_000
 
 export class Cluster implements AsyncDisposable {
   readonly #launcher: Launcher
@@ -96,6 +63,10 @@ export class Cluster implements AsyncDisposable {
   readonly #failures: Error[] = []
   /** What is left of nodes that failed, until it has ended. Never rejects. */
   readonly #ending = new Map<number, Promise<void>>()
+  /** Brokers that are starting, for `close` to wait for. */
+  readonly #starting = new Set<Promise<void>>()
+  readonly #paused = new WeakSet<NodeHandle>()
+  readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
   readonly #loss = Promise.withResolvers<Error>()
   /** What a program has go wrong here, to see how it bears that. */
@@ -106,6 +77,7 @@ export class Cluster implements AsyncDisposable {
   })
   #resources: AsyncDisposableStack | undefined
   #server: ObserveServer | undefined
+  #closed: Promise<void> | undefined
 
   constructor(launcher: Launcher, members: ClusterMembers, supervision?: Supervision) {
     this.#launcher = launcher
@@ -149,25 +121,25 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * A client of this cluster, in this process and without sockets. What is made from it is closed
-   * by whoever made it, not by the cluster.
+   * A client of this cluster, in this process and without sockets. `close` closes the producers,
+   * consumers and admins that are still open. Throws ConfigError when the cluster is closed.
    */
   client(options: Omit<KafkaOptions, 'brokers'> = {}): Kafka {
+    if (this.#clients.isClosed) this.#demandOpen('create a client')
     // Every start would wait for an import.
     const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
-    return new client.Kafka({
-      ...options,
-      brokers: this.bootstrapServers,
-      env: { network: this.#within, ...options.env },
-    })
+    // With every broker down, the client waits for one to be restarted.
+    const brokers = this.#nodes.size > 0 ? this.bootstrapServers : [...this.#places.keys()]
+    const env = { network: this.#within, ...options.env }
+    return new client.Kafka({ ...options, brokers, env }, this.#clients)
   }
 
   /**
    * The same for KafkaJS: `new Kafka({ brokers, socketFactory: cluster.socketFactory() })`, where
-   * `brokers` are the `bootstrapServers`.
+   * `brokers` are the `bootstrapServers`. `close` closes such clients of `@klamm/client/kafkajs`.
    */
   socketFactory(): SocketFactory {
-    return socketFactoryOn(this.#within)
+    return Object.assign(socketFactoryOn(this.#within), { clientOwner: this.#clients })
   }
 
   /**
@@ -191,6 +163,7 @@ export class Cluster implements AsyncDisposable {
    * Without a port it is 9404, or nowhere when that is in use; for others that is a ConfigError.
    */
   async serveMetrics(port?: number): Promise<void> {
+    this.#demandOpen('serve metrics')
     const { defaultPort, ObserveServer } = await import('./observe/http.ts')
     const host = '127.0.0.1'
     const states = () => this.#states()
@@ -241,11 +214,15 @@ export class Cluster implements AsyncDisposable {
    * and answers nothing until `resume`. Throws ConfigError in inline mode.
    */
   pause(brokerId: number): void {
-    this.#running(brokerId).pause()
+    const node = this.#running(brokerId)
+    node.pause()
+    this.#paused.add(node)
   }
 
   resume(brokerId: number): void {
-    this.#running(brokerId).resume()
+    const node = this.#running(brokerId)
+    node.resume()
+    this.#paused.delete(node)
   }
 
   /**
@@ -253,6 +230,7 @@ export class Cluster implements AsyncDisposable {
    * that cannot start as `reconfigure` said runs on as it was, and this rejects.
    */
   async restart(brokerId: number): Promise<void> {
+    this.#demandOpen(`restart broker ${brokerId}`)
     await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
     try {
@@ -287,6 +265,7 @@ export class Cluster implements AsyncDisposable {
    * taken its share of the partitions.
    */
   async addBroker({ zone }: { readonly zone?: string } = {}): Promise<number> {
+    this.#demandOpen('add a broker')
     const options = await this.#members.add(zone)
     const { brokerId } = options
     this.#options.set(brokerId, options)
@@ -328,18 +307,17 @@ export class Cluster implements AsyncDisposable {
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 
-  /** Stops all brokers, each flushed and clean, and gives everything back. */
-  async close(): Promise<void> {
-    await this.#supervisor?.close()
-    const nodes = [...this.#nodes.values()]
-    this.#nodes.clear()
-    await Promise.all(nodes.map(node => node.stop('all')))
-    await Promise.all(this.#ending.values())
-    await this.#server?.[Symbol.asyncDispose]()
-    this.#server = undefined
-    const resources = this.#resources
-    this.#resources = undefined
-    await resources?.disposeAsync()
+  /**
+   * Closes the clients that are still open, then stops all brokers gracefully and releases ports
+   * and directories. Consumers get `timeoutMs` to finish their handlers, commit and leave their
+   * groups; producers then get the same to flush. May be called again, also from a handler.
+   */
+  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    const { timeoutMs = clientsTimeoutMs } = options
+    for (const node of this.#nodes.values()) if (this.#paused.delete(node)) node.resume()
+    const clientsClosed = this.#clients.close(this.#nodes.size > 0 ? timeoutMs : 0)
+    this.#closed ??= this.#shutDown(clientsClosed)
+    await this.#closed
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -351,7 +329,27 @@ export class Cluster implements AsyncDisposable {
     this.#resources = resources
   }
 
+  async #shutDown(clientsClosed: Promise<void>): Promise<void> {
+    await using _resources = this.#resources
+    await this.#supervisor?.close()
+    await clientsClosed
+    await Promise.allSettled(this.#starting)
+    await using _server = this.#server
+    this.#server = undefined
+    const nodes = [...this.#nodes.values()]
+    this.#nodes.clear()
+    await Promise.all(nodes.map(node => node.stop('all')))
+    await Promise.all(this.#ending.values())
+  }
+
   async #launch(brokerId: number): Promise<void> {
+    this.#demandOpen(`start broker ${brokerId}`)
+    const starting = this.#startNode(brokerId)
+    this.#starting.add(starting)
+    await starting.finally(() => this.#starting.delete(starting))
+  }
+
+  async #startNode(brokerId: number): Promise<void> {
     await this.#ending.get(brokerId)
     const options = this.#nextOptions.get(brokerId) ?? this.#optionsOf(brokerId)
     const early: Error[] = []
@@ -434,6 +432,11 @@ export class Cluster implements AsyncDisposable {
     const node = this.#running(brokerId)
     this.#nodes.delete(brokerId)
     return node
+  }
+
+  #demandOpen(action: string): void {
+    if (this.#closed === undefined) return
+    throw new ConfigError(`cannot ${action}: the cluster was closed; start a new cluster`)
   }
 
   #running(brokerId: number): NodeHandle {

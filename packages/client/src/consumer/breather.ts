@@ -22,6 +22,11 @@ export class Breather {
     this.#lookedAtMs = this.#startedAtMs
   }
 
+  /** Whether the last step read the clock: true after each slow step, and about once per ms. */
+  get hasReadClock(): boolean {
+    return this.#steps === 0
+  }
+
   /** Counts a step. Whether it is time to await `breathe`. */
   isDue(): boolean {
     this.#steps += 1

@@ -40,6 +40,9 @@ export interface SignalOptions {
 /** How long `close` takes at most when it is not told, in ms. */
 const closeTimeoutMs = 10_000
 
+/** Names a method for this package only. */
+export const closeWithoutCaller = Symbol('closeWithoutCaller')
+
 /**
  * Consumes by `run`, or by iteration over `messages`, `batches` or `partitions`; one of them at a
  * time. It connects and joins its group when the first of them is called. What was done is
@@ -104,6 +107,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * after which it cannot go on. Being joined is not waited for: see `joined`.
    */
   async run(options: RunOptions<K, V>): Promise<void> {
+    if (this.#engine?.handlers.hasCalledStop === true && !this.#isClosed) {
+      await this.#stopFor(closeTimeoutMs, { abandonsCaller: true })
+    }
     const engine = this.#begin()
     const abort = new AbortController()
     const onAbort = (): void => abort.abort()
@@ -114,6 +120,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         core: engine.core,
         options: this.#options,
         delivery,
+        handlers: engine.handlers,
         events: this.#events,
         recordErrors: this.#recordErrors,
       }
@@ -134,6 +141,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       this.#isConsuming = false
     }
     if (signal?.aborted === true) await this.stop()
+    await this.#finishStopOfHandler(engine)
     if (engine.failure !== undefined) throw engine.failure
   }
 
@@ -243,25 +251,31 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Ends `run` and iterations once handlers at work have ended, commits what they did, and leaves
-   * the group. It may be run again afterwards. A handler that awaits it waits for itself.
+   * the group. It may be run again afterwards.
+   *
+   * Called from a handler, it resolves once the other handlers have ended and their work is
+   * committed. The rest follows when that handler ends: its message is committed unless it throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
-    const engine = this.#engine
-    if (engine === undefined) return
-    // Of several callers, the one with the least time decides.
-    using _limit = this.#patience.limit(this.#core.env.clock, timeoutMs)
-    this.#stopped ??= this.#stop(engine)
-    await this.#stopped
+    await this.#stopFor(timeoutMs, {})
   }
 
   /**
    * As `stop`, and closes its connections. May be called again and again; after `timeoutMs` it does
    * not wait any more, neither for handlers nor for brokers.
    */
-  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#isClosed = true
-    await this.stop(options)
-    await this.#dispose()
+    await this.#stopFor(timeoutMs, { afterwards: this.#dispose })
+  }
+
+  /**
+   * As `close`, but complete when it resolves even if a handler calls it. That handler's message is
+   * not committed.
+   */
+  async [closeWithoutCaller](timeoutMs: number): Promise<void> {
+    this.#isClosed = true
+    await this.#stopFor(timeoutMs, { afterwards: this.#dispose, abandonsCaller: true })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -277,6 +291,43 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #onCoreClosed = (): void => {
     this.#isClosed = true
     void this.stop({ timeoutMs: 0 })
+  }
+
+  /** Resolves when the consumer has stopped, or earlier for a handler that it has to wait for. */
+  async #stopFor(
+    timeoutMs: number,
+    how: { readonly afterwards?: () => Promise<void>; readonly abandonsCaller?: boolean },
+  ): Promise<void> {
+    const engine = this.#engine
+    const callers = engine?.handlers.noteStopCallers() ?? []
+    const stopped = this.#stopWithin(timeoutMs).then(how.afterwards)
+    if (engine === undefined || callers.length === 0) return stopped
+    await Promise.race([stopped, engine.stopOthers(callers, closeTimeoutMs)])
+    let isAwaitedByCaller = false
+    for (const { partition, willReturn } of callers) {
+      if (how.abandonsCaller === true || !willReturn) engine.handlers.abandon(partition)
+      else if (partition.isBusy) isAwaitedByCaller = true
+    }
+    if (!isAwaitedByCaller) await stopped
+  }
+
+  async #stopWithin(timeoutMs: number): Promise<void> {
+    const engine = this.#engine
+    if (engine === undefined) return
+    // Of several callers, the one with the least time decides.
+    using _limit = this.#patience.limit(this.#core.env.clock, timeoutMs)
+    if (this.#stopped === undefined) {
+      // Set first: stopping aborts the handlers' signals, whose listeners may call `stop` again.
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.#stopped = promise
+      resolve(this.#stop(engine))
+    }
+    await this.#stopped
+  }
+
+  /** A handler could not await the whole stop, so `run` or its loop does. */
+  async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
+    if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()
   }
 
   async #stop(engine: Engine<K, V>): Promise<void> {
@@ -332,6 +383,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return new RecordStream<T>(sourceOf(engine), {
       clock: this.#core.env.clock,
       recordErrors: this.#recordErrors,
+      handlers: engine.handlers,
+      beforeReturn: () => this.#finishStopOfHandler(engine),
       stopSignal: engine.stopping.signal,
       failure: () => engine.failure,
       signal,

@@ -9,6 +9,7 @@ import type { FetchPartition } from '../fetching/fetch-partition.ts'
 import type { Owning } from '../membership/effects.ts'
 import type { MetadataChange } from '../metadata/watch.ts'
 import { retrying } from '../network/retry.ts'
+import { within } from '../network/within.ts'
 import { Assignment } from './assignment.ts'
 import { AutoCommit } from './auto-commit.ts'
 import type { OffsetToCommit } from './commit-request.ts'
@@ -22,10 +23,17 @@ import { Milestones } from './milestones.ts'
 import type { OwnedPartition, Owner } from './owned-partition.ts'
 import type { Patience } from './patience.ts'
 import { Reports } from './reports.ts'
+import { type Caller, RunningHandlers } from './running-handlers.ts'
 import { Bookmarks, standaloneChange } from './standalone.ts'
 import { applySeek, type SeekTarget, StartOffsets } from './start-offsets.ts'
 import { TopicSubscription } from './subscription.ts'
 import type { Wishes } from './wishes.ts'
+
+/**
+ * How long a handler that has called `stop` gets to return before it is assumed to be awaiting that
+ * call, in ms.
+ */
+const callerGraceMs = 100
 
 export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly core: ClientCore
@@ -36,6 +44,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly group: Group | undefined
   /** Aborts when consumption ends, for whatever reason. */
   readonly stopping = new AbortController()
+  readonly handlers = new RunningHandlers()
   readonly milestones = new Milestones()
   /** Told when it cannot go on. */
   onFailed: (() => void) | undefined
@@ -165,7 +174,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     const onAbort = (): void => aborted.resolve()
     signal.addEventListener('abort', onAbort, { once: true })
     if (signal.aborted) onAbort()
-    const idle = Promise.all(partitions.map(each => each.whenIdle()))
+    const idle = Promise.all(partitions.map(each => this.handlers.whenDone(each)))
     // What is done already is committed even if a handler takes all the time there is.
     const early = this.#mayCommit ? this.#autoCommit?.flush(partitions) : undefined
     await Promise.race([Promise.all([idle, early]), aborted.promise])
@@ -175,6 +184,23 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     signal.removeEventListener('abort', onAbort)
     await this.group?.leave(patience.all)
     await this.#dispose()
+  }
+
+  /**
+   * The part of `stop` that handlers which call it can wait for: the other handlers return, and
+   * finished messages are committed, for at most `commitMs`. Never rejects.
+   */
+  async stopOthers(callers: readonly Caller[], commitMs: number): Promise<void> {
+    const { clock } = this.core.env
+    const { signal } = this.#scope
+    const partitions = [...this.owned.values()]
+    const returned = Promise.all(callers.map(({ partition }) => partition.whenIdle()))
+    const grace = within(returned, clock, callerGraceMs, 'the calling handler', { signal })
+    const others = partitions.map(each => this.handlers.whenDoneOrStopping(each))
+    await Promise.allSettled([grace, ...others])
+    if (signal.aborted || !this.#mayCommit || this.#autoCommit === undefined) return
+    const flushed = this.#autoCommit.flush(partitions)
+    await Promise.allSettled([within(flushed, clock, commitMs, 'committing', { signal })])
   }
 
   // What the group says.

@@ -9,6 +9,7 @@ import { KafkaError } from '../errors.ts'
 import type { GroupError } from '../membership/actions.ts'
 import type { MembershipEffect, Owning } from '../membership/effects.ts'
 import { Membership } from '../membership/membership.ts'
+import { unlessAborted } from '../network/within.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import { GroupRequests } from './group-requests.ts'
 import { assignGroup, countTopics, type Ownership, subscriptionFor } from './leader.ts'
@@ -255,7 +256,9 @@ export class Group {
         const message = `the group chose ${protocolName}, which this member does not have`
         throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
       }
-      const assigned = await assignGroup(this.#core, assignor, members, signal)
+      // A custom assignor may itself be waiting for the consumer to close.
+      const assigning = assignGroup(this.#core, assignor, members, signal)
+      const assigned = await unlessAborted(assigning, signal)
       this.#overseer.oversee(assigned.partitionCounts)
       this.#input(() => this.membership.assigned(token, assigned.assignments))
       if (assigned.isHalfway) this.#spawn('second half', end => this.#expectAnother(end))

@@ -9,6 +9,7 @@ import { PartitionStream, type Source } from './streams.ts'
 
 /** The source of `Consumer.partitions`. */
 export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
+  readonly partition = undefined
   readonly #engine: Engine<K, V>
   readonly #recordErrors: RecordErrors
   readonly #clock: Clock
@@ -40,6 +41,7 @@ export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
       const stream = new PartitionStream(this.#engine.delivery, partition, {
         clock: this.#clock,
         recordErrors: this.#recordErrors,
+        handlers: this.#engine.handlers,
         // It is taken away, or everything ends.
         stopSignal: partition.abort.signal,
         failure: () => this.#engine.failure,

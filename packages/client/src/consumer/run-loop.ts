@@ -3,6 +3,7 @@
 
 import { backoffMs } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
+import type { TrackedTask } from '../default-env.ts'
 import type { ProcessEvent } from '../diagnostics.ts'
 import { KafkaError } from '../errors.ts'
 import { Breather } from './breather.ts'
@@ -13,6 +14,7 @@ import { Batch, type Message } from './message.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed } from './record-failure.ts'
+import type { RunningHandlers } from './running-handlers.ts'
 
 /** What a handler gets besides its message. */
 export interface HandlerContext {
@@ -45,8 +47,15 @@ interface RunLoopDependencies<K, V> {
   readonly core: ClientCore
   readonly options: ResolvedConsumerOptions<K, V>
   readonly delivery: Delivery<K, V>
+  readonly handlers: RunningHandlers
   readonly events: EventHub
   readonly recordErrors: RecordErrors
+}
+
+/** One of the `concurrency` loops that call the handler. */
+interface Worker<K, V> {
+  readonly task: TrackedTask
+  partition: OwnedPartition<K, V> | undefined
 }
 
 export class RunLoop<K, V> {
@@ -79,16 +88,31 @@ export class RunLoop<K, V> {
   }
 
   async #work(): Promise<void> {
+    const { handlers } = this.#deps
+    const worker: Worker<K, V> = {
+      task: handlers.add({ partition: () => worker.partition, willReturn: () => true }),
+      partition: undefined,
+    }
+    try {
+      await worker.task.run(() => this.#takeTurns(worker))
+    } finally {
+      handlers.remove(worker.task)
+    }
+  }
+
+  async #takeTurns(worker: Worker<K, V>): Promise<void> {
     const { delivery } = this.#deps
     while (!this.#signal.aborted) {
       const partition = delivery.claim()
+      worker.partition = partition
       if (partition === undefined) {
         await delivery.whenReady(this.#signal)
         this.#breather.rested()
         continue
       }
+      worker.task.enter()
       try {
-        if (this.#run.eachMessage !== undefined) await this.#messages(partition)
+        if (this.#run.eachMessage !== undefined) await this.#messages(partition, worker.task)
         else await this.#batches(partition)
       } finally {
         delivery.release(partition)
@@ -97,7 +121,7 @@ export class RunLoop<K, V> {
   }
 
   /** The hot path: nothing is awaited that is not a promise, nothing made per message. */
-  async #messages(partition: OwnedPartition<K, V>): Promise<void> {
+  async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
     const breather = this.#breather
     const context: HandlerContext = { signal: partition.abort.signal }
@@ -120,6 +144,9 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (breather.isDue()) await breather.breathe()
+      // A timer that a finished handler has left behind must not pass for the next handler. Doing
+      // this for each message would cost throughput.
+      if (breather.hasReadClock) task.enter()
     }
   }
 

@@ -2,6 +2,7 @@
 // the one before is done, and is the back-pressure; nothing is read ahead of it but bytes.
 
 import type { Clock } from '@klamm/base/env'
+import type { TrackedTask } from '../default-env.ts'
 import { abortedError } from '../errors.ts'
 import { Breather } from './breather.ts'
 import type { Delivery } from './delivery.ts'
@@ -9,9 +10,12 @@ import { Batch, type Message } from './message.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed, type RecordFailure } from './record-failure.ts'
+import type { HandledPartition, RunningHandlers } from './running-handlers.ts'
 
 /** Where a stream takes from. */
 export interface Source<T> {
+  /** The partition of the item that was taken last. */
+  readonly partition: HandledPartition | undefined
   /** The next item; undefined when there is none now. May throw RecordFailed. */
   take(): T | undefined
   /** What was taken last is done. */
@@ -27,6 +31,7 @@ export interface Source<T> {
 interface StreamOptions {
   readonly clock: Clock
   readonly recordErrors: RecordErrors
+  readonly handlers: RunningHandlers
   /** Ends the stream; `failure` says whether by an error. */
   readonly stopSignal: AbortSignal
   readonly failure: () => unknown
@@ -35,6 +40,8 @@ interface StreamOptions {
   /** It ends by an error that is not the caller's doing. */
   readonly onFatal: (error: unknown) => void
   readonly onEnd: () => void
+  /** The loop over the stream ends only when this has resolved. */
+  readonly beforeReturn?: () => Promise<void>
 }
 
 export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
@@ -42,14 +49,21 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   readonly #options: StreamOptions
   readonly #breather: Breather
   readonly #abort = new AbortController()
+  readonly #task: TrackedTask
   /** Set while an item is being waited for: what is asked for next waits behind it. */
   #waiting: Promise<IteratorResult<T, undefined>> | undefined
   #isEnded = false
+  #isInLoop = false
+  #hasEntered = false
 
   constructor(source: Source<T>, options: StreamOptions) {
     this.#source = source
     this.#options = options
     this.#breather = new Breather(options.clock)
+    this.#task = options.handlers.add({
+      partition: () => source.partition,
+      willReturn: () => this.#isInLoop,
+    })
     for (const signal of [options.stopSignal, options.signal]) {
       if (signal?.aborted === true) this.#abort.abort()
       else signal?.addEventListener('abort', this.#onAbort)
@@ -57,6 +71,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   [Symbol.asyncIterator](): this {
+    this.#isInLoop = true
     return this
   }
 
@@ -68,10 +83,14 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
+    // As in the run loop: timers of a finished loop body must not pass for the next one.
+    if (this.#breather.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#breather.isDue()) {
       try {
         const value = this.#source.take()
-        if (value !== undefined) return Promise.resolve({ done: false, value })
+        // V8 resolves a promise faster with a literal, whose shape it knows.
+        if (value !== undefined && this.#hasEntered) return Promise.resolve({ done: false, value })
+        if (value !== undefined) return Promise.resolve(this.#entering(value))
       } catch (error) {
         return this.#wait(error)
       }
@@ -80,10 +99,11 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /** Ends it: the last item counts as not done, unless it was committed. */
-  return(): Promise<IteratorResult<T, undefined>> {
+  async return(): Promise<IteratorResult<T, undefined>> {
     if (!this.#isEnded) this.#source.abandon()
     this.#end()
-    return Promise.resolve({ done: true, value: undefined })
+    await this.#options.beforeReturn?.()
+    return { done: true, value: undefined }
   }
 
   /** As `return`, from outside: whoever waits for an item is told that there is none. */
@@ -92,7 +112,33 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     if (this.#waiting === undefined) void this.return()
   }
 
+  #enterAgain(): void {
+    if (this.#hasEntered && !this.#isEnded) this.#task.enter()
+  }
+
+  /**
+   * A result whose reader, the loop body, becomes this stream's task. Doing that in the first
+   * `next` would also capture the code that started the loop without awaiting it.
+   */
+  #entering(value: T): IteratorYieldResult<T> {
+    const read = (): T => {
+      if (!this.#hasEntered && !this.#isEnded) this.#task.enter()
+      this.#hasEntered = true
+      return value
+    }
+    return {
+      done: false,
+      get value() {
+        return read()
+      },
+      set value(replacement) {
+        value = replacement
+      },
+    }
+  }
+
   #wait(error: unknown): Promise<IteratorResult<T, undefined>> {
+    this.#enterAgain()
     const waiting = this.#next(error).finally(() => {
       this.#waiting = undefined
     })
@@ -111,7 +157,8 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         try {
           error = undefined
           const value = this.#source.take()
-          if (value !== undefined) return { done: false, value }
+          if (value !== undefined && this.#hasEntered) return { done: false, value }
+          if (value !== undefined) return this.#entering(value)
         } catch (caught) {
           error = caught
           continue
@@ -128,12 +175,15 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         throw fatal
       }
     }
-    return this.#last()
+    const last = this.#last()
+    await this.#options.beforeReturn?.()
+    return last
   }
 
   async #passOver(error: unknown): Promise<void> {
     if (!(error instanceof RecordFailed)) throw error
-    await this.#options.recordErrors.handle(error.failure, this.#abort.signal)
+    const { recordErrors } = this.#options
+    await this.#task.run(() => recordErrors.handle(error.failure, this.#abort.signal))
     this.#source.skip(error.failure)
   }
 
@@ -151,6 +201,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   #end(): void {
     if (this.#isEnded) return
     this.#isEnded = true
+    this.#options.handlers.remove(this.#task)
     this.#onAbort()
     this.#options.onEnd()
   }
@@ -185,6 +236,10 @@ export class SharedSource<K, V, T> implements Source<T> {
     this.#delivery = delivery
     this.#read = read
     this.#done = done
+  }
+
+  get partition(): HandledPartition | undefined {
+    return this.#partition
   }
 
   take(): T | undefined {
@@ -255,6 +310,10 @@ export class PartitionSource<K, V> implements Source<Message<K, V>> {
     this.#delivery = delivery
     this.#partition = partition
     partition.onReady = () => this.#wake?.()
+  }
+
+  get partition(): HandledPartition {
+    return this.#partition
   }
 
   take(): Message<K, V> | undefined {

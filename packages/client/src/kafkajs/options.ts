@@ -2,6 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
+import { type ClientOwner, type Closing, demandOpenOwner, ownedClient } from '../client-owner.ts'
 import { type ClientCore, openCore } from '../core.ts'
 import { socketsBy } from '../default-env.ts'
 import type { ClientEnv } from '../env.ts'
@@ -63,6 +64,8 @@ export interface ClientSettings {
   readonly metadataMaxAge?: number | undefined
   readonly logger: Logger
   readonly observer: RequestObserver
+  /** How an embedded cluster closes the client, if the `socketFactory` is that cluster's. */
+  readonly closing?: Closing
 }
 
 /** Throws KafkaJSNonRetriableError for options that this entry does not have. */
@@ -83,7 +86,7 @@ export function brokersOf({ brokers }: KafkaConfig): readonly string[] | Promise
 export function openClient(
   { config }: Shared,
   brokers: readonly string[],
-  { retry, metadataMaxAge, logger, observer }: ClientSettings,
+  { retry, metadataMaxAge, logger, observer, closing }: ClientSettings,
 ): ClientCore {
   const { clientId = 'kafkajs', enforceRequestTimeout = true } = config
   const { initialRetryTime: initialMs = 300, maxRetryTime = 30_000 } = retry
@@ -98,8 +101,12 @@ export function openClient(
     ...networkOf(config),
     ...(config.sasl && { sasl: ourSasl(config.sasl, brokers[0] ?? '', logger) }),
   }
+  const { clientOwner } = (config.socketFactory ?? {}) as { readonly clientOwner?: ClientOwner }
   try {
-    return openCore(options, observer)
+    demandOpenOwner(clientOwner)
+    const core = openCore(options, observer)
+    clientOwner?.adopt(ownedClient(core, closing))
+    return core
   } catch (error) {
     throw asKafkaJsError(error)
   }

@@ -17,7 +17,7 @@ import { Events, type RemoveInstrumentationEventListener } from '../events.ts'
 import type { Logger } from '../logger.ts'
 import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
-import { type RetryOptions, retried, waitsOf } from '../retries.ts'
+import { foreverMs, type RetryOptions, retried, waitsOf } from '../retries.ts'
 import { asKafkaJsError, translated } from '../translation.ts'
 import { assignorOf, PartitionAssigners } from './assigners.ts'
 import { clusterOn } from './cluster.ts'
@@ -62,7 +62,8 @@ export class Consumer {
   #subscriptions: Subscription[] = []
   #core: ClientCore | undefined
   #session: Session | undefined
-  #stopped: Promise<void> | undefined
+  /** The session that was stopped last, which may still be waiting for handlers. */
+  #stopped: Session | undefined
 
   constructor(shared: Shared, config: ConsumerConfig) {
     const { groupId, heartbeatInterval = 3_000, sessionTimeout = 30_000 } = config
@@ -136,6 +137,8 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run needs eachMessage or eachBatch')
     }
+    // The group cannot rebalance while the last session waits for the handler that calls this.
+    this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
     // Nothing is awaited that need not be: programs seek right after they have called this.
     const opened = this.#open()
     const core = opened instanceof Promise ? await opened : opened
@@ -146,15 +149,18 @@ export class Consumer {
     await this.#begin(core, config).start()
   }
 
-  /** Waits for handlers at work, commits, and leaves the group. It may be run again. */
+  /**
+   * Waits for handlers at work, commits, and leaves the group. It may be run again. A handler may
+   * await this and `disconnect`.
+   */
   async stop(): Promise<void> {
     const session = this.#session
     if (session !== undefined) {
       this.#session = undefined
       this.#core = undefined
-      this.#stopped = translated(() => session.stop())
+      this.#stopped = session
     }
-    await this.#stopped
+    await translated(async () => this.#stopped?.stop())
   }
 
   async describeGroup(): Promise<GroupDescription> {
@@ -230,7 +236,12 @@ export class Consumer {
     const { metadataMaxAge } = this.#config
     const { clock } = this.#shared
     const observer = fetchObserver(this.#network, this.#events, () => clock.wallMs())
-    const settings = { retry: this.#retry, metadataMaxAge, logger: this.#logger, observer }
+    const close = async (timeoutMs: number): Promise<void> => {
+      const session = this.#session ?? this.#stopped
+      await Promise.all([session?.stopWithoutCaller(timeoutMs), this.disconnect()])
+    }
+    const closing = { isConsumer: true, close }
+    const settings = { retry: this.#retry, metadataMaxAge, logger: this.#logger, observer, closing }
     this.#core ??= openClient(this.#shared, brokers, settings)
     return this.#core
   }

@@ -1,7 +1,7 @@
 // One `run` of a KafkaJS consumer: a consumer of ours at work until it is stopped or crashes for
 // good, begun again after crashes that pass.
 
-import { Consumer as OurConsumer } from '../../consumer/consumer.ts'
+import { closeWithoutCaller, Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
@@ -39,6 +39,7 @@ export class Session {
   readonly progress: Progress
   readonly #options: SessionOptions
   #isStopped = false
+  #hasReportedStop = false
   /** Resolves when no handler is at work; what follows a crash may stop the consumer itself. */
   #idle: Promise<void> = Promise.resolve()
 
@@ -61,15 +62,26 @@ export class Session {
     await Promise.race([this.consumer.joined().catch(() => {}), over])
   }
 
-  /** Waits for handlers at work, commits, leaves the group, and closes the connections. */
+  /**
+   * Waits for handlers at work, commits, leaves the group, and closes the connections. Resolves
+   * earlier for a handler that calls it, as the `close` of our consumer does.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true
     const closed = this.consumer.close({ timeoutMs: foreverMs })
-    // Handlers have all the time they take, as with KafkaJS; after them brokers have not.
-    await this.#idle
-    await this.consumer.close()
+    // Handlers have all the time they take, as with KafkaJS; after them brokers have not. A failure
+    // is reported by `closed`.
+    this.#idle.then(() => this.consumer.close()).catch(() => {})
     await closed
+    if (this.#hasReportedStop) return
+    this.#hasReportedStop = true
     this.#options.events.emit('consumer.stop', null)
+  }
+
+  /** Stops within `timeoutMs`, without waiting for a handler that calls it. */
+  async stopWithoutCaller(timeoutMs: number): Promise<void> {
+    this.#isStopped = true
+    await this.consumer[closeWithoutCaller](timeoutMs)
   }
 
   async #consume(): Promise<void> {

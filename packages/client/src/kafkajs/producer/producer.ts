@@ -193,8 +193,9 @@ export class Producer implements Sender {
       metadataMaxAge,
       logger: this.#logger,
       observer: this.#network,
+      closing: { close: timeoutMs => producer.close({ timeoutMs }) },
     })
-    const producer = new OurProducer(core, {
+    const producer: OurProducer = new OurProducer(core, {
       idempotent,
       partitioner: ownPartitioner(createPartitioner),
       maxInFlight: Math.min(maxInFlightRequests || maxInFlight, maxInFlight),

@@ -1,0 +1,40 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { trackedTask } from './tracked-task.ts'
+
+test.each([[[]], [['--no-async-context-frame']]])(
+  'a task is current in what it awaits and nowhere else, with flags %j',
+  async flags => {
+    const program = `
+      import { executionAsyncResource } from 'node:async_hooks'
+      import { setImmediate } from 'node:timers/promises'
+      import { trackedTask } from ${JSON.stringify(new URL('./tracked-task.ts', import.meta.url))}
+      const tasks = [trackedTask(), trackedTask()]
+      const current = () => tasks.map(task => task.isCurrent)
+      const work = async () => {
+        await setImmediate()
+        return current()
+      }
+      const running = tasks.map(task => task.run(async () => await work()))
+      const seen = [current(), ...(await Promise.all(running)), current()]
+      // Promises are async resources only while promise hooks slow them down.
+      console.log(JSON.stringify([seen, executionAsyncResource() instanceof Promise]))`
+    const args = [...flags, '--input-type=module', '--eval', program]
+    const { stdout } = await promisify(execFile)(process.execPath, args)
+    const outside = [false, false]
+    expect(JSON.parse(stdout)).toEqual([[outside, [true, false], [false, true], outside], false])
+  },
+)
+
+test('tasks nest, and entering again disowns earlier promises', async () => {
+  const [outer, inner] = [trackedTask(), trackedTask()]
+  await outer.run(() =>
+    inner.run(async () => {
+      const earlier = Promise.resolve().then(() => [outer.isCurrent, inner.isCurrent])
+      inner.enter()
+      expect(await earlier).toEqual([true, false])
+      expect([outer.isCurrent, inner.isCurrent]).toEqual([true, true])
+    }),
+  )
+})

@@ -1,0 +1,97 @@
+// Answers whether the running code was called by a given asynchronous task, also after awaits. An
+// object needs that to keep a callback from waiting for itself.
+
+import { AsyncLocalStorage } from 'node:async_hooks'
+
+export interface TrackedTask {
+  /** Runs `work` as this task, without affecting the context of the caller. */
+  run<T>(work: () => Promise<T>): Promise<T>
+  /**
+   * Makes the rest of the running async function part of this task, and disowns timers and promises
+   * that the task created earlier. Costs about as much as two awaits.
+   */
+  enter(): void
+  readonly isCurrent: boolean
+  /** Nothing belongs to the task until the next `run` or `enter`. */
+  end(): void
+}
+
+interface Mark {
+  isLive: boolean
+}
+
+/** Tasks nest, so a context has several marks. */
+type Marks = AsyncLocalStorage<readonly Mark[]>
+
+/** Before Node.js 24, AsyncLocalStorage turns on hooks that slow every promise of the process. */
+const usesPromiseHooks = '_enable' in AsyncLocalStorage.prototype
+
+let sharedMarks: Marks | undefined
+
+export function trackedTask(): TrackedTask {
+  if (usesPromiseHooks) return new TaskOnStack()
+  sharedMarks ??= new AsyncLocalStorage()
+  return new TaskInContext(sharedMarks)
+}
+
+class TaskInContext implements TrackedTask {
+  readonly #marks: Marks
+  #mark: Mark = { isLive: false }
+
+  constructor(marks: Marks) {
+    this.#marks = marks
+  }
+
+  run<T>(work: () => Promise<T>): Promise<T> {
+    return this.#marks.run(this.#renewed(), work)
+  }
+
+  enter(): void {
+    this.#marks.enterWith(this.#renewed())
+  }
+
+  get isCurrent(): boolean {
+    return this.#mark.isLive && (this.#marks.getStore()?.includes(this.#mark) ?? false)
+  }
+
+  end(): void {
+    this.#mark.isLive = false
+  }
+
+  #renewed(): readonly Mark[] {
+    this.end()
+    this.#mark = { isLive: true }
+    return [...(this.#marks.getStore() ?? []).filter(({ isLive }) => isLive), this.#mark]
+  }
+}
+
+/** How many frames may lie between the task and the code that asks. */
+const maxFrames = 200
+
+let lastTaskId = 0
+
+/**
+ * Finds the task in V8's async stack trace, which costs nothing until it is asked for. It follows
+ * awaits from `run`, but not timers or events, and `enter` has no effect.
+ */
+class TaskOnStack implements TrackedTask {
+  readonly #name = `klammTask${++lastTaskId}$`
+
+  run<T>(work: () => Promise<T>): Promise<T> {
+    const frame = async (): Promise<T> => await work()
+    return Object.defineProperty(frame, 'name', { value: this.#name })()
+  }
+
+  enter(): void {}
+
+  get isCurrent(): boolean {
+    const { stackTraceLimit } = Error
+    // Reflect.set does not throw under --frozen-intrinsics.
+    Reflect.set(Error, 'stackTraceLimit', maxFrames)
+    const { stack } = new Error()
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+    return `${stack}`.includes(this.#name)
+  }
+
+  end(): void {}
+}

@@ -1,0 +1,37 @@
+// The owner of clients, such as an embedded cluster, closes those that are still open when it
+// closes itself.
+
+import type { ClientCore } from './core.ts'
+import { KafkaError } from './errors.ts'
+
+/** A producer, consumer or admin as its owner sees it. */
+export interface OwnedClient {
+  /** Consumers are closed first, because their handlers may use the other clients. */
+  readonly isConsumer: boolean
+  /** Aborts when the client has been closed, by its owner or by the program. */
+  readonly closed: AbortSignal
+  /** Closes it gracefully. May be called again, also by one of its handlers. */
+  close(timeoutMs: number): Promise<void>
+  /** Closes its connections immediately. */
+  destroy(): Promise<void>
+}
+
+export interface ClientOwner {
+  readonly isClosed: boolean
+  adopt(client: OwnedClient): void
+}
+
+/** Throws ERR_CLOSED. */
+export function demandOpenOwner(owner: ClientOwner | undefined): void {
+  if (owner?.isClosed !== true) return
+  const message = 'cannot create a client: its cluster was closed; start a new cluster'
+  throw new KafkaError('ERR_CLOSED', message, { fatal: true })
+}
+
+/** How the client on a core closes gracefully; by default it only closes its connections. */
+export type Closing = Partial<Pick<OwnedClient, 'isConsumer' | 'close'>>
+
+export function ownedClient(core: ClientCore, closing: Closing = {}): OwnedClient {
+  const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
+  return { isConsumer: false, closed: core.scope.signal, close: destroy, destroy, ...closing }
+}

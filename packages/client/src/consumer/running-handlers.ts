@@ -1,0 +1,87 @@
+// The handlers and loop bodies that a consumer is running, so that `stop` can tell when one of them
+// is its caller: waiting for that handler would be a deadlock.
+
+import { type TrackedTask, trackedTask } from '../default-env.ts'
+
+/** A partition as far as waiting for its handler is concerned. */
+export interface HandledPartition {
+  readonly key: string
+  readonly isBusy: boolean
+  whenIdle(): Promise<void>
+}
+
+/** A worker of `run`, or an iterator. */
+export interface Handler {
+  /** The partition whose message it is handling. */
+  partition(): HandledPartition | undefined
+  /** False for an iterator that is driven by hand: its last item may never be finished. */
+  willReturn(): boolean
+}
+
+/** A handler that is calling into the consumer. */
+export interface Caller {
+  readonly partition: HandledPartition
+  readonly willReturn: boolean
+}
+
+class Wait {
+  readonly calledStop = Promise.withResolvers<void>()
+  readonly abandoned = Promise.withResolvers<void>()
+}
+
+export class RunningHandlers {
+  readonly #handlers = new Map<TrackedTask, Handler>()
+  /** By key, because a handler also holds up its partition when that is lost and reassigned. */
+  readonly #waits = new Map<string, Wait>()
+  #hasCalledStop = false
+
+  /** Whether a handler has stopped the consumer, which then finishes stopping in the background. */
+  get hasCalledStop(): boolean {
+    return this.#hasCalledStop
+  }
+
+  add(handler: Handler): TrackedTask {
+    const task = trackedTask()
+    this.#handlers.set(task, handler)
+    return task
+  }
+
+  remove(task: TrackedTask): void {
+    task.end()
+    this.#handlers.delete(task)
+  }
+
+  /** Records and returns the handlers that the running code belongs to; loops can be nested. */
+  noteStopCallers(): Caller[] {
+    const callers: Caller[] = []
+    for (const [task, handler] of this.#handlers) {
+      const partition = handler.partition()
+      if (partition?.isBusy !== true || !task.isCurrent) continue
+      callers.push({ partition, willReturn: handler.willReturn() })
+      this.#waitFor(partition).calledStop.resolve()
+      this.#hasCalledStop = true
+    }
+    return callers
+  }
+
+  /** The consumer stops without this handler; its message is not committed. */
+  abandon(partition: HandledPartition): void {
+    this.#waitFor(partition).abandoned.resolve()
+  }
+
+  /** Resolves when the partition's handler has returned or was abandoned. */
+  whenDone(partition: HandledPartition): Promise<void> {
+    return Promise.race([partition.whenIdle(), this.#waitFor(partition).abandoned.promise])
+  }
+
+  /** Resolves when the partition's handler has returned or has called `stop` itself. */
+  whenDoneOrStopping(partition: HandledPartition): Promise<void> {
+    return Promise.race([partition.whenIdle(), this.#waitFor(partition).calledStop.promise])
+  }
+
+  #waitFor({ key }: HandledPartition): Wait {
+    const wait = this.#waits.get(key) ?? new Wait()
+    this.#waits.set(key, wait)
+    return wait
+  }
+}

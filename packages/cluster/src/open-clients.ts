@@ -1,0 +1,49 @@
+// The clients that a cluster has handed out and that are still open. The cluster closes them before
+// it stops its brokers, so that they can commit offsets, leave groups and flush records.
+
+import type { Clock } from '@klamm/base/env'
+import type { ClientOwner, OwnedClient } from '@klamm/client'
+
+export class OpenClients implements ClientOwner {
+  readonly #clock: Clock
+  readonly #clients = new Set<OwnedClient>()
+  #isClosed = false
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** False while consumers are closing: their handlers may still create clients. */
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  adopt(client: OwnedClient): void {
+    if (client.closed.aborted) return
+    this.#clients.add(client)
+    client.closed.addEventListener('abort', () => this.#clients.delete(client), { once: true })
+  }
+
+  /**
+   * Closes the consumers, then all other clients, and gives each step `timeoutMs`. Every call
+   * reaches the consumers synchronously, so that they recognize a handler as the caller. Never
+   * rejects.
+   */
+  async close(timeoutMs: number): Promise<void> {
+    const consumers = [...this.#clients].filter(({ isConsumer }) => isConsumer)
+    await this.#closeAll(consumers, timeoutMs)
+    this.#isClosed = true
+    await this.#closeAll([...this.#clients], timeoutMs)
+  }
+
+  async #closeAll(clients: readonly OwnedClient[], timeoutMs: number): Promise<void> {
+    if (clients.length === 0) return
+    const closed = Promise.allSettled(clients.map(client => client.close(timeoutMs)))
+    // The program may already be closing a client with a longer timeout.
+    const late = Promise.withResolvers<void>()
+    const timer = this.#clock.setTimer(timeoutMs, late.resolve)
+    await Promise.race([closed, late.promise])
+    timer.cancel()
+    await Promise.allSettled(clients.map(client => client.destroy()))
+  }
+}

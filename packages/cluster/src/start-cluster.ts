@@ -1,0 +1,46 @@
+// Builds a cluster from its spec: the launcher for its mode, its members, and its supervisor.
+
+import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
+import { Cluster } from './cluster.ts'
+import type { Launcher } from './launcher.ts'
+import { Members } from './members.ts'
+import { type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
+
+/**
+ * Starts a cluster. Resolves when every broker listens; `ready` tells when they serve. Rejects with
+ * ConfigError when the operator can mend the reason: a port in use, a directory of another cluster.
+ */
+export function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
+  return startWith(newLauncher, spec)
+}
+
+/** The same for whoever launches the brokers himself. The launcher is closed with the cluster. */
+export async function startWith(
+  openLauncher: (mode: ClusterMode) => Promise<Launcher>,
+  spec: ClusterSpec,
+): Promise<Cluster> {
+  const checked = checkSpec(spec)
+  await using stack = new AsyncDisposableStack()
+  const launcher = stack.use(await openLauncher(checked.mode))
+  const { supervise, logLevel } = checked
+  const supervision = { clock: nodeClock, random: systemRandom() }
+  const cluster = new Cluster(
+    launcher,
+    await Members.open(checked, stack),
+    supervise ? { ...supervision, log: createLogger({ level: logLevel }) } : undefined,
+  )
+  cluster.own(stack.move())
+  await using unlessStarted = new AsyncDisposableStack()
+  unlessStarted.use(cluster)
+  if (checked.metricsPort !== undefined) await cluster.serveMetrics(checked.metricsPort)
+  await cluster.start()
+  unlessStarted.move()
+  return cluster
+}
+
+/** Only what the mode needs is loaded: without brokers in this thread, nothing of a broker. */
+async function newLauncher(mode: ClusterMode): Promise<Launcher> {
+  if (mode === 'worker') return new (await import('./launch-worker.ts')).WorkerLauncher()
+  if (mode === 'process') return (await import('./launch-process.ts')).ProcessLauncher.open()
+  return new (await import('./launch-inline.ts')).InlineLauncher()
+}
