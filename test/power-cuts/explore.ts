@@ -125,7 +125,7 @@ function happen(
     return
   }
   // Who has the directory open does not outlive a power cut.
-  if (event.path.startsWith('/.lock')) return
+  if (event.path.startsWith('/.lock') || event.path === '/.klamm.lock') return
   if (event.kind === 'flushed' && random.chance(lies)) return
   disk.apply(event)
 }

@@ -1,6 +1,7 @@
 // The real Env: the only part of the foundations that touches the machine.
 
 export { nodeClock } from './clock.ts'
+export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { launchOptions } from './launch-options.ts'
 export { loadModule } from './load-module.ts'
 export { createLogger, type LoggerOptions, type LogLevel } from './logger.ts'

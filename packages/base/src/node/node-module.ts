@@ -5,6 +5,7 @@ interface Late {
   readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
   readonly net: typeof import('node:net')
+  readonly sqlite: typeof import('node:sqlite')
   readonly tls: typeof import('node:tls')
 }
 

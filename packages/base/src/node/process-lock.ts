@@ -1,5 +1,6 @@
-// A data directory is used by one process at a time. The lock is a listening socket: the system
-// gives it back when its owner dies, however it dies, so there is no stale lock to clean up.
+// A directory is used by one process at a time. The lock is that of file-lock.ts. Klamm 0.1.0 knows
+// only another one, a listening socket, so that is held too. The system releases both when their
+// owner dies, however it dies: there is no stale lock to clean up.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, statSync, unlinkSync } from 'node:fs'
@@ -7,6 +8,7 @@ import { createConnection, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { StorageError } from '../env/index.ts'
+import { tryLockExclusive } from './file-lock.ts'
 import { systemCode } from './socket-errors.ts'
 
 /** Held until disposed, or until the process is gone. */
@@ -16,18 +18,21 @@ export interface ProcessLock extends AsyncDisposable {
 
 /**
  * Locks a directory, which is made when it does not exist. Throws StorageError `inUse` while any
- * thread of any process on this machine has it. Processes in other network namespaces (containers
- * that share a volume) are not seen.
+ * thread of any process has it, also one in another container that shares the volume.
  */
 export async function lockDirectory(directory: string): Promise<ProcessLock> {
   mkdirSync(directory, { recursive: true })
+  const inUse = (): StorageError => new StorageError('inUse', `another process uses ${directory}`)
+  await using stack = new AsyncDisposableStack()
+  // The socket first: the directory of a process that holds only that one is left untouched.
   const path = lockPath(directory)
   const server = (await tryLock(path)) ?? (await tryStale(path))
-  if (server === undefined) {
-    throw new StorageError('inUse', `another process uses ${directory}`)
-  }
+  if (server === undefined) throw inUse()
   server.unref()
-  return { directory, [Symbol.asyncDispose]: () => released(server) }
+  stack.defer(() => released(server))
+  if (stack.use(tryLockExclusive(directory)) === undefined) throw inUse()
+  const locks = stack.move()
+  return { directory, [Symbol.asyncDispose]: () => locks.disposeAsync() }
 }
 
 /** The directory's identity, not its name: two names of one directory are one lock. */

@@ -1,7 +1,7 @@
 // A data directory is held by a thread, and free again when that thread is gone, however it went.
 
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
@@ -56,3 +56,18 @@ test('a thread that was killed does not keep its directory', async () => {
   expect(() => new DataDirectory(path, 'fsync')).toThrow('is open in this thread')
   await directory.close(true)
 })
+
+test.runIf(process.platform === 'linux')(
+  'an owner that holds no kernel lock, as Klamm 0.1.0, keeps the directory while it runs',
+  async () => {
+    const path = temporary()
+    const worker = await holder(path)
+    const { pidNamespace: _, ...owner } = JSON.parse(readFileSync(join(path, '.lock'), 'utf8'))
+    const other = temporary()
+    writeFileSync(join(other, '.lock'), JSON.stringify(owner))
+    expect(() => new DataDirectory(other, 'fsync')).toThrow('is open in another thread')
+    expect(readdirSync(other)).toEqual(['.lock'])
+    await worker.terminate()
+    await new DataDirectory(other, 'fsync').close(true)
+  },
+)

@@ -1,7 +1,8 @@
 // The files around the LMDB environments of one data directory: who has it open, which environments
 // there are, and whether a restart of the operating system may have torn them.
 //
-//   <directory>/.lock              the process that has the directory open
+//   <directory>/.klamm.lock        locked while the directory is open
+//   <directory>/.lock              names the process that has it open
 //   <directory>/.unsynced          there are writes that were never flushed; see DataDirectory
 //   <directory>/<name>/data.mdb    one environment
 //   <directory>/<name>/born        its file is known to be whole; see `syncNew`
@@ -21,7 +22,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import type { Durability } from '@klamm/base/env'
-import { currentBootId, isObject, lock, parse, unlock } from './directory-lock.ts'
+import { currentBootId, isObject, lock, parse } from './directory-lock.ts'
 import { freeBytes, sync, syncFile } from './disk-files.ts'
 import { damageOf, usedBytesOf } from './lmdb-file.ts'
 import { bornFile, SpareFiles, spareFile } from './spare-files.ts'
@@ -45,6 +46,7 @@ export class DataDirectory {
   readonly path: string
   readonly #bootId: string
   readonly #durability: Durability
+  readonly #lock: Disposable
   readonly #spares: SpareFiles
   readonly #use: KnownUse = new Map()
   #suspects: readonly string[]
@@ -59,14 +61,14 @@ export class DataDirectory {
     this.#bootId = bootId
     this.#durability = durability
     mkdirSync(path, { recursive: true })
-    lock(path, bootId)
+    this.#lock = lock(path, bootId)
     try {
       this.#clearAway()
       this.#spares = new SpareFiles(path)
       this.#suspects = this.#judge()
       this.#mark(durability === 'os' ? bootId : undefined)
     } catch (error) {
-      unlock(path)
+      this.#lock[Symbol.dispose]()
       throw error
     }
   }
@@ -165,8 +167,8 @@ export class DataDirectory {
   /** Everything has been flushed and closed; or `isClean` is false and the marker stays. */
   async close(isClean: boolean): Promise<void> {
     await this.#dropping
+    using _lock = this.#lock
     if (isClean) this.#mark(undefined)
-    unlock(this.path)
   }
 
   async #drop(name: string, isReusable: boolean): Promise<void> {

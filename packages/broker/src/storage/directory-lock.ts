@@ -1,13 +1,12 @@
-// Who has a data directory open: one thread of one process, whose death sets it free. The lock is a
-// file `.lock`, made by a hard link, that names its owner.
+// Which thread has a broker's data directory open. The lock is the kernel's (`tryLockExclusive`).
+// Beside it a file `.lock` names the owner: for error messages, and because Klamm 0.1.0 takes and
+// respects only that file.
 
 import { linkSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { basename, join } from 'node:path'
 import { StorageError } from '@klamm/base/env'
-import { nodeModule } from '@klamm/base/node'
-
-/** Directories open in this thread. Other threads and processes are told apart by the lock file. */
-const openHere = new Set<string>()
+import { nodeModule, tryLockExclusive, tryLockShared } from '@klamm/base/node'
 
 interface Owner {
   readonly pid: number
@@ -16,42 +15,54 @@ interface Owner {
   /** Ticks between the start of the OS and of the thread: an id may be used again. */
   readonly startTicks: string
   readonly bootId: string
+  /** In which `pid` is valid. Undefined: the owner is Klamm 0.1.0, and holds no kernel lock. */
+  readonly pidNamespace: string | undefined
 }
 
-export function lock(path: string, bootId: string): void {
-  if (openHere.has(path)) throw inUse(path, 'this thread')
+/** Throws StorageError `inUse`, and has then changed nothing in the directory. */
+export function lock(path: string, bootId: string): Disposable {
+  const file = join(path, '.lock')
+  refuseOwnerWithoutKernelLock(path, bootId)
+  using stack = new DisposableStack()
+  if (stack.use(tryLockExclusive(path)) === undefined) throw inUse(path, ownerName(readOwner(file)))
+  writeOwner(path, bootId)
+  stack.defer(() => rmSync(file, { force: true }))
+  return stack.move()
+}
+
+/** Keeps brokers out while the directory is read. Throws StorageError `inUse`. */
+export function lockForReading(path: string): Disposable {
+  const owner = readOwner(join(path, '.lock'))
+  const isHeld = owner !== undefined && holdsWithoutKernelLock(owner, currentBootId())
+  const shared = isHeld ? undefined : tryLockShared(path)
+  if (shared === undefined) throw inUse(path, `${ownerName(owner)}: stop the broker first`)
+  return shared
+}
+
+function refuseOwnerWithoutKernelLock(path: string, bootId: string): void {
+  const owner = readOwner(join(path, '.lock'))
+  if (owner === undefined || !holdsWithoutKernelLock(owner, bootId)) return
+  throw inUse(path, ownerName(owner))
+}
+
+function writeOwner(path: string, bootId: string): void {
   const { pid } = process
   const threadId = currentThreadId()
-  const own: Owner = { pid, threadId, startTicks: startTicks(pid, threadId) ?? '', bootId }
+  const ticks = startTicks(pid, threadId) ?? ''
+  const own: Owner = { pid, threadId, startTicks: ticks, bootId, pidNamespace: pidNamespace() }
   const file = join(path, '.lock')
   const mine = join(path, `.lock-${pid}-${threadId}`)
   writeFileSync(mine, JSON.stringify(own))
   try {
     for (let attempt = 0; attempt < 3; attempt++) {
-      if (linkIfAbsent(mine, file)) {
-        openHere.add(path)
-        return
-      }
-      const other = readOwner(file)
-      if (other !== undefined && isAlive(other, bootId)) throw inUse(path, ownerName(other))
+      if (linkIfAbsent(mine, file)) return
+      refuseOwnerWithoutKernelLock(path, bootId)
       takeAway(file, bootId)
     }
-    throw inUse(path, 'somebody who is starting too')
+    throw inUse(path, 'another process that is starting')
   } finally {
     rmSync(mine, { force: true })
   }
-}
-
-/** Who has the directory open; undefined: nobody who lives. */
-export function holderOf(path: string): string | undefined {
-  if (openHere.has(path)) return 'this thread'
-  const owner = readOwner(join(path, '.lock'))
-  return owner !== undefined && isAlive(owner, currentBootId()) ? ownerName(owner) : undefined
-}
-
-export function unlock(path: string): void {
-  openHere.delete(path)
-  rmSync(join(path, '.lock'), { force: true })
 }
 
 /** A hard link is made by one only, however many try. */
@@ -75,7 +86,7 @@ function takeAway(file: string, bootId: string): void {
     throw error
   }
   const owner = readOwner(aside)
-  if (owner !== undefined && isAlive(owner, bootId)) linkIfAbsent(aside, file)
+  if (owner !== undefined && holdsWithoutKernelLock(owner, bootId)) linkIfAbsent(aside, file)
   rmSync(aside, { force: true })
 }
 
@@ -83,15 +94,20 @@ function inUse(path: string, by: string): StorageError {
   return new StorageError('inUse', `${path} is open in ${by}`)
 }
 
-function ownerName({ pid }: Owner): string {
-  return pid === process.pid ? 'another thread' : `process ${pid}`
+function ownerName(owner: Owner | undefined): string {
+  // A reader, or a broker that has not written its name yet.
+  if (owner === undefined) return 'another process'
+  if ((owner.pidNamespace ?? pidNamespace()) !== pidNamespace()) {
+    return `process ${owner.pid} of another container or host`
+  }
+  if (owner.pid !== process.pid) return `process ${owner.pid}`
+  return owner.threadId === currentThreadId() ? 'this thread' : 'another thread'
 }
 
-function isAlive(
-  { pid, threadId, startTicks: ticks, bootId }: Owner,
-  currentBoot: string,
-): boolean {
-  if (bootId !== currentBoot) return false
+/** Whether the owner is a running Klamm 0.1.0. For any other, the kernel lock decides. */
+function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
+  const { pid, threadId, startTicks: ticks, bootId } = owner
+  if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
   // Its thread has ended; or threads cannot be told apart here, and then it is taken for one that
@@ -102,6 +118,15 @@ function isAlive(
     return process.platform !== 'linux'
   } catch {
     return false
+  }
+}
+
+function pidNamespace(): string {
+  const host = hostname()
+  try {
+    return `${host} ${readlinkSync('/proc/self/ns/pid')}`
+  } catch {
+    return host
   }
 }
 
@@ -155,6 +180,7 @@ function readOwner(path: string): Owner | undefined {
       threadId: typeof value.threadId === 'number' ? value.threadId : value.pid,
       startTicks: String(value.startTicks),
       bootId: String(value.bootId),
+      pidNamespace: typeof value.pidNamespace === 'string' ? value.pidNamespace : undefined,
     }
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined

@@ -207,7 +207,7 @@ test('a file is kept for a new environment only if nothing of it is ever deleted
   await environment.commit([{ key, value: key }])
   await environment.close()
   await engine.drop('changing')
-  expect(await readdir(directory)).toEqual(['.lock'])
+  expect(await readdir(directory)).toEqual(['.klamm.lock', '.lock'])
 })
 
 test('what was made of an old file, and never became durable, is removed', async () => {

@@ -11,7 +11,7 @@ import {
   silentLogger,
 } from '@klamm/base/env'
 import { environmentNames, suspectsIn, usageOf } from './data-directory.ts'
-import { holderOf } from './directory-lock.ts'
+import { lockForReading } from './directory-lock.ts'
 import { freeBytes } from './disk-files.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { damageOf } from './lmdb-file.ts'
@@ -19,10 +19,6 @@ import { damageOf } from './lmdb-file.ts'
 /** Throws StorageError: `inUse` while a broker has the directory open, `foreign` without one. */
 export function openLmdbReader(directory: string): StorageEngine {
   if (!existsSync(directory)) throw new StorageError('foreign', `${directory} does not exist`)
-  const holder = holderOf(directory)
-  if (holder !== undefined) {
-    throw new StorageError('inUse', `${directory} is open in ${holder}: stop the broker first`)
-  }
   return new LmdbReader(directory)
 }
 
@@ -30,11 +26,13 @@ class LmdbReader implements StorageEngine {
   readonly durability = 'fsync'
   readonly #directory: string
   readonly #suspects: readonly string[]
+  readonly #lock: Disposable
   readonly #open = new Set<LmdbEnvironment>()
 
   constructor(directory: string) {
     this.#directory = directory
     this.#suspects = suspectsIn(directory).suspects
+    this.#lock = lockForReading(directory)
   }
 
   list(): readonly string[] {
@@ -76,6 +74,7 @@ class LmdbReader implements StorageEngine {
   }
 
   async close(): Promise<void> {
+    using _lock = this.#lock
     await Promise.all([...this.#open].map(environment => environment.close()))
   }
 }

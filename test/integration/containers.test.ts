@@ -1,0 +1,101 @@
+// Processes in different PID and network namespaces, as in containers that share a volume, open one
+// directory. Where this user may not create namespaces, the processes are ordinary ones.
+
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+
+const unshare = ['--user', '--map-root-user', '--pid', '--net', '--mount-proc', '--kill-child']
+const hasNamespaces = spawnSync('unshare', [...unshare, 'true']).status === 0
+
+const source = (path: string): string =>
+  JSON.stringify(import.meta.resolve(`../../packages/${path}`))
+
+/** Each way to take a directory, as an expression. */
+const openers = {
+  broker: `new (await import(${source('broker/src/storage/data-directory.ts')})).DataDirectory(directory, 'os')`,
+  cluster: `await (await import(${source('base/src/node/process-lock.ts')})).lockDirectory(directory)`,
+  reader: `(await import(${source('broker/src/storage/lmdb-reader.ts')})).openLmdbReader(directory)`,
+}
+
+let directory = ''
+const children: ChildProcess[] = []
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'klamm-containers-'))
+})
+
+afterEach(async () => {
+  await killAll()
+  rmSync(directory, { recursive: true })
+})
+
+/** Resolves with `held`, or the error. The process runs until it is killed. */
+async function open(as: keyof typeof openers): Promise<string> {
+  const program = `
+    const directory = ${JSON.stringify(directory)}
+    try { ${openers[as]}; console.log('held') } catch (e) { console.log(e.code, e.message) }
+    process.stdin.resume()`
+  const node = ['--input-type=module', '-e', program]
+  const child = hasNamespaces
+    ? spawn('unshare', [...unshare, process.execPath, ...node])
+    : spawn(process.execPath, node)
+  children.push(child)
+  child.stderr.pipe(process.stderr)
+  const [line] = await once(child.stdout, 'data')
+  return String(line).trim()
+}
+
+async function killAll(): Promise<void> {
+  for (const child of children.splice(0)) {
+    child.kill('SIGKILL')
+    // The pipes close when the process inside the namespaces is gone too.
+    await once(child, 'close')
+  }
+}
+
+function snapshot(): string[] {
+  return ['.', ...readdirSync(directory)].map(name => {
+    const { ino, mtimeNs } = statSync(join(directory, name), { bigint: true })
+    return `${name} ${ino} ${mtimeNs}`
+  })
+}
+
+const holder = hasNamespaces ? 'process 1 of another container or host' : 'process \\d+'
+
+test.each([
+  ['broker', 'broker', `is open in ${holder}$`],
+  ['broker', 'reader', `is open in ${holder}: stop the broker first$`],
+  ['cluster', 'cluster', 'another process uses'],
+] as const)('a %s keeps a %s out until it is killed', async (first, second, message) => {
+  expect(await open(first)).toBe('held')
+  const before = snapshot()
+  expect(await open(second)).toMatch(new RegExp(`^inUse .*${message}`))
+  expect(snapshot()).toEqual(before)
+  await killAll()
+  expect(await open(second)).toBe('held')
+})
+
+test('readers share a directory, and keep a broker out', async () => {
+  await open('broker')
+  await killAll()
+  expect(await Promise.all([open('reader'), open('reader')])).toEqual(['held', 'held'])
+  expect(await open('broker')).toMatch(/^inUse /)
+})
+
+test('the lock holds when the file that names its owner is of no use', async () => {
+  await open('broker')
+  const file = join(directory, '.lock')
+  // What an ordinary process sees of one in another PID namespace: a process that does not exist.
+  const owner: object = JSON.parse(readFileSync(file, 'utf8'))
+  writeFileSync(file, JSON.stringify({ ...owner, pid: 2 ** 30, threadId: 2 ** 30 }))
+  expect(await open('broker')).toMatch(/^inUse /)
+})
+
+test('of several brokers that start together, one gets the directory', async () => {
+  const outcomes = await Promise.all([open('broker'), open('broker'), open('broker')])
+  expect(outcomes.map(outcome => outcome.split(' ')[0]).sort()).toEqual(['held', 'inUse', 'inUse'])
+})
