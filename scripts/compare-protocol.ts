@@ -77,7 +77,10 @@ const deliberateVersions = new Map<string, string>([
 const deliberateTypes = new Map<string, string>([
   ['Fetch.request.topics.partitions.fetchOffset', 'int64Clamped'],
   ['Fetch.request.topics.partitions.highWatermark', 'int64Clamped'],
-  ['ListOffsets.request.topics.partitions.timestamp', 'int64Clamped'],
+  ['ListOffsets.request.topics.partitions.timestamp', 'int64Rounded'],
+  ['ListOffsets.response.topics.partitions.timestamp', 'int64Rounded'],
+  ['Produce.response.responses.partitionResponses.logAppendTimeMs', 'int64Rounded'],
+  ['DescribeProducers.response.topics.partitions.activeProducers.lastTimestamp', 'int64Rounded'],
   ['DeleteRecords.request.topics.partitions.offset', 'int64Clamped'],
 ])
 
@@ -279,6 +282,7 @@ function isSameDefault(ours: Field<unknown>, kafka: KafkaField): boolean {
     case 'bool':
       return value === (given?.toLowerCase() === 'true')
     case 'int64Clamped':
+    case 'int64Rounded':
       return value === Math.min(Number(given ?? 0), Number.MAX_SAFE_INTEGER)
     default:
       return Number(value) === Number(given ?? 0)

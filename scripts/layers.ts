@@ -81,7 +81,13 @@ interface Permission {
 const nodeImporters: readonly Permission[] = [
   { files: ['packages/base/src/node/**'], why: 'the real Env' },
   { files: proof, why: 'tests and their tools' },
-  { files: ['packages/protocol/src/records/compression.ts'], why: 'zlib is deterministic' },
+  {
+    files: [
+      'packages/protocol/src/records/compression.ts',
+      'packages/protocol/src/records/zlib-codecs.ts',
+    ],
+    why: 'zlib is deterministic',
+  },
   { files: ['packages/protocol/src/records/native-codecs.ts'], why: 'loaded when one is used' },
   {
     files: [

@@ -28,6 +28,7 @@ const programs = {
 const modules = {
   client: 'packages/client/src/index.ts',
   cleaner: 'packages/broker/src/compaction/cleaner.ts',
+  'record-tasks': 'packages/broker/src/records/record-tasks.ts',
   'compiled-code': 'packages/base/src/node/compiled-code.ts',
 }
 /** They have native code, or start threads from files of their own: npm installs them. */

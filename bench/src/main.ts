@@ -18,6 +18,7 @@ const groups: Readonly<
   crc: () => import('./crc.ts'),
   codec: () => import('./codec.ts'),
   batches: () => import('./batches.ts'),
+  validation: () => import('./validation.ts'),
   raft: () => import('./raft.ts'),
   'partition-leader': () => import('./partition-leader.ts'),
   'segment-store': () => import('./segment-store.ts'),

@@ -113,6 +113,7 @@ function better(random: Random, vocabulary: Vocabulary, place: Place, value: unk
         : random.pick([-1, 0, 1, 2, value])
     case 'int64':
     case 'int64Clamped':
+    case 'int64Rounded':
       return random.pick([-2, -1, 0, 1, 5, value])
     default:
       return value

@@ -9,6 +9,7 @@ import { isTrue, numberOf } from './config/topic-config.ts'
 import { maxClientRequestBytes } from './limits.ts'
 import { peerListener, type UserCredential } from './metadata/index.ts'
 import type { Intercept } from './network/interception.ts'
+import type { RecordWorker } from './records/record-worker.ts'
 import type { CheckToken } from './security/exchanges.ts'
 
 /** One place where clients connect. */
@@ -66,6 +67,8 @@ export interface BrokerOptions {
   readonly config: ReadonlyMap<string, string>
   /** Compacts batches, perhaps in a thread; in the event loop when left out. */
   readonly cleaner?: Cleaner
+  /** Decompresses large batches for requests. Default: a simulated one, on the event loop. */
+  readonly recordWorker?: RecordWorker
   /** The broker cannot go on: its disk failed, or a bug showed. Called once; stop it then. */
   readonly onFailure: (error: unknown) => void
 }

@@ -38,7 +38,10 @@ import { UncleanElections } from './observe/unclean-elections.ts'
 import { PartitionLookup } from './partition/lookup.ts'
 import { ParkedFetches } from './partition/parked-fetches.ts'
 import { PartitionManager } from './partition/partition-manager.ts'
+import { ProduceQueue } from './partition/produce-queue.ts'
 import { Quorum } from './quorum/quorum.ts'
+import { RecordWork } from './records/record-work.ts'
+import { simulatedRecordWorker } from './records/record-worker.ts'
 import { FetchSessionCache } from './replica/index.ts'
 import { Replication } from './replication/replication.ts'
 import { Logins } from './security/logins.ts'
@@ -307,6 +310,8 @@ export class BrokerParts implements AsyncDisposable {
   #makeServices(): BrokerServices {
     const { brokerId, clusterId, config } = this.#options
     const { clock, random } = this.#env
+    const { recordWorker = simulatedRecordWorker(clock) } = this.#options
+    const recordWork = this.#all.use(new RecordWork(this.#env, recordWorker))
     return {
       brokerId,
       clusterId,
@@ -327,6 +332,8 @@ export class BrokerParts implements AsyncDisposable {
         partition: (topicId, index) => this.partitions.get(topicId, index),
       }),
       isCountedOn: this.#whole.isCountedOn,
+      recordWork,
+      produceQueue: new ProduceQueue(clock, recordWork),
       fetchSessions: new FetchSessionCache({
         maxPartitions: maxFetchSessionPartitions,
         maxSlots: maxFetchSessions,

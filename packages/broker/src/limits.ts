@@ -101,17 +101,39 @@ export const peerConnectTimeoutMs = 3_000
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
 /**
- * Bytes of records that one Produce request may have opened, where the topic wants to know what
- * is in them: everybody else waits meanwhile. The rest of the request is too large.
+ * Work on records that runs on the event loop, as bytes of decompressed output: for one batch, and
+ * for all requests in one iteration. The rest goes to the record worker. 4 MiB take about 10 ms.
  */
-export const maxOpenedBytesPerRequest = 256 * 1024 * 1024
+export const inlineRecordBytes = {
+  perTask: 4 * 1024 * 1024,
+  perIteration: 8 * 1024 * 1024,
+  /** With less than this left, a timer restores the allowance for the next iteration. */
+  refillBelow: 7 * 1024 * 1024,
+} as const
 
 /**
- * A batch may become so many times as large when it is opened, or as many times as large as the
- * largest that the topic takes: what goes beyond was made to keep the broker busy.
+ * Bytes that one request may decompress, plus `decompressionCredit`. Its remaining partitions get a
+ * retriable error.
  */
-export const maxCompressionRatio = 100
-export const maxOpenedPerMessageBytes = 4
+export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
+
+/** Added to that budget so that large ordinary requests fit: for Produce, and for ListOffsets. */
+export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
+
+/**
+ * After this time, in ms, a request starts no more work on records; the client retries the rest.
+ */
+export const maxRecordWorkMs = 30_000
+
+/**
+ * Bytes of produced batches that wait for validation, over all connections, closed ones included;
+ * further batches that would have to wait get a retriable error. Each counts with some overhead.
+ */
+export const maxQueuedProduceBytes = 256 * 1024 * 1024
+export const queuedBatchOverheadBytes = 2 * 1024
+
+/** Batches per partition whose false max timestamp the leader remembers; about 50 bytes each. */
+export const maxCorrectedTimestamps = 10_000
 
 /** Fetch sessions kept per broker, as Kafka's max.incremental.fetch.session.cache.slots. */
 export const maxFetchSessions = 1_000

@@ -14,6 +14,8 @@ import type { BrokerReport } from './observe/report.ts'
 import type { CopyThrottle } from './partition/fetch-reader.ts'
 import type { PartitionLookup } from './partition/lookup.ts'
 import type { ParkedFetches } from './partition/parked-fetches.ts'
+import type { ProduceQueue } from './partition/produce-queue.ts'
+import type { RecordWork } from './records/record-work.ts'
 import type { FetchSessionCache } from './replica/index.ts'
 
 export interface BrokerServices {
@@ -36,6 +38,8 @@ export interface BrokerServices {
    * told that something is not there.
    */
   readonly isCountedOn: (signal: AbortSignal) => Promise<boolean>
+  readonly recordWork: RecordWork
+  readonly produceQueue: ProduceQueue
   readonly fetchSessions: FetchSessionCache
   readonly parkedFetches: ParkedFetches
   /** Of what followers fetch here. */

@@ -24,6 +24,7 @@ import {
   openBroker,
   openLmdbEngine,
   PooledCleaner,
+  PooledRecordWorker,
 } from '@klamm/broker'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 import { certificatesOf } from './certificates.ts'
@@ -114,6 +115,7 @@ async function open(
       intercept,
       config,
       cleaner: new PooledCleaner(),
+      recordWorker: new PooledRecordWorker(),
       onFailure,
     },
   )

@@ -38,6 +38,11 @@ const fixed = {
     read: (reader: Reader) => reader.int64Clamped(),
     write: (writer: Writer, value: number) => writer.int64(value),
   },
+  int64Rounded: {
+    minBytes: 8,
+    read: (reader: Reader) => reader.int64Rounded(),
+    write: (writer: Writer, value: number) => writer.int64Rounded(value),
+  },
   float64: {
     minBytes: 8,
     read: (reader: Reader) => reader.float64(),

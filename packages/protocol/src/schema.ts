@@ -20,6 +20,7 @@ export type ScalarKind =
   | 'int32'
   | 'int64'
   | 'int64Clamped'
+  | 'int64Rounded'
   | 'float64'
   | 'bool'
   | 'string'
@@ -90,6 +91,10 @@ export const int64 = (options: Options<number> = {}) => scalar<number>('int64', 
  */
 export const int64Clamped = (options: Options<number> = {}) =>
   scalar<number>('int64Clamped', options, 0)
+
+/** A record timestamp, which may be any int64. Values beyond 2^53 are rounded. */
+export const int64Rounded = (options: Options<number> = {}) =>
+  scalar<number>('int64Rounded', options, 0)
 
 export const float64 = (options: Options<number> = {}) => scalar<number>('float64', options, 0)
 

@@ -64,6 +64,17 @@ export class Writer {
     putInt32(this.#block, at + 4, value >>> 0)
   }
 
+  /** Any integer; one outside the range of int64 is written as the nearest one inside. */
+  int64Rounded(value: number): void {
+    if (Number.isSafeInteger(value)) {
+      this.int64(value)
+      return
+    }
+    const clamped = value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.max(value, -(2 ** 63)))
+    const at = this.#room(8)
+    this.#block.writeBigInt64BE(clamped, at)
+  }
+
   float64(value: number): void {
     const at = this.#room(8)
     this.#block.writeDoubleBE(value, at)

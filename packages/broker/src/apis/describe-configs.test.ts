@@ -24,7 +24,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
     const response = await ask(describeConfigs, servicesOf(cluster), { apiVersion }, request)
     const [result] = response.results
     expect(result).toMatchObject({ errorCode: errorCodes.NONE, resourceName: 't' })
-    expect(result?.configs.length).toBe(37)
+    expect(result?.configs.length).toBe(38)
     const find = (name: string) => result?.configs.find(config => config.name === name)
     expect(find('retention.ms')).toMatchObject({
       value: '5',
@@ -48,7 +48,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
     const response = await ask(describeConfigs, services, { apiVersion }, { resources })
     const told = response.results.map(({ errorCode, configs }) => [errorCode, configs.length])
     expect(told).toEqual([
-      [errorCodes.NONE, 359],
+      [errorCodes.NONE, 360],
       [errorCodes.INVALID_REQUEST, 0],
       [errorCodes.NONE, 0],
     ])
@@ -81,7 +81,7 @@ test('only the keys asked for are told, all when none are named', async () => {
   const response = await ask(describeConfigs, servicesOf(cluster), { apiVersion: 4 }, { resources })
   expect(response.results[0]?.configs.map(({ name }) => name)).toEqual(['retention.ms'])
   expect(response.results[0]?.configs[0]).toMatchObject({ documentation: null, synonyms: [] })
-  expect(response.results[1]?.configs.length).toBe(37)
+  expect(response.results[1]?.configs.length).toBe(38)
 })
 
 test('what there is not is refused, each by itself', async () => {

@@ -1,6 +1,6 @@
 // ListOffsets in each version through its bytes.
 
-import { errorCodes, filterBatch, readBatchHeader, stampMaxTimestamp } from '@klamm/protocol'
+import { errorCodes, filterBatch, readBatchHeader } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
 import { appendProduced } from '../partition/append.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -9,17 +9,16 @@ import {
   brokers,
   damage,
   partitionImage,
+  storeUnvalidated,
   type TestBatch,
-  unreadableBatch,
 } from '../partition/testing/replica.ts'
 import { settled } from '../testing/turns.ts'
 import { listOffsets } from './list-offsets.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 
-function produce(partition: Partition, batch: TestBatch | Uint8Array): void {
-  const bytes = batch instanceof Uint8Array ? batch : batchOf(batch)
-  const outcome = appendProduced(partition, bytes, {
+function produce(partition: Partition, batch: TestBatch): void {
+  const outcome = appendProduced(partition, batchOf(batch), {
     acks: 1,
     origin: 'client',
     zstdIsAllowed: true,
@@ -85,9 +84,7 @@ test('a false promise of a late timestamp does not have the whole log opened', a
   const { services, partition } = await ledTopic()
   for (let timestamp = 1; timestamp <= 100; timestamp++)
     produce(partition, { values: ['a'], timestamp })
-  const liar = batchOf({ values: ['b'], timestamp: 50 })
-  stampMaxTimestamp(liar, 1_000)
-  produce(partition, liar)
+  storeUnvalidated(partition, { baseTimestamp: 50, maxTimestamp: 1_000 })
   await settled()
   const read = vi.spyOn(partition, 'read')
   expect(await offsetOf(services, -3)).toMatchObject({ errorCode: 0, offset: 99, timestamp: 100 })
@@ -153,7 +150,7 @@ test('tiered storage has nothing here', async () => {
 
 test('a batch that cannot be opened is an error of its partition, not of the broker', async () => {
   const { services, partition } = await ledTopic()
-  produce(partition, unreadableBatch())
+  storeUnvalidated(partition, { compression: 'gzip', body: new Uint8Array(30) })
   await settled()
   for (const timestamp of [0, -3]) {
     const { errorCode, offset } = (await offsetOf(services, timestamp)) ?? {}

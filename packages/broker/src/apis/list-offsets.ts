@@ -4,6 +4,7 @@
 // timestamp (KIP-734); v8 to v11 tiered storage (KIP-405, 1005, 1023), of which there is none here:
 // the local log is all there is.
 
+import { present } from '@klamm/base'
 import {
   type ErrorName,
   errorCodes,
@@ -11,19 +12,16 @@ import {
   ListOffsets,
   type ListOffsetsRequest,
   type ListOffsetsResponse,
-  openRecords,
-  RecordsError,
-  readBatchHeader,
-  type TimestampedOffset,
 } from '@klamm/protocol'
+import { decompressionCredit } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
+import { TimestampLookup } from '../partition/timestamp-lookup.ts'
 import { isEarliest, listOffset, type OffsetAnswer, type OffsetQuestion } from '../replica/index.ts'
 import type { BrokerServices } from '../services.ts'
-import type { BatchInfo } from '../storage/segment-store.ts'
 import { firstTime } from './asked-once.ts'
 import { type Handler, handler } from './handler.ts'
 
-type Needs = Pick<BrokerServices, 'partitions' | 'isCountedOn'>
+type Needs = Pick<BrokerServices, 'partitions' | 'isCountedOn' | 'recordWork'>
 
 /** Timestamps that stand for something else than a time → the first version that has them. */
 const specialSince = new Map([
@@ -32,9 +30,6 @@ const specialSince = new Map([
   [-5, 9],
   [-6, 11],
 ])
-
-/** When no record has the greatest timestamp that a header promises: so many batches are opened. */
-const maxOpened = 10
 
 interface Found {
   readonly error: ErrorName
@@ -46,21 +41,36 @@ interface Found {
 export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
   schema: ListOffsets,
   versions: [1, 11],
-  async handle({ partitions, isCountedOn }: Needs, { apiVersion, signal }, request) {
+  async handle({ partitions, isCountedOn, recordWork }: Needs, context, request) {
+    const { apiVersion, signal, connectionId } = context
     const isFirst = firstTime()
     const isAboutEnd = request.topics.some(topic =>
       topic.partitions.some(({ timestamp }) => !isEarliest(timestamp)),
     )
     const isInDoubt = isAboutEnd && !(await isCountedOn(signal))
-    return responseFor(request, (name, { partitionIndex, timestamp, currentLeaderEpoch }) => {
-      // As Kafka has it. Each may have a batch read and opened, while all others wait.
+    const isolation = request.isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
+    const budget = recordWork.budget(connectionId, 0)
+    const answer = (name: string, question: Question): Found | Promise<Found> => {
+      const { partitionIndex, timestamp, currentLeaderEpoch } = question
+      // As in Kafka.
       if (!isFirst(name, partitionIndex)) return failed('INVALID_REQUEST')
       if ((specialSince.get(timestamp) ?? 0) > apiVersion) return failed('UNSUPPORTED_VERSION')
       const { partition, error } = partitions.find(undefined, name, partitionIndex)
       if (partition === undefined) return failed(error)
-      const isolation = request.isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
-      const question = { timestamp, currentLeaderEpoch, isolation } as const
-      const found = find(partition, question, isInDoubt)
+      return find(partition, { timestamp, currentLeaderEpoch, isolation }, isInDoubt, endOffset => {
+        budget.remainingBytes += decompressionCredit.perPartition
+        return new TimestampLookup(partition, endOffset, recordWork, budget)
+      })
+    }
+    const answers = new Map<Question, Found>()
+    for (const { name, partitions: questions } of request.topics) {
+      for (const question of questions) {
+        const found = answer(name, question)
+        answers.set(question, found instanceof Promise ? await found : found)
+      }
+    }
+    return responseFor(request, question => {
+      const found = present(answers.get(question), 'every partition has an answer')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
       // Else clients would ask the same broker again.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')
@@ -72,7 +82,12 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
 })
 
 /** `mayLag`: others may lead the partition by now, and have more. */
-function find(partition: Partition, question: OffsetQuestion, mayLag: boolean): Found {
+function find(
+  partition: Partition,
+  question: OffsetQuestion,
+  mayLag: boolean,
+  lookupBefore: (endOffset: number) => TimestampLookup,
+): Found | Promise<Found> {
   const highWatermark = mayLag ? undefined : partition.leader?.clientHighWatermark()
   const answer = listOffset(question, partition.readable(), highWatermark)
   switch (answer.kind) {
@@ -81,94 +96,26 @@ function find(partition: Partition, question: OffsetQuestion, mayLag: boolean): 
     case 'offset':
       return at(partition, answer.offset, -1)
     case 'lookup':
-      return lookedUp(() => lookUp(partition, answer))
     case 'lookupMax':
-      return lookedUp(() => lookUpMax(partition, answer.endOffset))
-  }
-}
-
-/** Looks into batches, which nobody did when they came: what is in there is the producer's word. */
-function lookedUp(find: () => Found): Found {
-  try {
-    return find()
-  } catch (error) {
-    if (!(error instanceof RecordsError || error instanceof KafkaError)) throw error
-    return failed(error.errorName)
+      return lookUp(partition, answer, lookupBefore(answer.endOffset))
   }
 }
 
 /** Exact to the record, not to the batch. */
-function lookUp(
+async function lookUp(
   partition: Partition,
-  { timestamp, endOffset, mayLag }: Extract<OffsetAnswer, { readonly kind: 'lookup' }>,
-): Found {
-  const first = partition.log.firstBatchAtOrAfterTimestamp(timestamp)
-  const batches = first === undefined ? [] : partition.log.batches(first.baseOffset, endOffset)
-  for (const batch of batches) {
-    if (batch.maxTimestamp < timestamp) continue
-    const record = recordIn(partition, batch, endOffset, timestamp)
+  answer: Extract<OffsetAnswer, { readonly kind: 'lookup' | 'lookupMax' }>,
+  lookup: TimestampLookup,
+): Promise<Found> {
+  try {
+    const isByTime = answer.kind === 'lookup'
+    const record = await (isByTime ? lookup.firstAtOrAfter(answer.timestamp) : lookup.latest())
     if (record !== undefined) return at(partition, record.offset, record.timestamp)
+    return isByTime && answer.mayLag ? failed('OFFSET_NOT_AVAILABLE') : at(partition, -1, -1)
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return failed(error.errorName)
   }
-  return mayLag ? failed('OFFSET_NOT_AVAILABLE') : at(partition, -1, -1)
-}
-
-function lookUpMax(partition: Partition, endOffset: number): Found {
-  const { log } = partition
-  const latest = log.batchWithMaxTimestamp(endOffset)
-  if (latest === undefined || latest.maxTimestamp < 0) return at(partition, -1, -1)
-  const found =
-    recordIn(partition, latest, endOffset, latest.maxTimestamp) ?? nextBest(partition, endOffset)
-  return at(partition, found?.offset ?? -1, found?.timestamp ?? -1)
-}
-
-/**
- * The latest record is deleted, and its batch is not; or a header promises what no record has. The
- * batches that promise the most come first: one is opened as a rule, and a few in any case.
- */
-function nextBest(partition: Partition, endOffset: number): TimestampedOffset | undefined {
-  const { log } = partition
-  const promising: BatchInfo[] = []
-  for (const batch of log.batches(log.logStartOffset, endOffset)) {
-    const at = promising.findIndex(({ maxTimestamp }) => maxTimestamp < batch.maxTimestamp)
-    if (at < 0) promising.push(batch)
-    else promising.splice(at, 0, batch)
-    if (promising.length > maxOpened) promising.pop()
-  }
-  let best: TimestampedOffset | undefined
-  for (const batch of promising) {
-    for (;;) {
-      const atLeast: number = best === undefined ? 0 : best.timestamp + 1
-      if (batch.maxTimestamp < atLeast) break
-      const better = recordIn(partition, batch, endOffset, atLeast)
-      if (better === undefined) break
-      best = better
-    }
-  }
-  return best
-}
-
-/** The first record of the log in this batch that has at least this timestamp. */
-function recordIn(
-  partition: Partition,
-  { baseOffset }: { readonly baseOffset: number },
-  endOffset: number,
-  timestamp: number,
-): TimestampedOffset | undefined {
-  const { logStartOffset, logEndOffset } = partition.log
-  const found = partition.read(Math.max(baseOffset, logStartOffset), 1, logEndOffset, true)
-  if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log is damaged')
-  const [batch] = found.chunks
-  if (batch === undefined) return undefined
-  const record = openRecords(batch, readBatchHeader(batch))
-  while (record.next()) {
-    const offset = baseOffset + record.offsetDelta
-    if (offset >= endOffset) return undefined
-    // The log may begin inside of the batch.
-    if (offset >= logStartOffset && record.timestamp >= timestamp) {
-      return { offset, timestamp: record.timestamp }
-    }
-  }
-  return undefined
 }
 
 function at(partition: Partition, offset: number, timestamp: number): Found {
@@ -184,14 +131,14 @@ type Question = ListOffsetsRequest['topics'][number]['partitions'][number]
 
 function responseFor(
   { topics }: ListOffsetsRequest,
-  answer: (name: string, question: Question) => Found & { readonly errorCode?: number },
+  answer: (question: Question) => Found & { readonly errorCode?: number },
 ): ListOffsetsResponse {
   return {
     throttleTimeMs: 0,
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(question => {
-        const { error, errorCode, timestamp, offset, leaderEpoch } = answer(name, question)
+        const { error, errorCode, timestamp, offset, leaderEpoch } = answer(question)
         return {
           partitionIndex: question.partitionIndex,
           errorCode: errorCode ?? errorCodes[error],

@@ -11,9 +11,9 @@ import {
   Produce,
   type ProduceResponse,
 } from '@klamm/protocol'
-import { maxOpenedBytesPerRequest } from '../limits.ts'
+import { decompressionCredit } from '../limits.ts'
 import { isInternalTopic } from '../metadata/index.ts'
-import { appendProduced } from '../partition/append.ts'
+import type { AppendOutcome } from '../partition/append.ts'
 import type { Located } from '../partition/lookup.ts'
 import type { BrokerServices } from '../services.ts'
 import { firstTime } from './asked-once.ts'
@@ -21,7 +21,10 @@ import { CloseConnection, type Handler, handler, noResponse } from './handler.ts
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
 import { PendingAnswers } from './pending-answers.ts'
 
-type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'metadata'>
+type Needs = Pick<
+  BrokerServices,
+  'clock' | 'partitions' | 'metadata' | 'recordWork' | 'produceQueue'
+>
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
 
 /** A response under construction. */
@@ -30,7 +33,7 @@ type Draft = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] }
 export const produce: Handler<Needs, typeof Produce> = handler({
   schema: Produce,
   versions: [3, 13],
-  async handle({ clock, partitions, metadata }: Needs, context, request) {
+  async handle({ clock, partitions, metadata, recordWork, produceQueue }: Needs, context, request) {
     const { acks } = request
     const { apiVersion } = context
     if (acks < -1 || acks > 1) return refusal(request, errorCodes.INVALID_REQUIRED_ACKS)
@@ -41,7 +44,15 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     const pending = new PendingAnswers()
     const hints = new Set<number>()
     const isFirst = firstTime()
-    const opening = { leftBytes: maxOpenedBytesPerRequest }
+    const credit = context.requestBytes * decompressionCredit.perRequestByte
+    const options = {
+      acks,
+      origin: 'client',
+      zstdIsAllowed: apiVersion >= 7,
+      wallMs: clock.wallMs(),
+      budget: recordWork.budget(context.connectionId, credit),
+    } as const
+    const queued: Promise<void>[] = []
     const responses = request.topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -57,17 +68,17 @@ export const produce: Handler<Needs, typeof Produce> = handler({
         } else if (located.partition === undefined) fail(draft, located.error, undefined)
         else if (chunk === undefined) fail(draft, 'INVALID_RECORD', 'there are no records')
         else {
-          append(located.partition, chunk, draft, pending, {
-            acks,
-            origin: 'client',
-            zstdIsAllowed: apiVersion >= 7,
-            wallMs: clock.wallMs(),
-            opening,
+          const { partition } = located
+          const waiting = produceQueue.append(partition, chunk, options, outcome => {
+            respondWhenStored(partition, outcome, acks, draft, pending)
           })
+          if (waiting !== undefined) queued.push(waiting)
         }
         return draft
       }),
     }))
+    // As in Kafka, the request's timeout applies to replication only.
+    if (queued.length > 0) await Promise.all(queued)
     await pending.settled(clock, request.timeoutMs, context.signal)
     if (acks === 0) return answerNothing(responses)
     // Only now: the leadership may have ended while the records waited.
@@ -84,15 +95,13 @@ export const produce: Handler<Needs, typeof Produce> = handler({
   refuse: refusal,
 })
 
-/** Everything up to here is synchronous, so appends of one connection keep their order. */
-function append(
+function respondWhenStored(
   partition: NonNullable<Located['partition']>,
-  records: Uint8Array,
+  outcome: AppendOutcome,
+  acks: number,
   draft: Draft,
   pending: PendingAnswers,
-  options: Parameters<typeof appendProduced>[2],
 ): void {
-  const outcome = appendProduced(partition, records, options)
   if (outcome.error !== 'NONE') {
     fail(draft, outcome.error, outcome.message)
     // Tells a producer whose last records retention has deleted from one that has lost records:
@@ -114,9 +123,7 @@ function append(
   })
   // Also with acks=0: a producer that is faster than the disk must be slowed down by something.
   const giveUp =
-    options.acks === -1
-      ? partition.whenCommitted(endOffset, done)
-      : partition.whenDurable(endOffset, done)
+    acks === -1 ? partition.whenCommitted(endOffset, done) : partition.whenDurable(endOffset, done)
   pending.onGivenUp(giveUp)
 }
 

@@ -10,8 +10,8 @@ import {
   readRecords,
   verifyCrc,
 } from '@klamm/protocol'
+import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
-import { unreadableBatch } from '../partition/testing/replica.ts'
 import { type Cleaned, clean, noteKeys } from './cleaner.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
@@ -116,7 +116,7 @@ test('records without a key go, markers and what cannot be opened stay', () => {
   const batches = [
     batchOf(0, [[null, 'x']]),
     new Uint8Array(markerBatch({ ...marker, timestamp: 1 })),
-    unreadableBatch(),
+    rawBatch({ compression: 'gzip', body: new Uint8Array(30) }),
   ]
   expect(compacted(batches)).toEqual(['gone', 'same', 'same'])
 })

@@ -7,7 +7,9 @@ import {
   filterBatch,
   hasDeleteHorizon,
   isControlBatch,
+  openedBytes,
   openRecords,
+  RecordCursor,
   RecordsError,
   readBatchHeader,
   splitBatches,
@@ -50,7 +52,11 @@ export function noteKeys({ batches, keys }: NoteKeysTask): void {
     const header = readBatchHeader(batch)
     if (isControlBatch(header)) continue
     ifReadable(() => {
-      const record = openRecords(batch, header)
+      const records = openedBytes(batch, header)
+      // A key in an unreadable batch must not replace a record that consumers can read.
+      const check = new RecordCursor(records, header, batch)
+      while (check.next());
+      const record = new RecordCursor(records, header, batch)
       while (record.next()) {
         if (record.key !== null) offsets.note(record.key, header.baseOffset + record.offsetDelta)
       }
@@ -75,21 +81,24 @@ function cleanBatch(
   const header = readBatchHeader(batch)
   if (isControlBatch(header)) return 'same'
   const mayLoseTombstones = hasDeleteHorizon(header) && header.baseTimestamp <= wallMs
-  const kept = new Set<number>()
-  let hasTombstones = false
   const record = openRecords(batch, header)
-  while (record.next()) {
+  const isKept = new Uint8Array(header.recordCount)
+  let keptCount = 0
+  let hasTombstones = false
+  for (let index = 0; record.next(); index++) {
     const { key, value, offsetDelta } = record
     if (key === null || isOutdated(offsets, key, header, offsetDelta)) continue
     if (value === null && mayLoseTombstones) continue
     hasTombstones ||= value === null
-    kept.add(offsetDelta)
+    isKept[index] = 1
+    keptCount += 1
   }
-  if (kept.size === 0 && !isNeeded) return 'gone'
+  if (keptCount === 0 && !isNeeded) return 'gone'
   const isFirstTime = hasTombstones && !hasDeleteHorizon(header)
-  if (kept.size === header.recordCount && !isFirstTime) return 'same'
+  if (keptCount === header.recordCount && !isFirstTime) return 'same'
+  let next = 0
   return filterBatch(batch, header, {
-    keeps: ({ offsetDelta }) => kept.has(offsetDelta),
+    keeps: () => isKept[next++] === 1,
     deleteHorizonMs: isFirstTime ? wallMs + deleteRetentionMs : undefined,
   })
 }

@@ -2,6 +2,7 @@
 
 import { silentLogger } from '@klamm/base/env'
 import { readRecords, splitBatches } from '@klamm/protocol'
+import { malformedRecords } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
 import { appendProduced } from '../partition/append.ts'
 import { ReplicaLog } from '../partition/replica-log.ts'
@@ -12,6 +13,7 @@ import {
   openReplica,
   partitionImage,
   type Replica,
+  storeUnvalidated,
   topicId,
 } from '../partition/testing/replica.ts'
 import { describeEpochs } from '../replica/index.ts'
@@ -55,15 +57,19 @@ async function compacting(
     expect(appendProduced(partition, batch, options).error).toBe('NONE')
   }
   /** A round, with all its steps. */
-  const round = async () => {
+  const pass = async () => {
+    await settled()
     clock.advance(backoffMs)
     for (let i = 0; i < 50; i++) {
       await settled()
       clock.advance(1)
     }
+  }
+  const round = async () => {
+    await pass()
     return recordsOf(replica)
   }
-  return { ...replica, current, settings, task, failures, produce, round }
+  return { ...replica, current, settings, task, failures, produce, pass, round }
 }
 
 function recordsOf({ partition: { log } }: Pick<Replica, 'partition'>): string[] {
@@ -165,4 +171,47 @@ test('a log that is cut off or goes while it is compacted is left alone', async 
     expect([failures, partition.log.cleanEndOffset], event).toEqual([[], 0])
     await task[Symbol.asyncDispose]()
   }
+})
+
+function baseOffsetsOf({ partition: { log } }: Pick<Replica, 'partition'>): number[] {
+  const batches = [...log.batches(log.logStartOffset, log.logEndOffset)]
+  return batches.filter(({ recordCount }) => recordCount > 0).map(({ baseOffset }) => baseOffset)
+}
+
+test.each(Object.entries(malformedRecords))(
+  'a stored batch with %s stays, replaces no key, and does not stop compaction',
+  async (_what, malformed) => {
+    const { partition, task, failures, produce, pass } = await compacting()
+    produce('k', 'the malformed batch has this key too')
+    produce('other', 'old')
+    storeUnvalidated(partition, { ...malformed, compression: 'gzip' })
+    const next = partition.log.logEndOffset
+    produce('other', 'new')
+    produce('last', 'x')
+    await pass()
+    expect(baseOffsetsOf({ partition })).toEqual([0, 2, next, next + 1])
+    await task[Symbol.asyncDispose]()
+    expect(failures).toEqual([])
+  },
+)
+
+test('records without a timestamp wait for min.compaction.lag.ms from their append', async () => {
+  const replica = await compacting({ ...eager, 'min.compaction.lag.ms': '100000' })
+  const { clock, partition, task, pass } = replica
+  clock.wallNowMs += 1_000_000
+  for (let i = 0; i < 3; i++) storeUnvalidated(partition, { baseTimestamp: -1 })
+  await pass()
+  expect(baseOffsetsOf(replica)).toEqual([0, 1, 2])
+  clock.wallNowMs += 100_000
+  await pass()
+  expect(baseOffsetsOf(replica)).toEqual([1, 2])
+  await task[Symbol.asyncDispose]()
+})
+
+test('a timestamp in the far future does not stop compaction', async () => {
+  const replica = await compacting()
+  storeUnvalidated(replica.partition, { baseTimestamp: 2n ** 63n - 1n })
+  for (let i = 0; i < 3; i++) replica.produce('k', `${i}`)
+  expect(await replica.round()).toEqual(['2 k=1', '3 k=2'])
+  await replica.task[Symbol.asyncDispose]()
 })

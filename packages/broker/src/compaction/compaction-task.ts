@@ -6,7 +6,12 @@ import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
 import { readBatchHeader, splitBatches } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { pause } from '../pause.ts'
-import { type CompactionPlan, compactionPlan } from '../replica/index.ts'
+import {
+  batchTimeOf,
+  type CompactionPlan,
+  compactionPlan,
+  withAppendTime,
+} from '../replica/index.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segment-store.ts'
 import type { Cleaned, Cleaner } from './cleaner.ts'
 import { KeyOffsets } from './key-offsets.ts'
@@ -61,8 +66,9 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#scope[Symbol.asyncDispose]()
-    await this.#options.cleaner[Symbol.asyncDispose]()
+    // Together, so that a stopping broker does not wait for a long task of the cleaner.
+    const { cleaner } = this.#options
+    await Promise.all([this.#scope[Symbol.asyncDispose](), cleaner[Symbol.asyncDispose]()])
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -95,6 +101,7 @@ export class CompactionTask implements AsyncDisposable {
           cleanEndOffset: log.cleanEndOffset,
           lastStableOffset: highWatermark,
           sizeBytes: log.sizeBytes,
+          openedMs: log.openedMs,
           bytesBefore: offset => log.bytesBefore(offset),
           batches: (from, to) => log.batches(from, to),
         },
@@ -199,9 +206,10 @@ async function replaceBy(
     const [header, bytes] = [infos[first + i], batches[first + i]]
     assert(header !== undefined && bytes !== undefined, 'what was cleaned is a batch of the piece')
     if (outcome === 'gone') return []
-    return outcome === 'same'
-      ? [{ header, bytes }]
-      : [{ header: readBatchHeader(outcome), bytes: outcome }]
+    if (outcome === 'same') return [{ header, bytes }]
+    // If no remaining record has a timestamp, the batch keeps its age.
+    const timeMs = batchTimeOf(header) ?? 0
+    return [{ header: withAppendTime(readBatchHeader(outcome), timeMs), bytes: outcome }]
   })
   return log.replace(infos.slice(first, end), kept)
 }

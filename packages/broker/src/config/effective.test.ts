@@ -53,7 +53,7 @@ test('retention in hours, minutes and milliseconds: the finest one that is set w
 
 test('every config of a topic is answered, sorted, with its documentation', () => {
   const entries = topicEntries(own(), layers())
-  expect(entries.length).toBe(37)
+  expect(entries.length).toBe(38)
   expect(entries.map(({ name }) => name)).toEqual(entries.map(({ name }) => name).sort())
   for (const { doc, value, isReadOnly } of entries) {
     expect(doc).toBeDefined()
@@ -65,7 +65,7 @@ test('every config of a topic is answered, sorted, with its documentation', () =
 test('every config of a broker is answered; only some can be changed while it runs', () => {
   const entries = brokerEntries(layers({ static: { 'node.id': '1' } }))
   const find = (name: string) => entries.find(entry => entry.name === name)
-  expect(entries.length).toBe(359)
+  expect(entries.length).toBe(360)
   expect(find('node.id')).toMatchObject({ value: '1', source: 'staticBroker', isReadOnly: true })
   expect(find('message.max.bytes')).toMatchObject({ isReadOnly: false, source: 'default' })
   expect(find('broker.rack')).toMatchObject({ value: undefined, source: 'default', synonyms: [] })
@@ -98,6 +98,7 @@ test('a topic config has numbers that a program can count with', () => {
     isDeleted: true,
     compressionType: 'producer',
     compressionLevel: undefined,
+    validatesRecords: true,
     maxDecompressedMessageBytes: 2147483639,
     deleteRetentionMs: 86_400_000,
     maxCompactionLagMs: Number.MAX_SAFE_INTEGER,

@@ -18,7 +18,8 @@ export interface TopicConfig {
   readonly compressionType: CompressionType
   /** Of the codec; undefined: its default. */
   readonly compressionLevel: number | undefined
-  /** Of the records of one batch, where they have to be opened. */
+  readonly validatesRecords: boolean
+  /** Of one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly deleteRetentionMs: number
   readonly maxCompactionLagMs: number
@@ -63,6 +64,7 @@ export function topicConfig(
         ? number(`compression.${compressionType}.level`)
         : undefined,
     maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
+    validatesRecords: isTrue(text('record.validation.enable')),
     deleteRetentionMs: number('delete.retention.ms'),
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     minCompactionLagMs: number('min.compaction.lag.ms'),

@@ -1,5 +1,6 @@
-// Configs of topics. Names, types and defaults are Kafka's; `synonyms` are the broker configs that
-// hold the value when a topic has none of its own, the first one set wins.
+// Configs of topics. Names, types and defaults are Kafka's, except for record.validation.enable.
+// `synonyms` are the broker configs that hold the value when a topic has none of its own, the first
+// one set wins.
 
 import type { ConfigTable } from './definition.ts'
 
@@ -122,7 +123,7 @@ export const topicConfigs = {
     min: 1,
     max: 2147483639,
     synonyms: ['max.decompressed.message.bytes'],
-    doc: 'Largest size of a batch once decompressed, where the broker has to decompress it.',
+    doc: 'Largest size of one record in a compressed batch, after decompression.',
   },
   'max.message.bytes': {
     type: 'int',
@@ -179,6 +180,12 @@ export const topicConfigs = {
     default: 'false',
     synonyms: ['log.preallocate'],
     doc: "Kafka's preallocation of segment files. Accepted without effect.",
+  },
+  'record.validation.enable': {
+    type: 'boolean',
+    default: 'true',
+    synonyms: ['log.record.validation.enable'],
+    doc: 'Whether the leader validates produced records. Turn it off only for trusted producers.',
   },
   'remote.copy.lag.bytes': {
     type: 'long',

@@ -9,6 +9,7 @@ import {
   readRecords,
   type StoredRecord,
 } from '@klamm/protocol'
+import { maxTimestampOf } from '../replica/index.ts'
 import { storedBatches } from '../storage/stored-batch.ts'
 import { StoredData, type StoredReplica } from './stored-data.ts'
 
@@ -80,7 +81,7 @@ function* dumpReplica(
       lastOffset: info.lastOffset,
       recordCount: info.recordCount,
       sizeInBytes: info.sizeInBytes,
-      maxTimestamp: info.maxTimestamp,
+      maxTimestamp: maxTimestampOf(info),
       leaderEpoch: info.partitionLeaderEpoch,
       producerId: info.producerId,
       producerEpoch: info.producerEpoch,

@@ -12,7 +12,6 @@ import {
   openReplica,
   partitionImage,
   type TestBatch,
-  unreadableBatch,
 } from './testing/replica.ts'
 
 const options: AppendOptions = {
@@ -157,15 +156,6 @@ test('what is too late is refused, whatever the batch says', async () => {
   expect(appendProduced(partition, batch, options)).toMatchObject({ error: 'INVALID_TIMESTAMP' })
 })
 
-test('one that cannot be opened gets the time of its first record', async () => {
-  const { partition } = await leading()
-  const batch = unreadableBatch()
-  stampMaxTimestamp(batch, -1)
-  expect(appendProduced(partition, batch, options)).toMatchObject({ error: 'NONE' })
-  const [bytes = new Uint8Array()] = stored(partition)
-  expect(readBatchHeader(bytes).maxTimestamp).toBe(1_000)
-})
-
 test('compacted topics want keys, and say which records have none', async () => {
   const { partition } = await leading({ 'cleanup.policy': 'compact' })
   expect(append(partition, { key: 'k' })).toMatchObject({ error: 'NONE' })
@@ -195,36 +185,6 @@ test.each(['gzip', 'zstd'])('a topic says how hard %s is to work', async codec =
     return stored(partition)[0]?.length ?? 0
   }
   expect(await sizeAt('9')).toBeLessThan(await sizeAt('1'))
-})
-
-test('what has to be opened may be only so large then', async () => {
-  const { partition } = await leading({
-    'compression.type': 'gzip',
-    'max.decompressed.message.bytes': '400',
-  })
-  expect(append(partition, { values: ['x'.repeat(300)] })).toMatchObject({ error: 'NONE' })
-  const outcome = append(partition, { values: ['x'.repeat(500)] })
-  expect(outcome).toMatchObject({ error: 'MESSAGE_TOO_LARGE' })
-})
-
-test('a few bytes that would become very many keep nobody busy', async () => {
-  const { partition } = await leading({ 'cleanup.policy': 'compact' })
-  const batch = (mebibytes: number): TestBatch => {
-    return { key: 'k', values: ['x'.repeat(mebibytes * 2 ** 20)], compression: 'gzip' }
-  }
-  expect(append(partition, batch(3))).toMatchObject({ error: 'NONE' })
-  expect(append(partition, batch(8))).toMatchObject({ error: 'MESSAGE_TOO_LARGE' })
-  // Nor does a request with one of them after the other.
-  const opening = { leftBytes: 7 * 2 ** 20 }
-  const errors = [1, 2, 3].map(() => append(partition, batch(3), { opening }).error)
-  expect(errors).toEqual(['NONE', 'NONE', 'MESSAGE_TOO_LARGE'])
-})
-
-test('what cannot be opened is refused where it has to be opened', async () => {
-  const { partition } = await leading({ 'cleanup.policy': 'compact' })
-  expect(appendProduced(partition, unreadableBatch(), options)).toMatchObject({
-    error: 'INVALID_RECORD',
-  })
 })
 
 test('an append is committed when the other replica has fetched beyond it', async () => {

@@ -1,6 +1,8 @@
-// One append on the leader: from the bytes of a Produce request (or of a coordinator) to a batch in
-// the log. Everything happens before the first await, so appends keep the order of their requests.
+// One append on the leader, in two steps. `admitBatch` checks the header and the checksum.
+// `appendAdmitted` checks the leader and the producer's sequence and assigns offsets. The records
+// are validated in between, which may take a while: see produce-queue.ts.
 
+import { assert, present } from '@klamm/base'
 import {
   type BatchHeader,
   isTransactionalBatch,
@@ -8,13 +10,15 @@ import {
   type RecordError,
   RecordsError,
   readBatches,
+  readBatchHeader,
+  stampCreateTime,
   stampLogAppendTime,
   verifyCrcs,
 } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
+import { runRecordTask, type TaskOutcome, type ValidateTask } from '../records/record-tasks.ts'
 import type { PartitionLeader } from '../replica/index.ts'
 import { validateAppend } from '../replica/index.ts'
-import { inspectRecords, type Opening } from './inspect-records.ts'
 import type { Partition } from './partition.ts'
 
 export interface AppendOptions {
@@ -23,8 +27,6 @@ export interface AppendOptions {
   readonly origin: 'client' | 'coordinator'
   readonly zstdIsAllowed: boolean
   readonly wallMs: number
-  /** What may still be opened for the same request; left out: no more than each batch may. */
-  readonly opening?: Opening
 }
 
 export interface Appended {
@@ -45,84 +47,123 @@ export interface NotAppended {
 
 export type AppendOutcome = Appended | NotAppended
 
-/** Appends what a client produced, if it is right. The bytes are changed in place and kept. */
+/** A batch whose header and checksum are valid. */
+export interface Admitted {
+  readonly error: 'NONE'
+  readonly partition: Partition
+  readonly leader: PartitionLeader
+  readonly options: AppendOptions
+  readonly batch: Uint8Array
+  readonly header: BatchHeader
+  /** As the topic was configured when the batch arrived. */
+  readonly isLogAppendTime: boolean
+  /** Undefined: the records are trusted. */
+  readonly task: ValidateTask | undefined
+}
+
+/** Takes the place of the task's outcome for a batch without a task. */
+export const unvalidated = {
+  error: 'NONE',
+  maxTimestamp: undefined,
+  recompressed: undefined,
+} as const
+
+/**
+ * All steps at once, whatever they cost: for batches that the broker has built itself. The bytes
+ * are changed in place and kept.
+ */
 export function appendProduced(
   partition: Partition,
   records: Uint8Array,
   options: AppendOptions,
 ): AppendOutcome {
-  const outcome = appendIfRight(partition, records, options)
+  const admitted = admitBatch(partition, records, options)
+  const outcome = admitted.error === 'NONE' ? validateAndAppend(admitted) : admitted
   partition.traffic.produced(outcome.error)
   return outcome
 }
 
-function appendIfRight(
+function validateAndAppend(admitted: Admitted): AppendOutcome {
+  const { task, options } = admitted
+  const validated = task === undefined ? unvalidated : runRecordTask(task).outcome
+  return appendAdmitted(admitted, present(validated, 'there is no cost limit'), options.wallMs)
+}
+
+export function admitBatch(
   partition: Partition,
-  records: Uint8Array,
+  batch: Uint8Array,
   options: AppendOptions,
-): AppendOutcome {
-  const { leader } = partition
-  if (leader === undefined) return refused('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
+): Admitted | NotAppended {
+  const { leader, config } = partition
+  if (leader === undefined) return notLeader
+  const unavailable = problemWithLeader(partition, leader, options)
+  if (unavailable !== undefined) return unavailable
+  let headers: BatchHeader[]
   try {
-    return append(partition, leader, records, options)
+    headers = readBatches(batch)
   } catch (error) {
     if (!(error instanceof RecordsError)) throw error
     return refused(error.errorName, error.message)
   }
-}
-
-function append(
-  partition: Partition,
-  leader: PartitionLeader,
-  records: Uint8Array,
-  options: AppendOptions,
-): AppendOutcome {
-  const { log, config } = partition
-  const minIsrError = leader.appendError(options.acks)
-  if (minIsrError !== 'NONE') return refused(minIsrError, 'the ISR is below min.insync.replicas')
-  const refusal = partition.refusal(options.origin)
-  if (refusal !== undefined) return refused('KAFKA_STORAGE_ERROR', refusal)
-  const headers = readBatches(records)
-  const verdict = validateAppend(headers, {
-    rules: config,
-    origin: options.origin,
-    logEndOffset: log.logEndOffset,
-    wallMs: options.wallMs,
-    zstdIsAllowed: options.zstdIsAllowed,
-  })
+  const { origin, wallMs, zstdIsAllowed } = options
+  const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
   if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
-  const header = headers[0]
-  if (header === undefined) return refused('INVALID_RECORD', 'there is no batch')
-  if (options.origin === 'client' && isTransactionalBatch(header)) {
+  const header = present(headers[0], 'an accepted append has a batch')
+  if (origin === 'client' && isTransactionalBatch(header)) {
     // There are no transactions yet that could end: it would stay open for ever.
     return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not offered')
   }
-  if (!verifyCrcs(records, headers)) {
-    return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  if (!verifyCrcs(batch, headers)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  const rules = verdict.validation
+  const task: ValidateTask | undefined = rules && {
+    kind: 'validate',
+    batch,
+    rules,
+    recompressTo: rules.recompressTo,
+    compressionLevel: config.compressionLevel,
+    maxMessageBytes: config.maxMessageBytes,
   }
-  let batch = records
-  if (verdict.needsDeepInspection !== undefined) {
-    const inspected = inspectRecords(records, header, verdict.needsDeepInspection, {
-      config,
-      opening: options.opening,
-    })
-    if (inspected.kind === 'rejected') return inspected
-    batch = inspected.batch
-  }
-  const known = checkProducer(partition, header)
-  if (known !== undefined) return known
-  const { baseOffset, lastOffset, logAppendTimeMs } = verdict
-  if (logAppendTimeMs !== undefined) stampLogAppendTime(batch, logAppendTimeMs)
-  const stored = patchBatchStart(batch, baseOffset, leader.leaderEpoch)
-  log.append(batch, stored)
+  const isLogAppendTime = config.messageTimestampType === 'LogAppendTime'
+  return { error: 'NONE', partition, leader, options, batch, header, isLogAppendTime, task }
+}
+
+/** Appends the batch if it is valid and the leader that admitted it still accepts appends. */
+export function appendAdmitted(
+  admitted: Admitted,
+  validated: TaskOutcome<ValidateTask> | typeof unvalidated,
+  wallMs: number,
+): AppendOutcome {
+  if (validated.error !== 'NONE') return validated
+  const { partition, leader, options, isLogAppendTime } = admitted
+  const settled =
+    problemWithLeader(partition, leader, options) ?? checkProducer(partition, admitted.header)
+  if (settled !== undefined) return settled
+  const { maxTimestamp, recompressed } = validated
+  const batch = recompressed ?? admitted.batch
+  const header = recompressed === undefined ? admitted.header : readBatchHeader(recompressed)
+  if (isLogAppendTime) stampLogAppendTime(batch, wallMs)
+  else if (maxTimestamp !== undefined) stampCreateTime(batch, header, maxTimestamp)
+  const baseOffset = partition.log.logEndOffset
+  const endOffset = baseOffset + header.recordCount
+  assert(Number.isSafeInteger(endOffset), 'offsets are exact')
+  partition.log.append(batch, patchBatchStart(batch, baseOffset, leader.leaderEpoch))
   partition.leaderAppended(leader)
   partition.traffic.appended(header.recordCount, batch.byteLength)
-  return {
-    error: 'NONE',
-    baseOffset,
-    endOffset: lastOffset + 1,
-    logAppendTimeMs: logAppendTimeMs ?? -1,
-  }
+  return { error: 'NONE', baseOffset, endOffset, logAppendTimeMs: isLogAppendTime ? wallMs : -1 }
+}
+
+const notLeader = refused('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
+
+function problemWithLeader(
+  partition: Partition,
+  leader: PartitionLeader,
+  { acks, origin }: AppendOptions,
+): NotAppended | undefined {
+  if (partition.leader !== leader) return notLeader
+  const minIsrError = leader.appendError(acks)
+  if (minIsrError !== 'NONE') return refused(minIsrError, 'the ISR is below min.insync.replicas')
+  const refusal = partition.refusal(origin)
+  return refusal === undefined ? undefined : refused('KAFKA_STORAGE_ERROR', refusal)
 }
 
 /** Undefined: append it. A retry is answered with what the first try was given (IDEM-2). */

@@ -8,10 +8,18 @@ import {
   isTransactionalBatch,
   lastOffsetOf,
 } from '@klamm/protocol/batch-header'
-import { type EpochCache, epochCacheOf, ProducerStates } from '../replica/index.ts'
+import {
+  type EpochCache,
+  epochCacheOf,
+  maxTimestampOf,
+  ProducerStates,
+  withAppendTime,
+} from '../replica/index.ts'
 import type { BatchInfo, PartitionLog, ReadResult, StoredBatch } from '../storage/segment-store.ts'
 
 export class ReplicaLog {
+  /** Wall time; no batch that was in the log then has been appended later. */
+  readonly openedMs: number
   readonly #log: PartitionLog
   readonly #clock: Clock
   /** One object for the life of the log: machines hold on to it. */
@@ -23,6 +31,7 @@ export class ReplicaLog {
   constructor(log: PartitionLog, clock: Clock) {
     this.#log = log
     this.#clock = clock
+    this.openedMs = clock.wallMs()
     this.#epochs = epochCacheOf(this.#allBatches(), log.logStartOffset)
     this.#producers = this.#rebuiltProducers()
     log.onDurable = end => this.#onDurable(end)
@@ -81,7 +90,7 @@ export class ReplicaLog {
 
   /** Appends a whole batch that has its offset and epoch already. Its bytes must not change. */
   append(batch: Uint8Array, header: BatchHeader): void {
-    this.#log.append(batch, header)
+    this.#log.append(batch, withAppendTime(header, this.#clock.wallMs()))
     this.#epochs.assign(header.partitionLeaderEpoch, header.baseOffset)
     this.#noteProducer(this.#producers, header)
   }
@@ -220,7 +229,7 @@ export class ReplicaLog {
         baseSequence: batch.baseSequence,
         baseOffset: batch.baseOffset,
         lastOffset: lastOffsetOf(batch),
-        maxTimestamp: batch.maxTimestamp,
+        maxTimestamp: maxTimestampOf(batch),
         isTransactional: isTransactionalBatch(batch),
       },
       this.#clock.wallMs(),

@@ -58,7 +58,7 @@ export class Retention implements AsyncDisposable {
 function retain(partition: Partition, wallMs: number): boolean {
   const { leader, log, config, highWatermark } = partition
   if (leader === undefined || !config.isDeleted) return false
-  const { logStartOffset, sizeBytes } = log
+  const { logStartOffset, sizeBytes, openedMs } = log
   let seen = 0
   function* oldest(): Generator<BatchInfo> {
     for (const batch of log.batches(logStartOffset, highWatermark)) {
@@ -67,7 +67,13 @@ function retain(partition: Partition, wallMs: number): boolean {
       yield batch
     }
   }
-  const aging = { logStartOffset, lastStableOffset: highWatermark, sizeBytes, batches: oldest() }
+  const aging = {
+    logStartOffset,
+    lastStableOffset: highWatermark,
+    sizeBytes,
+    openedMs,
+    batches: oldest(),
+  }
   const offset = retainedFrom(aging, config, wallMs)
   partition.startAt(leader, offset)
   return seen === stepBatches && offset > logStartOffset

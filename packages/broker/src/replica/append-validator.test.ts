@@ -30,6 +30,8 @@ const rules: AppendRules = {
   messageTimestampAfterMaxMs: 3_600_000,
   compressionType: 'producer',
   isCompacted: false,
+  validatesRecords: true,
+  maxDecompressedMessageBytes: 5_000,
 }
 
 function verdict(
@@ -40,20 +42,16 @@ function verdict(
   return validateAppend([{ ...header, ...change }], {
     rules: { ...rules, ...ruleChange },
     origin: 'client',
-    logEndOffset: 100,
     wallMs: now,
     zstdIsAllowed: true,
     ...contextChange,
   })
 }
 
-test('a batch gets the next offsets and is stored as it came', () => {
-  expect(verdict()).toEqual({
+test('the records of a batch are validated by default', () => {
+  expect(verdict({ attributes: 1 })).toMatchObject({
     kind: 'accepted',
-    baseOffset: 100,
-    lastOffset: 102,
-    logAppendTimeMs: undefined,
-    needsDeepInspection: undefined,
+    validation: { needsKeys: false, maxTimestamp: now + 3_600_000, maxRecordBytes: 5_000 },
   })
   expect(verdict(idempotent).kind).toBe('accepted')
 })
@@ -62,7 +60,6 @@ test('a partition of a request has exactly one batch', () => {
   const context: AppendContext = {
     rules,
     origin: 'client',
-    logEndOffset: 0,
     wallMs: now,
     zstdIsAllowed: true,
   }
@@ -89,18 +86,16 @@ test.each([
   ['no sequence', { ...idempotent, baseSequence: -1 }, 'INVALID_RECORD'],
   ['an unknown compression', { attributes: 5 }, 'UNSUPPORTED_COMPRESSION_TYPE'],
   [
-    'the timestamp type of the broker',
-    { attributes: attribute.logAppendTime },
-    'INVALID_TIMESTAMP',
+    'more records than gzip can hold',
+    { attributes: 1, recordCount: 1e5, lastOffsetDelta: 1e5 - 1 },
+    'INVALID_RECORD',
   ],
-  ['a timestamp of the far future', { maxTimestamp: now + 3_600_001 }, 'INVALID_TIMESTAMP'],
 ] as const)('a client must not send %s', (_what, change, error) => {
   expect(verdict(change)).toMatchObject({ kind: 'rejected', error })
 })
 
 test('limits are inclusive', () => {
   expect(verdict({ sizeInBytes: 1000 }).kind).toBe('accepted')
-  expect(verdict({ maxTimestamp: now + 3_600_000 }).kind).toBe('accepted')
 })
 
 test('a compressed batch may hold more records than bytes', () => {
@@ -126,43 +121,26 @@ test('a coordinator writes control batches, and transactional ones without seque
   expect(verdict(offsets, {}, { origin }).kind).toBe('accepted')
 })
 
-test('with LogAppendTime the broker says when, whatever the client did', () => {
-  const change = { baseTimestamp: 5, maxTimestamp: now * 2 }
-  expect(verdict(change, { messageTimestampType: 'LogAppendTime' })).toMatchObject({
-    logAppendTimeMs: now,
-    needsDeepInspection: undefined,
-  })
-})
+const trusting = { validatesRecords: false }
 
-test('records without timestamps are not too old', () => {
-  const change = { baseTimestamp: -1, maxTimestamp: -1 }
-  expect(verdict(change, { messageTimestampBeforeMaxMs: 1000 }).kind).toBe('accepted')
-})
-
-test('the oldest timestamp is in the records only, so they are looked at where it matters', () => {
-  const bounded = { messageTimestampBeforeMaxMs: 1000 }
-  expect(verdict({ baseTimestamp: now - 1001 }, bounded)).toMatchObject({
-    error: 'INVALID_TIMESTAMP',
-  })
-  expect(verdict({}, bounded)).toMatchObject({
-    needsDeepInspection: { keys: false, minTimestamp: now - 1000, recompressTo: undefined },
-  })
-})
-
-test('a batch that says to be old is looked at: some producers do not tell its latest time', () => {
-  expect(verdict({ maxTimestamp: now - 3_600_000 })).toMatchObject({
-    needsDeepInspection: undefined,
-  })
-  for (const maxTimestamp of [-1, now - 3_600_001]) {
-    expect(verdict({ maxTimestamp })).toMatchObject({
-      needsDeepInspection: { keys: false, maxTimestamp: now + 3_600_000 },
-    })
+test('without validation the records of an ordinary batch are not read', () => {
+  const trusted = { kind: 'accepted', validation: undefined }
+  for (const maxTimestamp of [now - 3_600_000, now + 3_600_000]) {
+    expect(verdict({ maxTimestamp }, trusting)).toEqual(trusted)
   }
+  const stamping = { ...trusting, messageTimestampType: 'LogAppendTime' } as const
+  expect(verdict({ baseTimestamp: 5, maxTimestamp: now * 2 }, stamping)).toEqual(trusted)
 })
 
-test('in a compacted topic the keys are looked at', () => {
-  expect(verdict({}, { isCompacted: true })).toMatchObject({
-    needsDeepInspection: { keys: true, minTimestamp: undefined, recompressTo: undefined },
+test.each([
+  ['no max timestamp', { maxTimestamp: -1 }, {}],
+  ['an old max timestamp', { maxTimestamp: now - 3_600_001 }, {}],
+  ['a max timestamp out of range', { maxTimestamp: now + 3_600_001 }, {}],
+  ['a limit for old timestamps', {}, { messageTimestampBeforeMaxMs: 1000 }],
+  ['a compacted topic', {}, { isCompacted: true }],
+])('with %s the records are validated although validation is off', (_what, change, ruleChange) => {
+  expect(verdict(change, { ...trusting, ...ruleChange })).toMatchObject({
+    validation: expect.any(Object),
   })
 })
 
@@ -174,8 +152,8 @@ test.each([
   ['lz4', 4, 'lz4'],
   ['gzip', 0, 'gzip'],
 ] as const)('compression.type=%s of a batch with codec %i', (compressionType, codec, wanted) => {
-  const result = verdict({ attributes: codec }, { compressionType })
+  const result = verdict({ attributes: codec }, { ...trusting, compressionType })
   expect(result).toMatchObject({
-    needsDeepInspection: wanted === undefined ? undefined : { recompressTo: wanted },
+    validation: wanted === undefined ? undefined : { recompressTo: wanted },
   })
 })

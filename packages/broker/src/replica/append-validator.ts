@@ -1,27 +1,23 @@
-// What a produced batch must satisfy before it gets offsets, judged by its header alone. The driver
-// has checked the CRC; records are opened only where the verdict asks for it.
+// What a produced batch must satisfy before it gets offsets, judged by its header, and which rules
+// its records must follow. The driver checks the CRC and the records.
 
-import { assert } from '@klamm/base'
 import {
   type BatchHeader,
   batchAttribute,
-  batchHeaderBytes,
   type CompressionName,
   compressionOf,
   isControlBatch,
   isTransactionalBatch,
+  maxRecordCountOf,
+  timestampTypeOf,
 } from '@klamm/protocol/batch-header'
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
- * Some producers leave the max timestamp out, or tell one that is too low: Kafka's brokers correct
- * it. A batch that says to be older than this, in ms, is opened to see, since retention and lookups
- * go by what it says.
+ * Some producers leave the max timestamp out. Retention and lookups depend on it, so a batch that
+ * declares a greater age than this, in ms, is validated even where validation is turned off.
  */
 const trustedAgeMs = 3_600_000
-
-/** The smallest record: length, attributes, two deltas, no key, no value, no headers. */
-const minRecordBytes = 7
 
 /** The configs of a topic that concern an append. */
 export interface AppendRules {
@@ -35,6 +31,10 @@ export interface AppendRules {
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** cleanup.policy has compact: every record needs a key. */
   readonly isCompacted: boolean
+  /** record.validation.enable */
+  readonly validatesRecords: boolean
+  /** max.decompressed.message.bytes: of one record in a compressed batch. */
+  readonly maxDecompressedMessageBytes: number
 }
 
 export interface AppendContext {
@@ -44,37 +44,27 @@ export interface AppendContext {
    * than clients: a large group could never form, and what cannot be deleted would stay for ever.
    */
   readonly origin: 'client' | 'coordinator'
-  /** Where the batch goes. */
-  readonly logEndOffset: number
   readonly wallMs: number
   /** False for Produce below v7 (KIP-110). */
   readonly zstdIsAllowed: boolean
 }
 
-/** What only the records can tell, or have to be opened for. */
-export interface DeepInspection {
-  /** Every record needs a key, else INVALID_RECORD. */
-  readonly keys: boolean
-  /** A record with an earlier timestamp (other than -1) is INVALID_TIMESTAMP. */
-  readonly minTimestamp: number | undefined
-  /** So is one with a later timestamp. */
-  readonly maxTimestamp: number | undefined
-  /** The batch is to be compressed anew with this; it may then exceed max.message.bytes. */
+/**
+ * How the records of a batch are validated; the first four fields are the protocol's RecordRules.
+ */
+export interface RecordValidation {
+  readonly needsKeys: boolean
+  readonly minTimestamp: number
+  readonly maxTimestamp: number
+  readonly maxRecordBytes: number
+  /** The topic stores batches with this codec, and the producer has used another. */
   readonly recompressTo: CompressionName | undefined
 }
 
 export interface AcceptedAppend {
   readonly kind: 'accepted'
-  readonly baseOffset: number
-  /** Inclusive. */
-  readonly lastOffset: number
-  /**
-   * With LogAppendTime: the timestamp of all records, hence the max timestamp, with the timestamp
-   * type set, under a new CRC. Undefined: the batch keeps its timestamps.
-   */
-  readonly logAppendTimeMs: number | undefined
-  /** Undefined: the header has told everything; the bytes are stored as they came. */
-  readonly needsDeepInspection: DeepInspection | undefined
+  /** Undefined: the records are trusted. */
+  readonly validation: RecordValidation | undefined
 }
 
 export interface RejectedAppend {
@@ -96,30 +86,32 @@ export function validateAppend(
   if (header === undefined || headers.length > 1) {
     return rejected('INVALID_RECORD', `one batch per partition is expected, not ${headers.length}`)
   }
-  return (
+  const problem =
     problemWithShape(header) ??
     problemWithOrigin(header, context) ??
     problemWithCompression(header, context) ??
-    problemWithTimestamps(header, context) ??
-    acceptedAppend(header, context)
-  )
+    problemWithCount(header) ??
+    problemWithTimestampType(header, context)
+  return problem ?? { kind: 'accepted', validation: recordValidation(header, context) }
 }
 
 /** What no batch may be like, whatever the topic: claims of a client about its bytes. */
 function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
-  const { magic, recordCount, lastOffsetDelta, sizeInBytes } = header
+  const { magic, recordCount, lastOffsetDelta } = header
   if (magic !== 2) return rejected('INVALID_RECORD', `batch format ${magic} is not supported`)
   if (recordCount <= 0) return rejected('INVALID_RECORD', `${recordCount} records in a batch`)
   if (lastOffsetDelta !== recordCount - 1) {
     const message = `${recordCount} records cannot end at offset delta ${lastOffsetDelta}`
     return rejected('INVALID_RECORD', message)
   }
-  // Otherwise a few bytes could use up the offsets of a partition.
-  const isPlain = compressionOf(header) === 'none'
-  if (isPlain && sizeInBytes < batchHeaderBytes + recordCount * minRecordBytes) {
-    return rejected('INVALID_RECORD', `${recordCount} records do not fit in ${sizeInBytes} bytes`)
-  }
   return undefined
+}
+
+/** Holds without validation too; otherwise a few bytes could use up the offsets of a partition. */
+function problemWithCount(header: BatchHeader): RejectedAppend | undefined {
+  const { recordCount, sizeInBytes } = header
+  if (recordCount <= maxRecordCountOf(header)) return undefined
+  return rejected('INVALID_RECORD', `${recordCount} records do not fit in ${sizeInBytes} bytes`)
 }
 
 function problemWithOrigin(
@@ -161,61 +153,65 @@ function problemWithCompression(
   return undefined
 }
 
-/**
- * The first record's timestamp and the greatest one are in the header; the smallest one is not, see
- * `DeepInspection`. A timestamp of -1 stands for none.
- */
-function problemWithTimestamps(
+/** As in Kafka, a CreateTime topic clears the flag instead. */
+function problemWithTimestampType(
   header: BatchHeader,
-  { origin, rules, wallMs }: AppendContext,
+  { origin, rules }: AppendContext,
 ): RejectedAppend | undefined {
-  if (origin === 'client' && (header.attributes & batchAttribute.logAppendTime) !== 0) {
-    return rejected('INVALID_TIMESTAMP', 'producers do not set the timestamp type LogAppendTime')
-  }
-  if (rules.messageTimestampType === 'LogAppendTime') return undefined
-  const { baseTimestamp, maxTimestamp } = header
-  if (maxTimestamp > wallMs + rules.messageTimestampAfterMaxMs) {
-    const message = `timestamp ${maxTimestamp} is too far in the future of ${wallMs}`
-    return rejected('INVALID_TIMESTAMP', message)
-  }
-  if (baseTimestamp >= 0 && baseTimestamp < wallMs - rules.messageTimestampBeforeMaxMs) {
-    const message = `timestamp ${baseTimestamp} is too far in the past of ${wallMs}`
-    return rejected('INVALID_TIMESTAMP', message)
-  }
-  return undefined
+  if (origin !== 'client' || rules.messageTimestampType !== 'LogAppendTime') return undefined
+  if (timestampTypeOf(header) === 'CreateTime') return undefined
+  return rejected('INVALID_TIMESTAMP', 'a producer must not set the timestamp type LogAppendTime')
 }
 
-function acceptedAppend(header: BatchHeader, context: AppendContext): AcceptedAppend {
-  const { rules, logEndOffset, wallMs } = context
-  const lastOffset = logEndOffset + header.lastOffsetDelta
-  assert(Number.isSafeInteger(lastOffset), 'offsets are exact')
-  return {
-    kind: 'accepted',
-    baseOffset: logEndOffset,
-    lastOffset,
-    logAppendTimeMs: rules.messageTimestampType === 'LogAppendTime' ? wallMs : undefined,
-    needsDeepInspection: deepInspection(header, context),
-  }
-}
-
-function deepInspection(header: BatchHeader, context: AppendContext): DeepInspection | undefined {
-  const { rules, origin, wallMs } = context
+function recordValidation(
+  header: BatchHeader,
+  { rules, origin, wallMs }: AppendContext,
+): RecordValidation | undefined {
   // A coordinator's records are well formed; its control batches are never opened.
   if (origin === 'coordinator') return undefined
-  const isTimed = rules.messageTimestampType === 'CreateTime'
-  const earliest = wallMs - rules.messageTimestampBeforeMaxMs
-  const isBounded = isTimed && earliest > 0
-  const isDoubtful = isTimed && header.maxTimestamp < wallMs - trustedAgeMs
+  const isCreateTime = rules.messageTimestampType === 'CreateTime'
+  const range = isCreateTime ? timestampRange(rules, wallMs) : anyTimestamp
   const recompressTo = recompression(header, rules)
-  if (!rules.isCompacted && !isBounded && !isDoubtful && recompressTo === undefined) {
-    return undefined
-  }
+  const isNeeded =
+    rules.validatesRecords ||
+    rules.isCompacted ||
+    recompressTo !== undefined ||
+    (isCreateTime && hasDoubtfulTimestamps(header, range, wallMs))
+  if (!isNeeded) return undefined
+  const isCompressed = compressionOf(header) !== 'none'
   return {
-    keys: rules.isCompacted,
-    minTimestamp: isBounded ? earliest : undefined,
-    maxTimestamp: isTimed ? wallMs + rules.messageTimestampAfterMaxMs : undefined,
+    needsKeys: rules.isCompacted,
+    minTimestamp: range.min,
+    maxTimestamp: range.max,
+    maxRecordBytes: isCompressed ? rules.maxDecompressedMessageBytes : Number.POSITIVE_INFINITY,
     recompressTo,
   }
+}
+
+interface TimestampRange {
+  readonly min: number
+  readonly max: number
+}
+
+const anyTimestamp: TimestampRange = {
+  min: Number.NEGATIVE_INFINITY,
+  max: Number.POSITIVE_INFINITY,
+}
+
+/** A config of 2^53 - 1, which stands for all greater values too, means no limit. */
+function timestampRange(rules: AppendRules, wallMs: number): TimestampRange {
+  const { messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = rules
+  const max = afterMs < Number.MAX_SAFE_INTEGER ? wallMs + afterMs : anyTimestamp.max
+  if (beforeMs < Number.MAX_SAFE_INTEGER) return { min: wallMs - beforeMs, max }
+  // Kafka's subtraction overflows near Long.MIN_VALUE, which puts such timestamps in the future.
+  return max === anyTimestamp.max ? anyTimestamp : { min: wallMs - 2 ** 63, max }
+}
+
+/** Whether the header alone cannot show that the timestamps are right and within the range. */
+function hasDoubtfulTimestamps(header: BatchHeader, range: TimestampRange, wallMs: number) {
+  const { maxTimestamp } = header
+  if (range.min > 0 || timestampTypeOf(header) === 'LogAppendTime') return true
+  return maxTimestamp < wallMs - trustedAgeMs || maxTimestamp > range.max
 }
 
 function recompression(header: BatchHeader, rules: AppendRules): CompressionName | undefined {

@@ -27,12 +27,19 @@ function planned(limits: Partial<CompactionLimits>, facts: Facts) {
   const { agesMs, cleanEndOffset = 0, logStartOffset = 0, maxRecords = 1e6 } = facts
   const all = agesMs.map((ageMs, i): CompactableBatch => {
     const maxTimestamp = nowMs - ageMs
-    return { lastOffset: i * 10 + 9, maxTimestamp, recordCount: 10, sizeInBytes: 100 }
+    return {
+      lastOffset: i * 10 + 9,
+      maxTimestamp,
+      attributes: 1,
+      recordCount: 10,
+      sizeInBytes: 100,
+    }
   })
   const batches = (from: number, to: number) => {
     return all.filter(({ lastOffset }) => lastOffset >= from && lastOffset - 9 < to)
   }
   const log = {
+    openedMs: 0,
     logStartOffset,
     cleanEndOffset,
     lastStableOffset: facts.lastStableOffset ?? all.length * 10,

@@ -1,6 +1,7 @@
 // The decisions about the replicas of a partition: leading, following, appending, reading. Pure: no
 // I/O, no clock, no randomness of its own.
 
+export * from './append-time.ts'
 export * from './append-validator.ts'
 export * from './batch.ts'
 export { type CompactionPlan, compactionPlan } from './compaction.ts'

@@ -9,13 +9,18 @@ const noLimits: RetentionLimits = { retentionMs: -1, retentionBytes: -1 }
 function from(
   times: readonly number[],
   limits: Partial<RetentionLimits>,
-  { wallMs = 1_000, lastStableOffset = times.length * 10, logStartOffset = 0 } = {},
+  {
+    wallMs = 1_000,
+    lastStableOffset = times.length * 10,
+    logStartOffset = 0,
+    openedMs = 1_000,
+  } = {},
 ): number {
   const batches: AgingBatch[] = times.map((maxTimestamp, i) => {
     return { lastOffset: i * 10 + 9, maxTimestamp, sizeInBytes: 100 }
   })
   const sizeBytes = batches.length * 100
-  const log = { logStartOffset, lastStableOffset, sizeBytes, batches }
+  const log = { logStartOffset, lastStableOffset, sizeBytes, openedMs, batches }
   return retainedFrom(log, { ...noLimits, ...limits }, wallMs)
 }
 
@@ -55,6 +60,12 @@ test('batches without a time wait for one that is too old', () => {
   expect(from([-1, 100, -1], { retentionMs: 500 })).toBe(20)
   expect(from([-1, 900], { retentionMs: 500 })).toBe(0)
   expect(from([-1, -1, -1], { retentionMs: 500, retentionBytes: 150 })).toBe(10)
+})
+
+test('batches without a time also go when the log has been open for the retention time', () => {
+  expect(from([-1, -1, 900], { retentionMs: 500 }, { openedMs: 500 })).toBe(0)
+  expect(from([-1, -1, 900], { retentionMs: 500 }, { openedMs: 499 })).toBe(20)
+  expect(from([-1], {}, { openedMs: 0 })).toBe(0)
 })
 
 test('a log that begins inside of its first batch is not moved back', () => {

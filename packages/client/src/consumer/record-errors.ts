@@ -52,6 +52,8 @@ export class RecordErrors {
       throw new KafkaError(error.code, error.message, {
         cause: error.cause ?? error,
         fatal: true,
+        // Another attempt would read the same bytes.
+        retriable: false,
         topic,
         partition,
       })
@@ -105,7 +107,7 @@ function letterOf(failure: RecordFailure, wallMs: number): Uint8Array {
     { key: 'klamm.error', value: text.encode(`${error.code}: ${error.message}`) },
   ]
   const builder = new BatchBuilder({ initialBytes: 1_024 + (value?.length ?? 0) })
-  const at = timestamp >= 0 ? timestamp : wallMs
+  const at = timestamp >= 0 && Number.isSafeInteger(timestamp) ? timestamp : wallMs
   builder.append({ key, value, timestamp: at, headers: [...headers, ...added] })
   return builder.build({})
 }

@@ -7,7 +7,7 @@ import {
   int16,
   int32,
   int64,
-  int64Clamped,
+  int64Rounded,
   type Message,
   string,
 } from '../schema.ts'
@@ -39,7 +39,7 @@ export const ListOffsets = apiSchema({
         /** Epoch the client knows of the leader; -1 skips the check. */
         currentLeaderEpoch: int32({ since: 4, default: -1 }),
         /** Ms since 1970, or one of the negative values of the head comment. */
-        timestamp: int64Clamped(),
+        timestamp: int64Rounded(),
       }),
     }),
     /** For lookups in tiered storage. */
@@ -54,7 +54,7 @@ export const ListOffsets = apiSchema({
         partitionIndex: int32(),
         errorCode: int16(),
         /** Of the record found; -1 when none was. */
-        timestamp: int64({ since: 1, default: -1 }),
+        timestamp: int64Rounded({ since: 1, default: -1 }),
         /** -1 when no record was found. */
         offset: int64({ since: 1, default: -1 }),
         leaderEpoch: int32({ since: 4, default: -1 }),

@@ -6,6 +6,7 @@ import {
   int16,
   int32,
   int64,
+  int64Rounded,
   type Message,
   nullableString,
   records,
@@ -59,7 +60,7 @@ export const Produce = apiSchema({
         /** Offset of the first record appended; -1 on error. */
         baseOffset: int64(),
         /** -1 unless the topic uses the time of the append. */
-        logAppendTimeMs: int64({ since: 2, default: -1 }),
+        logAppendTimeMs: int64Rounded({ since: 2, default: -1 }),
         logStartOffset: int64({ since: 5, default: -1 }),
         /** Why single records made the batch fail. */
         recordErrors: array(

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { BatchBuilder, type NewRecord, recompressBatch } from './batch-builder.ts'
 import { compressionNames, compressionOf, readBatchHeader } from './batch-header.ts'
 import { patchBatchStart, readBatches, verifyCrc } from './batch-view.ts'
-import { readRecords } from './record-iterator.ts'
+import { openedBytes, readRecords } from './record-iterator.ts'
 import { twoRecords } from './testing/golden.ts'
 
 const text = (value: string) => new TextEncoder().encode(value)
@@ -82,7 +82,7 @@ test('recompressing changes the codec, the size and the checksum, nothing else',
   const header = patchBatchStart(original, 99, 8)
   let batch: Uint8Array = original
   for (const compression of [...compressionNames, 'none'] as const) {
-    batch = recompressBatch(batch, readBatchHeader(batch), compression)
+    batch = recompressBatch(batch, openedBytes(batch, readBatchHeader(batch)), compression)
     expect(verifyCrc(batch)).toBe(true)
     const { crc, attributes, batchLength, sizeInBytes, ...others } = readBatchHeader(batch)
     expect(header).toMatchObject(others)
@@ -96,7 +96,7 @@ test('recompressing keeps the bits that are not about compression', () => {
   const builder = new BatchBuilder()
   builder.append({ key: null, value: null, timestamp: 1 })
   const batch = builder.build({ isTransactional: true, producerId: 1, producerEpoch: 0 })
-  const gzipped = recompressBatch(batch, readBatchHeader(batch), 'gzip')
+  const gzipped = recompressBatch(batch, openedBytes(batch, readBatchHeader(batch)), 'gzip')
   expect(readBatchHeader(gzipped).attributes).toBe(0x11)
 })
 

@@ -4,7 +4,6 @@
 import { Buffer } from 'node:buffer'
 import { assert } from '@klamm/base'
 import {
-  type BatchHeader,
   batchAttribute,
   batchField,
   batchHeaderBytes,
@@ -16,7 +15,6 @@ import {
 import { putInt64, sealCrc } from './batch-view.ts'
 import { compress } from './compression.ts'
 import type { RecordHeader } from './record-cursor.ts'
-import { openedBytes } from './record-iterator.ts'
 import { putVarint, putVarlong, varintByteLength, varlongByteLength } from './signed-varint.ts'
 
 export interface NewRecord {
@@ -145,27 +143,20 @@ export class BatchBuilder {
   }
 }
 
-export interface RecompressOptions {
-  /** Of the codec; its default when left out. */
-  readonly level?: number | undefined
-  readonly maxOpenedBytes?: number | undefined
-}
-
 /**
- * The same batch with its records compressed by another codec, in new memory; everything else in
- * the header stays, the checksum is new. Throws RecordsError when the records cannot be opened.
+ * The same batch with `records`, which are its decompressed records, compressed by another codec,
+ * in new memory. Everything else in the header stays; the checksum is new.
  */
 export function recompressBatch(
   batch: Uint8Array,
-  header: BatchHeader,
+  records: Uint8Array,
   compression: CompressionName,
-  { level, maxOpenedBytes }: RecompressOptions = {},
+  level?: number,
 ): Uint8Array {
-  const opened = openedBytes(batch, header, maxOpenedBytes)
-  const recompressed = withBody(compress(compression, opened, level))
+  const recompressed = withBody(compress(compression, records, level))
   recompressed.set(batch.subarray(0, batchHeaderBytes))
   recompressed.writeInt32BE(recompressed.length - batchPrefixBytes, batchField.batchLength)
-  const others = header.attributes & ~batchAttribute.compressionMask
+  const others = recompressed.readInt16BE(batchField.attributes) & ~batchAttribute.compressionMask
   recompressed.writeInt16BE(others | compressionNames.indexOf(compression), batchField.attributes)
   sealCrc(recompressed)
   return recompressed

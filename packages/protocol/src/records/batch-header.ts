@@ -6,6 +6,7 @@
 //  43 producerId:8  51 producerEpoch:2  53 baseSequence:4  57 recordCount:4  61 records
 
 import { constants } from '@klamm/base'
+import { maxOpenedBatchBytes } from './limits.ts'
 
 /** Where each field begins, in bytes from the start of the batch. */
 export const batchField = constants({
@@ -50,6 +51,18 @@ export const compressionNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as con
 
 export type CompressionName = (typeof compressionNames)[number]
 
+/** Upper bounds, given by each format, of the bytes that one compressed byte can stand for. */
+export const maxCompressionRatios: Readonly<Record<CompressionName, number>> = {
+  none: 1,
+  gzip: 1032,
+  snappy: 22,
+  lz4: 255,
+  zstd: 32_768,
+}
+
+/** The smallest record: its length, attributes, two deltas, no key, no value, no headers. */
+export const minRecordBytes = 7
+
 export interface BatchHeader {
   /** Offset of the first record the batch was made with; compaction may have removed it. */
   readonly baseOffset: number
@@ -66,7 +79,7 @@ export interface BatchHeader {
   readonly lastOffsetDelta: number
   /** What the timestamps of the records are relative to, in ms. */
   readonly baseTimestamp: number
-  /** In ms; -1 when the records have none. */
+  /** In ms; -1 when the records have none. Both timestamps are rounded beyond 2^53. */
   readonly maxTimestamp: number
   /** -1 without idempotence. */
   readonly producerId: number
@@ -108,6 +121,15 @@ type Attributes = Pick<BatchHeader, 'attributes'>
 /** Undefined: a number that no codec has. */
 export function compressionOf({ attributes }: Attributes): CompressionName | undefined {
   return compressionNames[attributes & batchAttribute.compressionMask]
+}
+
+/** The largest number of records that a readable batch of this size and codec can hold. */
+export function maxRecordCountOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes'>): number {
+  const compression = compressionOf(header)
+  if (compression === undefined) return 0
+  const bytes = (header.sizeInBytes - batchHeaderBytes) * maxCompressionRatios[compression]
+  const readableBytes = compression === 'none' ? bytes : Math.min(bytes, maxOpenedBatchBytes)
+  return Math.floor(readableBytes / minRecordBytes)
 }
 
 export function isTransactionalBatch({ attributes }: Attributes): boolean {

@@ -92,12 +92,6 @@ const lies = [
     error: 'INVALID_RECORD',
   },
   {
-    lie: 'a timestamp beyond exact numbers',
-    at: batchField.maxTimestamp,
-    bytes: [0x7f],
-    error: 'INVALID_TIMESTAMP',
-  },
-  {
     lie: 'an offset beyond exact numbers',
     at: batchField.baseOffset,
     bytes: [0x7f],

@@ -1,7 +1,7 @@
 // Record batches in place: where each begins and ends, whether its checksum holds, and the few
 // fields a broker writes into a batch that it stores. Records are never decoded here.
 
-import { Buffer } from 'node:buffer'
+import type { Buffer } from 'node:buffer'
 import {
   type BatchHeader,
   batchAttribute,
@@ -13,6 +13,7 @@ import {
 } from './batch-header.ts'
 import { crc32c } from './crc32c.ts'
 import { crcSeries } from './crc32c-series.ts'
+import { asBuffer } from './decompressed-output.ts'
 import { RecordsError } from './records-error.ts'
 
 export interface WholeBatches {
@@ -88,13 +89,10 @@ function checkMagic(magic: number): void {
 }
 
 function checkHeader(header: BatchHeader): void {
-  const { baseOffset, baseTimestamp, maxTimestamp, producerId } = header
+  const { baseOffset, producerId } = header
   if (header.lastOffsetDelta < 0 || header.recordCount < 0) {
     const counts = `${header.recordCount} records, last offset delta ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', counts)
-  }
-  if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(maxTimestamp)) {
-    throw new RecordsError('INVALID_TIMESTAMP', 'a timestamp beyond 2^53 ms')
   }
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(producerId)) {
     throw new RecordsError('INVALID_RECORD', 'an offset or producer id beyond 2^53')
@@ -103,7 +101,7 @@ function checkHeader(header: BatchHeader): void {
 
 /** Whether the checksum of the batch at `at` holds. The batch must be whole, see `readBatches`. */
 export function verifyCrc(bytes: Uint8Array, at = 0): boolean {
-  const stored = viewOf(bytes).readUInt32BE(at + batchField.crc)
+  const stored = asBuffer(bytes).readUInt32BE(at + batchField.crc)
   return crcOf(bytes, at) === stored
 }
 
@@ -136,11 +134,11 @@ export function patchBatchStart(
 }
 
 export function patchBaseOffset(bytes: Uint8Array, baseOffset: number, at = 0): void {
-  putInt64(viewOf(bytes), baseOffset, at + batchField.baseOffset)
+  putInt64(asBuffer(bytes), baseOffset, at + batchField.baseOffset)
 }
 
 export function patchLeaderEpoch(bytes: Uint8Array, partitionLeaderEpoch: number, at = 0): void {
-  viewOf(bytes).writeInt32BE(partitionLeaderEpoch, at + batchField.partitionLeaderEpoch)
+  asBuffer(bytes).writeInt32BE(partitionLeaderEpoch, at + batchField.partitionLeaderEpoch)
 }
 
 /**
@@ -148,16 +146,33 @@ export function patchLeaderEpoch(bytes: Uint8Array, partitionLeaderEpoch: number
  * checksum, which covers them. `timestampMs` is wall time.
  */
 export function stampLogAppendTime(bytes: Uint8Array, timestampMs: number, at = 0): void {
-  const view = viewOf(bytes)
+  const view = asBuffer(bytes)
   const attributes = view.readInt16BE(at + batchField.attributes)
   view.writeInt16BE(attributes | batchAttribute.logAppendTime, at + batchField.attributes)
   stampMaxTimestamp(bytes, timestampMs, at)
 }
 
-/** Corrects the max timestamp, with CreateTime, to what the records say; renews the checksum. */
-export function stampMaxTimestamp(bytes: Uint8Array, timestampMs: number, at = 0): void {
-  putInt64(viewOf(bytes), timestampMs, at + batchField.maxTimestamp)
+/** Sets the max timestamp and renews the checksum. */
+export function stampMaxTimestamp(bytes: Uint8Array, timestampMs: number | bigint, at = 0): void {
+  const [view, field] = [asBuffer(bytes), at + batchField.maxTimestamp]
+  if (typeof timestampMs === 'bigint') view.writeBigInt64BE(timestampMs, field)
+  else putInt64(view, timestampMs, field)
   sealCrc(bytes, at)
+}
+
+/**
+ * Makes the header agree with the records of a CreateTime batch: sets the max timestamp and the
+ * timestamp type. The checksum is renewed only if one of them changes.
+ */
+export function stampCreateTime(
+  batch: Uint8Array,
+  header: BatchHeader,
+  maxTimestamp: number | bigint,
+): void {
+  const attributes = header.attributes & ~batchAttribute.logAppendTime
+  if (maxTimestamp === header.maxTimestamp && attributes === header.attributes) return
+  asBuffer(batch).writeInt16BE(attributes, batchField.attributes)
+  stampMaxTimestamp(batch, maxTimestamp)
 }
 
 /** Under which name a producer has numbered the records of a batch. */
@@ -169,7 +184,7 @@ interface ProducerStamp {
 
 /** Numbers the records anew; renews the checksum. */
 export function stampProducer(batch: Uint8Array, stamp: ProducerStamp): void {
-  const view = viewOf(batch)
+  const view = asBuffer(batch)
   putInt64(view, stamp.producerId, batchField.producerId)
   view.writeInt16BE(stamp.producerEpoch, batchField.producerEpoch)
   view.writeInt32BE(stamp.baseSequence, batchField.baseSequence)
@@ -178,7 +193,7 @@ export function stampProducer(batch: Uint8Array, stamp: ProducerStamp): void {
 
 /** Computes the checksum of the whole batch at `at` and writes it in. */
 export function sealCrc(bytes: Uint8Array, at = 0): void {
-  viewOf(bytes).writeUInt32BE(crcOf(bytes, at), at + batchField.crc)
+  asBuffer(bytes).writeUInt32BE(crcOf(bytes, at), at + batchField.crc)
 }
 
 /** A safe integer as int64. */
@@ -188,11 +203,6 @@ export function putInt64(view: Buffer, value: number, at: number): void {
 }
 
 function crcOf(bytes: Uint8Array, at: number): number {
-  const length = viewOf(bytes).readInt32BE(at + batchField.batchLength)
+  const length = asBuffer(bytes).readInt32BE(at + batchField.batchLength)
   return crc32c(bytes.subarray(at + batchField.attributes, at + batchPrefixBytes + length))
-}
-
-function viewOf(bytes: Uint8Array): Buffer {
-  if (Buffer.isBuffer(bytes)) return bytes
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

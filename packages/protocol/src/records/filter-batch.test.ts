@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { BatchBuilder, type BatchOptions } from './batch-builder.ts'
-import { compressionNames, hasDeleteHorizon, readBatchHeader } from './batch-header.ts'
+import { batchField, compressionNames, hasDeleteHorizon, readBatchHeader } from './batch-header.ts'
 import { readBatches, stampLogAppendTime, verifyCrc } from './batch-view.ts'
 import { filterBatch } from './filter-batch.ts'
-import { readRecords } from './record-iterator.ts'
+import { openRecords, readRecords } from './record-iterator.ts'
+import { rawBatch } from './testing/raw-batch.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
@@ -62,3 +63,23 @@ test('with LogAppendTime the records keep the time of the append', () => {
   })
   expect([...readRecords(filtered)].map(({ timestamp }) => timestamp)).toEqual([5_000])
 })
+
+test.each([undefined, 5_000, Number.MAX_SAFE_INTEGER])(
+  'extreme timestamps stay exact, with the delete horizon %s',
+  deleteHorizonMs => {
+    const timestamps = [-(2n ** 63n), 2n ** 63n - 1n, 2n ** 53n + 1n, -(2n ** 53n) + 1n, -1n, 7n]
+    const baseTimestamp = 2n ** 60n + 1n
+    const records = timestamps.map((timestamp, offsetDelta) => {
+      return { offsetDelta, timestampDelta: timestamp - baseTimestamp }
+    })
+    const batch = rawBatch({ baseTimestamp, records })
+    const keeps = ({ offsetDelta }: { offsetDelta: number }) => offsetDelta !== 1
+    const result = filterBatch(batch, readBatchHeader(batch), { keeps, deleteHorizonMs })
+    const cursor = openRecords(result, readBatchHeader(result))
+    const found = []
+    while (cursor.next()) found.push(cursor.exactCreateTime)
+    expect(found).toEqual(timestamps.toSpliced(1, 1))
+    const maxTimestamp = new DataView(result.buffer).getBigInt64(batchField.maxTimestamp)
+    expect(maxTimestamp).toBe(2n ** 53n + 1n)
+  },
+)

@@ -12,10 +12,13 @@ import {
   compressionOf,
   timestampTypeOf,
 } from './batch-header.ts'
-import { putInt64, sealCrc } from './batch-view.ts'
+import { sealCrc } from './batch-view.ts'
 import { compress } from './compression.ts'
-import type { RecordCursor } from './record-cursor.ts'
-import { openRecords } from './record-iterator.ts'
+import { asBuffer } from './decompressed-output.ts'
+import { maxOpenedBatchBytes } from './limits.ts'
+import { RecordCursor } from './record-cursor.ts'
+import { openedBytes } from './record-iterator.ts'
+import { RecordsError } from './records-error.ts'
 import { putVarint, putVarlong, varintByteLength, varlongByteLength } from './signed-varint.ts'
 
 export interface BatchFilter {
@@ -25,23 +28,40 @@ export interface BatchFilter {
   readonly deleteHorizonMs?: number | undefined
 }
 
-/** The batch with those of its records that are kept, in new memory. Throws RecordsError. */
+/** A timestamp delta can grow from one byte to ten, and the record's length by one byte. */
+const maxRecordGrowthBytes = 10
+
+/**
+ * The batch with those of its records that are kept, in new memory. Throws RecordsError when the
+ * batch cannot be read, or when the result could not be.
+ */
 export function filterBatch(
   batch: Uint8Array,
   header: BatchHeader,
   { keeps, deleteHorizonMs }: BatchFilter,
 ): Uint8Array {
-  const baseTimestamp = deleteHorizonMs ?? header.baseTimestamp
-  const cursor = openRecords(batch, header)
-  const records: Uint8Array[] = []
-  let maxTimestamp = -1
+  const base =
+    deleteHorizonMs === undefined
+      ? asBuffer(batch).readBigInt64BE(batchField.baseTimestamp)
+      : BigInt(Math.floor(deleteHorizonMs))
+  const opened = openedBytes(batch, header)
+  const cursor = new RecordCursor(opened, header, batch)
+  const records = Buffer.allocUnsafe(opened.length + header.recordCount * maxRecordGrowthBytes)
+  const isCreateTime = timestampTypeOf(header) === 'CreateTime'
+  let [length, recordCount, maxTimestamp] = [0, 0, -1n]
   while (cursor.next()) {
     if (!keeps(cursor)) continue
-    records.push(recordBytes(cursor, baseTimestamp))
-    maxTimestamp = Math.max(maxTimestamp, cursor.timestamp)
+    const isRounded = isCreateTime && !Number.isSafeInteger(cursor.timestamp)
+    const timestamp = isRounded ? cursor.exactCreateTime : BigInt(cursor.timestamp)
+    length = putRecord(records, length, cursor, timestamp - base)
+    recordCount += 1
+    if (timestamp > maxTimestamp) maxTimestamp = timestamp
   }
   const compression = compressionOf(header) ?? 'none'
-  const body = records.length === 0 ? noBytes : compress(compression, Buffer.concat(records))
+  if (compression !== 'none' && length > maxOpenedBatchBytes) {
+    throw new RecordsError('MESSAGE_TOO_LARGE', `the records would grow to ${length} bytes`)
+  }
+  const body = compress(recordCount === 0 ? 'none' : compression, records.subarray(0, length))
   const filtered = Buffer.allocUnsafeSlow(batchHeaderBytes + body.length)
   filtered.set(batch.subarray(0, batchHeaderBytes))
   filtered.set(body, batchHeaderBytes)
@@ -49,30 +69,27 @@ export function filterBatch(
   let { attributes } = header
   if (deleteHorizonMs !== undefined) attributes |= batchAttribute.deleteHorizon
   // Clients would decompress nothing, and fail.
-  if (records.length === 0) attributes &= ~batchAttribute.compressionMask
+  if (recordCount === 0) attributes &= ~batchAttribute.compressionMask
   filtered.writeInt16BE(attributes, batchField.attributes)
-  putInt64(filtered, baseTimestamp, batchField.baseTimestamp)
+  filtered.writeBigInt64BE(base, batchField.baseTimestamp)
   // There it is the time of every record, and the only place that has it.
-  if (timestampTypeOf(header) === 'CreateTime') {
-    putInt64(filtered, maxTimestamp, batchField.maxTimestamp)
-  }
-  filtered.writeInt32BE(records.length, batchField.recordCount)
+  if (isCreateTime) filtered.writeBigInt64BE(maxTimestamp, batchField.maxTimestamp)
+  filtered.writeInt32BE(recordCount, batchField.recordCount)
   sealCrc(filtered)
   return new Uint8Array(filtered.buffer)
 }
 
-const noBytes = new Uint8Array(0)
-
-function recordBytes(record: RecordCursor, baseTimestamp: number): Uint8Array {
+/** Returns the offset after the record. */
+function putRecord(bytes: Buffer, start: number, record: RecordCursor, delta: bigint): number {
   const { content, offsetDelta } = record
-  const timestampDelta = record.timestamp - baseTimestamp
+  // Numbers are encoded much faster than bigints.
+  const timestampDelta = Number.isSafeInteger(Number(delta)) ? Number(delta) : delta
   const length =
     1 + varlongByteLength(timestampDelta) + varintByteLength(offsetDelta) + content.length
-  const bytes = Buffer.allocUnsafe(varintByteLength(length) + length)
-  let at = putVarint(bytes, 0, length)
+  let at = putVarint(bytes, start, length)
   bytes[at++] = 0
   at = putVarlong(bytes, at, timestampDelta)
   at = putVarint(bytes, at, offsetDelta)
   bytes.set(content, at)
-  return bytes
+  return at + content.length
 }

@@ -21,6 +21,7 @@ export {
   isTransactionalBatch,
   lastOffsetOf,
   lastSequenceOf,
+  maxRecordCountOf,
   readBatchHeader,
   timestampTypeOf,
 } from './batch-header.ts'
@@ -31,6 +32,7 @@ export {
   readBatches,
   readWholeBatches,
   splitBatches,
+  stampCreateTime,
   stampLogAppendTime,
   stampMaxTimestamp,
   stampProducer,
@@ -49,17 +51,20 @@ export {
 } from './control-records.ts'
 export { crc32c, crc32cByTable, crc32cNative } from './crc32c.ts'
 export { crcSeries } from './crc32c-series.ts'
+export { DecompressedOutput } from './decompressed-output.ts'
 export { type BatchFilter, filterBatch } from './filter-batch.ts'
 export { maxOpenedBatchBytes } from './limits.ts'
 export { RecordCursor, type RecordHeader } from './record-cursor.ts'
 export {
   firstRecordAtOrAfter,
+  openedBytes,
   openRecords,
   readRecords,
   type StoredRecord,
   type TimestampedOffset,
 } from './record-iterator.ts'
 export { RecordsError, type RecordsErrorName } from './records-error.ts'
+export { scanRecords } from './scan-records.ts'
 export {
   type InvalidRecords,
   type RecordError,

@@ -1,10 +1,16 @@
-// Bounds on opening record batches. What a batch claims is never believed beyond them.
+// Limits for reading record batches. No size or count that a batch declares is trusted beyond them.
 
-/** Largest size of the records of one batch, decompressed, unless the caller says otherwise. */
+/**
+ * Largest decompressed size of the records of one batch. The broker, the client, the compactor and
+ * the log tools share it, so each of them can read what the broker has accepted.
+ */
 export const maxOpenedBatchBytes = 64 * 1024 * 1024
 
-/** The smallest record: its length, attributes, two deltas, no key, no value, no headers. */
-export const minRecordBytes = 7
+/** Setting up a decoder for one frame costs about as much as producing this many bytes. */
+export const frameCostBytes = 4 * 1024
 
-/** Errors told about one batch: an answer that names a million records helps nobody. */
+/** By how much the cost of the frames may exceed the size limit, so that small limits work. */
+export const freeFrameCostBytes = 512 * 1024
+
+/** Record errors reported for one batch. */
 export const maxRecordErrors = 1000

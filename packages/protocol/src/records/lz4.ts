@@ -5,10 +5,14 @@
 
 import { Buffer } from 'node:buffer'
 import { present } from '@klamm/base'
+import { maxCompressionRatios } from './batch-header.ts'
+import { asBuffer, type DecompressedOutput, isMalformed } from './decompressed-output.ts'
 import { lz4 } from './native-codecs.ts'
 import { RecordsError } from './records-error.ts'
 
 const frameMagic = 0x184d2204
+/** The low four bits of a skippable frame's magic are free. */
+const skippableMagic = 0x184d2a50
 const endMark = 0
 /** Of a block that is stored as it is; the other bits are its size. */
 const storedFlag = 0x80000000
@@ -39,6 +43,8 @@ interface Frame {
   readonly end: number
   /** What the frame says it comes to, if it does. */
   readonly declaredBytes: number | undefined
+  readonly maxBlockBytes: number
+  readonly hasIndependentBlocks: boolean
 }
 
 /** One frame, without checksums of its own: a record batch has one. */
@@ -79,26 +85,49 @@ function uint32(value: number): Buffer {
   return bytes
 }
 
-/** All frames, one after the other. Throws RecordsError. */
-export function lz4Decompress(bytes: Uint8Array, maxOutputBytes: number): Uint8Array {
+/**
+ * All frames. The Java client reads only the first one and ignores what follows it, so bytes after
+ * a frame that are no frame end the data. Throws RecordsError.
+ */
+export function lz4Decompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
-  const parts: Uint8Array[] = []
-  let room = maxOutputBytes
-  let at = 0
-  do {
-    const frame = walkFrame(view, at, room)
-    const part = decompressed(view.subarray(at, frame.end))
-    if (part.length !== (frame.declaredBytes ?? part.length)) {
-      throw invalid('a frame has another length than it says')
-    }
-    parts.push(part)
-    room -= part.length
-    at = frame.end
-  } while (at < view.length)
-  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts)
+  let at = decodeFrame(view, 0, output)
+  const remainingAfterFirst = output.remainingBytes
+  try {
+    while (at < view.length) at = skipFrame(view, at) ?? decodeFrame(view, at, output)
+  } catch (error) {
+    if (!isMalformed(error)) throw error
+  }
+  if (output.remainingBytes < remainingAfterFirst) {
+    output.javaProblem = 'lz4: all records must be in the first frame'
+  }
 }
 
-function walkFrame(view: Buffer, start: number, maxOutputBytes: number): Frame {
+/** The end of the skippable frame at `at`; undefined when there is none. */
+function skipFrame(view: Buffer, at: number): number | undefined {
+  need(view, at, 8)
+  if ((view.readUInt32LE(at) & ~0xf) !== skippableMagic) return undefined
+  return at + 8 + view.readUInt32LE(at + 4)
+}
+
+/** Returns the end of the frame. */
+function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): number {
+  const frame = walkFrame(view, start, output)
+  // The decoder clears a buffer of the declared block size for every frame.
+  output.beginFrame(frame.maxBlockBytes / 16)
+  const part = decompressed(view.subarray(start, frame.end), output)
+  if (part.length !== (frame.declaredBytes ?? part.length)) {
+    output.frameFailed(part.length)
+    throw invalid('a frame has another length than it says')
+  }
+  output.add(part)
+  if (start === 0 && !frame.hasIndependentBlocks) {
+    output.javaProblem = 'lz4: the blocks of a frame must be independent'
+  }
+  return frame.end
+}
+
+function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Frame {
   need(view, start, 7)
   if (view.readUInt32LE(start) !== frameMagic) throw invalid('no frame')
   const flags = view.readUInt8(start + 4)
@@ -117,12 +146,13 @@ function walkFrame(view: Buffer, start: number, maxOutputBytes: number): Frame {
   // The header checksum is left to the decoder.
   need(view, at, 1)
   at += 1
-  at = walkBlocks(view, at, flags, maxBlockBytes, maxOutputBytes)
+  at = walkBlocks(view, at, flags, maxBlockBytes, output)
   if ((flags & flag.contentChecksum) !== 0) {
     need(view, at, 4)
     at += 4
   }
-  return { end: at, declaredBytes }
+  const hasIndependentBlocks = (flags & flag.independentBlocks) !== 0
+  return { end: at, declaredBytes, maxBlockBytes, hasIndependentBlocks }
 }
 
 /**
@@ -134,7 +164,7 @@ function walkBlocks(
   start: number,
   flags: number,
   maxBlockBytes: number,
-  maxOutputBytes: number,
+  output: DecompressedOutput,
 ): number {
   const checksumBytes = (flags & flag.blockChecksums) !== 0 ? 4 : 0
   let count = 0
@@ -150,8 +180,8 @@ function walkBlocks(
     at += blockBytes + checksumBytes
     count += 1
   }
-  if (count * maxBlockBytes > maxOutputBytes)
-    measureBlocks(view, start, checksumBytes, maxOutputBytes)
+  const maxBytes = Math.min(count * maxBlockBytes, (at - start) * maxCompressionRatios.lz4)
+  if (maxBytes > output.remainingBytes) measureBlocks(view, start, checksumBytes, output)
   return at
 }
 
@@ -160,7 +190,7 @@ function measureBlocks(
   view: Buffer,
   start: number,
   checksumBytes: number,
-  maxOutputBytes: number,
+  output: DecompressedOutput,
 ): void {
   let outputBytes = 0
   let at = start
@@ -168,9 +198,7 @@ function measureBlocks(
     at += 4
     const end = at + (size & sizeMask)
     outputBytes += size >= storedFlag ? end - at : blockOutputBytes(view, at, end)
-    if (outputBytes > maxOutputBytes) {
-      throw new RecordsError('MESSAGE_TOO_LARGE', `lz4: more than ${maxOutputBytes} bytes`)
-    }
+    if (outputBytes > output.remainingBytes) throw output.tooLarge()
     at = end + checksumBytes
   }
 }
@@ -219,11 +247,12 @@ function blockOutputBytes(view: Buffer, start: number, end: number): number {
   throw invalid('a block is cut')
 }
 
-function decompressed(frame: Buffer): Uint8Array {
+function decompressed(frame: Buffer, output: DecompressedOutput): Uint8Array {
   const { decompressFrameSync } = lz4()
   try {
     return decompressFrameSync(frame)
   } catch (cause) {
+    output.frameFailed(frame.length * maxCompressionRatios.lz4)
     throw new RecordsError('INVALID_RECORD', 'lz4: a frame does not decompress', { cause })
   }
 }
@@ -234,9 +263,4 @@ function need(view: Buffer, at: number, byteLength: number): void {
 
 function invalid(problem: string): RecordsError {
   return new RecordsError('INVALID_RECORD', `lz4: ${problem}`)
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  if (Buffer.isBuffer(bytes)) return bytes
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }

@@ -1,10 +1,10 @@
 // Walks over the decompressed records of one batch without making an object per record. Every
 // length and count is checked against the bytes that are there: any bytes give records or a
-// RecordsError. Whether offsets and timestamps make sense is for the caller.
+// RecordsError. Offset deltas must increase and stay within the batch, so a reader always advances.
 
-import { Buffer } from 'node:buffer'
-import { type BatchHeader, timestampTypeOf } from './batch-header.ts'
-import { minRecordBytes } from './limits.ts'
+import type { Buffer } from 'node:buffer'
+import { type BatchHeader, batchField, minRecordBytes, timestampTypeOf } from './batch-header.ts'
+import { asBuffer } from './decompressed-output.ts'
 import { RecordsError } from './records-error.ts'
 
 export interface RecordHeader {
@@ -21,17 +21,21 @@ const absent = -1
  * Always true: `#at` is within the records; what the fields point at lies before it.
  */
 export class RecordCursor {
-  /** Offset relative to the batch's base offset; as claimed. */
-  offsetDelta = 0
-  /** In ms; the batch's max timestamp with LogAppendTime, -1 for none. */
+  /** Offset relative to the batch's base offset. */
+  offsetDelta = -1
+  /** In ms; the batch's max timestamp with LogAppendTime, -1 for none. Rounded beyond 2^53. */
   timestamp = 0
 
   readonly #bytes: Buffer
+  readonly #batch: Uint8Array
+  readonly #lastOffsetDelta: number
+  /** NaN when a number cannot hold it exactly. */
   readonly #baseTimestamp: number
   readonly #fixedTimestamp: number | undefined
   #remaining: number
   #at = 0
   #end = 0
+  #start = 0
   #contentStart = 0
   #keyStart = absent
   #keyEnd = 0
@@ -40,15 +44,18 @@ export class RecordCursor {
   #headersStart = 0
   #headerCount = 0
 
-  /** `records` is what follows the header of the batch, decompressed. */
-  constructor(records: Uint8Array, header: BatchHeader) {
-    this.#bytes = Buffer.from(records.buffer, records.byteOffset, records.byteLength)
-    this.#baseTimestamp = header.baseTimestamp
+  /** `records` is what follows the header of `batch`, decompressed. */
+  constructor(records: Uint8Array, header: BatchHeader, batch: Uint8Array) {
+    this.#bytes = asBuffer(records)
+    this.#batch = batch
+    this.#lastOffsetDelta = header.lastOffsetDelta
+    const { baseTimestamp } = header
+    this.#baseTimestamp = Number.isSafeInteger(baseTimestamp) ? baseTimestamp : Number.NaN
     const isLogAppendTime = timestampTypeOf(header) === 'LogAppendTime'
     this.#fixedTimestamp = isLogAppendTime ? header.maxTimestamp : undefined
     this.#remaining = header.recordCount
     if (header.recordCount < 0 || header.recordCount * minRecordBytes > records.length) {
-      throw invalid(`${header.recordCount} records in ${records.length} bytes`)
+      throw invalid(`${header.recordCount} records do not fit in ${records.length} bytes`)
     }
   }
 
@@ -59,17 +66,26 @@ export class RecordCursor {
       if (this.#at === total) return false
       throw invalid(`${total - this.#at} bytes after the last record`)
     }
+    if (this.#at === total) throw invalid(`the batch lacks ${this.#remaining} of its records`)
     this.#remaining -= 1
     this.#end = total
     const length = this.#varint()
     if (length < 0 || length > total - this.#at) throw invalid(`a record of ${length} bytes`)
+    this.#start = this.#at
     this.#end = this.#at + length
     // The attributes of a record have no meaning yet.
     this.#skip(1)
     const timestampDelta = this.#varlong()
-    this.timestamp = this.#fixedTimestamp ?? this.#baseTimestamp + timestampDelta
-    if (!Number.isSafeInteger(this.timestamp)) throw invalid('a timestamp beyond 2^53 ms')
-    this.offsetDelta = this.#varint()
+    const timestamp = this.#baseTimestamp + timestampDelta
+    this.timestamp =
+      this.#fixedTimestamp ??
+      (Number.isSafeInteger(timestamp) ? timestamp : Number(this.exactCreateTime))
+    const offsetDelta = this.#varint()
+    if (offsetDelta <= this.offsetDelta || offsetDelta > this.#lastOffsetDelta) {
+      const range = `${this.offsetDelta + 1} to ${this.#lastOffsetDelta}`
+      throw invalid(`the offset delta of a record must be from ${range}, got ${offsetDelta}`)
+    }
+    this.offsetDelta = offsetDelta
     this.#contentStart = this.#at
     this.#keyStart = this.#nullableBytes()
     this.#keyEnd = this.#at
@@ -79,6 +95,23 @@ export class RecordCursor {
     this.#skipHeaders()
     if (this.#at !== this.#end) throw invalid(`${this.#end - this.#at} bytes too many in a record`)
     return true
+  }
+
+  /** The timestamp that the producer wrote, in Java's 64-bit arithmetic. Slow. */
+  get exactCreateTime(): bigint {
+    let zigzag = 0n
+    for (let at = this.#start + 1, shift = 0n; ; at++, shift += 7n) {
+      const byte = this.#bytes[at] as number
+      zigzag = BigInt.asUintN(64, zigzag | (BigInt(byte & 0x7f) << shift))
+      if (byte < 0x80) break
+    }
+    const base = asBuffer(this.#batch).readBigInt64BE(batchField.baseTimestamp)
+    return BigInt.asIntN(64, base + ((zigzag >> 1n) ^ -(zigzag & 1n)))
+  }
+
+  /** Of the record, without its length field. */
+  get sizeInBytes(): number {
+    return this.#end - this.#start
   }
 
   get hasKey(): boolean {
@@ -196,6 +229,7 @@ export class RecordCursor {
     throw invalid('a varint longer than 32 bits')
   }
 
+  /** NaN when a number cannot hold it exactly. */
   #varlong(): number {
     let value = 0
     let factor = 1
@@ -205,7 +239,7 @@ export class RecordCursor {
       value += (byte & 0x7f) * factor
       factor *= 0x80
       if (byte > 0x7f) continue
-      if (value > Number.MAX_SAFE_INTEGER) throw invalid('a timestamp beyond 2^53 ms')
+      if (value > Number.MAX_SAFE_INTEGER) return Number.NaN
       return value % 2 === 0 ? value / 2 : -(value + 1) / 2
     }
     throw invalid('a varlong longer than 64 bits')

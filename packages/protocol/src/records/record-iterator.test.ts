@@ -70,14 +70,6 @@ const lies = [
     lie: 'a varlong of eleven bytes',
     batch: batchOf(1, `2000${'80'.repeat(10)}0000010100`),
   },
-  {
-    lie: 'a timestamp beyond exact numbers',
-    batch: batchOf(1, `1c00${'ff'.repeat(8)}0100010100`),
-  },
-  {
-    lie: 'a timestamp just beyond exact numbers',
-    batch: batchOf(1, '1a00', '8280808080808010', '00010100'),
-  },
 ]
 for (const { lie, batch } of lies) {
   test(`${lie} is an invalid record`, () => {
@@ -103,6 +95,7 @@ test('a batch emptied by compaction has no records', () => {
 
 test('offsets with gaps, as compaction leaves them, are kept', () => {
   const batch = batchOf(2, '0c000004010100', '0c00000e010100')
+  batch[batchField.lastOffsetDelta + 3] = 9
   expect([...readRecords(batch)].map(({ offset }) => offset)).toEqual([7, 12])
 })
 

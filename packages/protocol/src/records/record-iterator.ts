@@ -1,5 +1,4 @@
-// The records of one batch, one at a time. For those who read records (clients, coordinators on
-// their internal topics); a broker that produces or fetches never comes here.
+// The records of one batch, one at a time, for clients, coordinators, compaction and tools.
 
 import {
   type BatchHeader,
@@ -8,6 +7,7 @@ import {
   readBatchHeader,
 } from './batch-header.ts'
 import { decompress } from './compression.ts'
+import type { DecompressedOutput } from './decompressed-output.ts'
 import { maxOpenedBatchBytes } from './limits.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { RecordsError } from './records-error.ts'
@@ -47,16 +47,19 @@ export function* readRecords(
 export function openRecords(
   batch: Uint8Array,
   header: BatchHeader,
-  maxOpenedBytes = maxOpenedBatchBytes,
+  limit: number | DecompressedOutput = maxOpenedBatchBytes,
 ): RecordCursor {
-  return new RecordCursor(openedBytes(batch, header, maxOpenedBytes), header)
+  return new RecordCursor(openedBytes(batch, header, limit), header, batch)
 }
 
-/** What follows the header, decompressed. Throws RecordsError. */
+/**
+ * What follows the header, decompressed; see `decompress` for `limit`, which does not apply to an
+ * uncompressed batch. Throws RecordsError.
+ */
 export function openedBytes(
   batch: Uint8Array,
   header: BatchHeader,
-  maxOpenedBytes = maxOpenedBatchBytes,
+  limit: number | DecompressedOutput = maxOpenedBatchBytes,
 ): Uint8Array {
   const compression = compressionOf(header)
   if (compression === undefined) {
@@ -64,8 +67,8 @@ export function openedBytes(
   }
   const body = batch.subarray(batchHeaderBytes, header.sizeInBytes)
   // An empty batch, which compaction leaves, has nothing to decompress.
-  if (header.recordCount === 0 && body.length === 0) return body
-  return decompress(compression, body, maxOpenedBytes)
+  if (compression === 'none' || (header.recordCount === 0 && body.length === 0)) return body
+  return decompress(compression, body, limit)
 }
 
 export interface TimestampedOffset {

@@ -7,11 +7,12 @@ import { BatchBuilder } from './batch-builder.ts'
 import { batchField, batchHeaderBytes, compressionNames } from './batch-header.ts'
 import { readBatches, readWholeBatches, sealCrc, verifyCrc } from './batch-view.ts'
 import { readMarker } from './control-records.ts'
-import { firstRecordAtOrAfter, readRecords } from './record-iterator.ts'
+import { firstRecordAtOrAfter, openedBytes, readRecords } from './record-iterator.ts'
 import { RecordsError } from './records-error.ts'
 import { validateRecords } from './validate.ts'
 
 const maxOpenedBytes = 20_000
+const rules = { needsKeys: true, minTimestamp: 0, maxTimestamp: 2e12, maxRecordBytes: 1_000 }
 
 interface Tally {
   valid: number
@@ -56,7 +57,7 @@ function consume(bytes: Uint8Array, tally: Tally): void {
         expect(size).toBeLessThanOrEqual(maxOpenedBytes)
       }
       firstRecordAtOrAfter(batch, header.maxTimestamp, maxOpenedBytes)
-      validateRecords(batch, header, { needsKeys: true, maxOpenedBytes })
+      validateRecords(batch, header, openedBytes(batch, header, maxOpenedBytes), rules)
       if (header.recordCount > 0) readMarker(batch, header)
     }
     tally.valid += 1

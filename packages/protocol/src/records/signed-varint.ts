@@ -1,11 +1,10 @@
 // Signed variable-length integers of records: zigzag, then seven bits per byte, lowest first. The
 // writing side; reading them is part of RecordCursor, which knows its bounds.
 
-import { assert } from '@klamm/base'
 import { putUvarint, uvarintByteLength } from '../varint.ts'
 
-/** Largest distance from zero of a varlong here: after zigzag it is still exact as a number. */
-export const maxVarlong = 2 ** 52
+/** Up to this distance from zero a varlong is still exact as a number after zigzag. */
+const maxExactVarlong = 2 ** 52
 
 /** Bytes of an int32 as varint. */
 export function varintByteLength(value: number): number {
@@ -17,9 +16,10 @@ export function putVarint(bytes: Uint8Array, at: number, value: number): number 
   return putUvarint(bytes, at, zigzag32(value))
 }
 
-/** Bytes of a varlong; |value| ≤ `maxVarlong`. */
-export function varlongByteLength(value: number): number {
-  let rest = zigzag(value)
+/** Bytes of an int64 as varlong. */
+export function varlongByteLength(value: number | bigint): number {
+  if (isWide(value)) return Math.ceil(wideZigzag(value).toString(2).length / 7)
+  let rest = zigzag(value as number)
   let length = 1
   while (rest >= 0x80) {
     rest = Math.floor(rest / 0x80)
@@ -29,8 +29,9 @@ export function varlongByteLength(value: number): number {
 }
 
 /** Writes a varlong; there must be room. Returns the offset after it. */
-export function putVarlong(bytes: Uint8Array, start: number, value: number): number {
-  let rest = zigzag(value)
+export function putVarlong(bytes: Uint8Array, start: number, value: number | bigint): number {
+  if (isWide(value)) return putWideVarlong(bytes, start, wideZigzag(value))
+  let rest = zigzag(value as number)
   let at = start
   while (rest >= 0x80) {
     bytes[at++] = (rest % 0x80) | 0x80
@@ -40,11 +41,28 @@ export function putVarlong(bytes: Uint8Array, start: number, value: number): num
   return at
 }
 
+function putWideVarlong(bytes: Uint8Array, start: number, zigzagged: bigint): number {
+  let at = start
+  let rest = zigzagged
+  for (; rest >= 0x80n; rest >>= 7n) bytes[at++] = Number(rest & 0x7fn) | 0x80
+  bytes[at++] = Number(rest)
+  return at
+}
+
+function isWide(value: number | bigint): boolean {
+  return typeof value === 'bigint' || Math.abs(value) > maxExactVarlong
+}
+
+/** Wraps around at 64 bits, as a difference of two timestamps does in Java. */
+function wideZigzag(value: number | bigint): bigint {
+  const wrapped = BigInt.asIntN(64, BigInt(value))
+  return (wrapped << 1n) ^ (wrapped >> 63n)
+}
+
 function zigzag32(value: number): number {
   return ((value << 1) ^ (value >> 31)) >>> 0
 }
 
 function zigzag(value: number): number {
-  assert(Math.abs(value) <= maxVarlong, 'a varlong is exact as a number')
   return value < 0 ? -2 * value - 1 : 2 * value
 }

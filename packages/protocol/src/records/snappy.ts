@@ -3,6 +3,8 @@
 // sees the bytes: it would allocate whatever a block claims.
 
 import { Buffer } from 'node:buffer'
+import { maxCompressionRatios } from './batch-header.ts'
+import { asBuffer, type DecompressedOutput } from './decompressed-output.ts'
 import { snappy } from './native-codecs.ts'
 import { RecordsError } from './records-error.ts'
 
@@ -11,8 +13,8 @@ const xerialHeader = Buffer.from('82534e4150505900' + '00000001' + '00000001', '
 const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
-/** Two bytes can stand for 11 and three for 64: no block grows more than this. */
-const maxRatio = 22
+/** A block needs no decoder setup, only a native call. snappy-java's smallest block has 1 KiB. */
+const blockCostBytes = 1024
 
 /** In xerial framing, which every consumer reads. */
 export function snappyCompress(bytes: Uint8Array): Uint8Array {
@@ -26,41 +28,48 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** Either form. Throws RecordsError. */
-export function snappyDecompress(bytes: Uint8Array, maxOutputBytes: number): Uint8Array {
-  if (!isXerial(bytes)) {
-    checkOutput(declaredLength(bytes), maxOutputBytes)
-    return uncompressed(bytes)
+/** Either form; xerial streams may be concatenated. Throws RecordsError. */
+export function snappyDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
+  const view = asBuffer(bytes)
+  if (!isXerialAt(view, 0)) {
+    decodeBlock(view, output)
+    return
   }
-  const blocks = xerialBlocks(bytes)
-  let outputBytes = 0
-  for (const block of blocks) outputBytes += declaredLength(block)
-  checkOutput(outputBytes, maxOutputBytes)
-  const parts: Uint8Array[] = []
-  for (const block of blocks) parts.push(uncompressed(block))
-  return Buffer.concat(parts)
-}
-
-function isXerial(bytes: Uint8Array): boolean {
-  if (bytes.length < xerialHeader.length) return false
-  return xerialHeader.compare(bytes, 0, xerialMagicBytes, 0, xerialMagicBytes) === 0
-}
-
-function xerialBlocks(bytes: Uint8Array): Uint8Array[] {
-  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const blocks: Uint8Array[] = []
-  let at = xerialHeader.length
-  while (at < view.length) {
-    if (view.length - at < 4) throw new RecordsError('INVALID_RECORD', 'snappy: a block is cut')
+  let at = 0
+  // Like snappy-java, this ignores up to three bytes after the last block.
+  while (view.length - at >= 4) {
+    if (isXerialAt(view, at)) {
+      at += xerialHeader.length
+      continue
+    }
     const length = view.readUInt32BE(at)
     at += 4
     if (length > view.length - at) {
-      throw new RecordsError('INVALID_RECORD', `snappy: a block of ${length} bytes is cut`)
+      throw new RecordsError('INVALID_RECORD', `snappy: a block of ${length} bytes is truncated`)
     }
-    blocks.push(view.subarray(at, at + length))
+    decodeBlock(view.subarray(at, at + length), output)
     at += length
   }
-  return blocks
+}
+
+function isXerialAt(view: Buffer, at: number): boolean {
+  if (view.length - at < xerialHeader.length || view[at] !== xerialHeader[0]) return false
+  return xerialHeader.compare(view, at, at + xerialMagicBytes, 0, xerialMagicBytes) === 0
+}
+
+function decodeBlock(block: Uint8Array, output: DecompressedOutput): void {
+  const length = declaredLength(block)
+  if (length > output.remainingBytes) throw output.tooLarge()
+  output.beginFrame(blockCostBytes)
+  const { uncompressSync } = snappy()
+  let part: Uint8Array
+  try {
+    part = uncompressSync(block) as Uint8Array
+  } catch (cause) {
+    output.frameFailed(length)
+    throw new RecordsError('INVALID_RECORD', 'snappy: a block does not decompress', { cause })
+  }
+  output.add(part)
 }
 
 /** The length a raw block begins with, as a varint. */
@@ -71,24 +80,10 @@ function declaredLength(block: Uint8Array): number {
     if (byte === undefined) break
     length += (byte & 0x7f) * 2 ** (7 * i)
     if (byte > 0x7f) continue
-    if (length > block.length * maxRatio) {
+    if (length > block.length * maxCompressionRatios.snappy) {
       throw new RecordsError('INVALID_RECORD', `snappy: ${block.length} bytes are not ${length}`)
     }
     return length
   }
   throw new RecordsError('INVALID_RECORD', 'snappy: no length')
-}
-
-function checkOutput(outputBytes: number, maxOutputBytes: number): void {
-  if (outputBytes <= maxOutputBytes) return
-  throw new RecordsError('MESSAGE_TOO_LARGE', `snappy: ${outputBytes} bytes of records`)
-}
-
-function uncompressed(block: Uint8Array): Uint8Array {
-  const { uncompressSync } = snappy()
-  try {
-    return uncompressSync(block) as Uint8Array
-  } catch (cause) {
-    throw new RecordsError('INVALID_RECORD', 'snappy: a block does not decompress', { cause })
-  }
 }

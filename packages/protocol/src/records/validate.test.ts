@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { BatchBuilder, type NewRecord } from './batch-builder.ts'
 import { batchField, batchHeaderBytes, readBatchHeader } from './batch-header.ts'
 import { maxRecordErrors } from './limits.ts'
+import { openedBytes } from './record-iterator.ts'
 import { errorNameOf } from './testing/error-name.ts'
 import { twoRecords } from './testing/golden.ts'
 import { type RecordRules, validateRecords } from './validate.ts'
@@ -16,7 +17,14 @@ function batchOf(records: readonly Partial<NewRecord>[], compression?: 'gzip'): 
 }
 
 function validate(batch: Uint8Array, rules: Partial<RecordRules> = {}) {
-  return validateRecords(batch, readBatchHeader(batch), { needsKeys: false, ...rules })
+  const header = readBatchHeader(batch)
+  return validateRecords(batch, header, openedBytes(batch, header), {
+    needsKeys: false,
+    minTimestamp: Number.NEGATIVE_INFINITY,
+    maxTimestamp: Number.POSITIVE_INFINITY,
+    maxRecordBytes: Number.POSITIVE_INFINITY,
+    ...rules,
+  })
 }
 
 test('good records are valid, and tell their latest timestamp', () => {
@@ -51,14 +59,11 @@ test('timestamps out of range are named; none at all is always in range', () => 
   expect(validate(batch, { minTimestamp: 10, maxTimestamp: 21 }).kind).toBe('valid')
 })
 
-test('offset deltas other than 0, 1, 2 are named', () => {
+test('offset deltas other than 0, 1, 2 are invalid', () => {
   const batch = twoRecords.slice()
   // The second record's delta, from 1 to 0.
   batch[batchHeaderBytes + 11 + 3] = 0
-  expect(validate(batch)).toMatchObject({
-    error: 'INVALID_RECORD',
-    recordErrors: [{ batchIndex: 1 }],
-  })
+  expect(errorNameOf(() => validate(batch))).toBe('INVALID_RECORD')
 })
 
 test('a last offset delta that does not fit the count is refused as a whole', () => {
@@ -67,9 +72,9 @@ test('a last offset delta that does not fit the count is refused as a whole', ()
   expect(errorNameOf(() => validate(batch))).toBe('INVALID_RECORD')
 })
 
-test('records that pass the bound when opened are too large', () => {
+test('a record above the size limit is invalid', () => {
   const batch = batchOf([{ value: new Uint8Array(100_000) }], 'gzip')
-  expect(errorNameOf(() => validate(batch, { maxOpenedBytes: 50_000 }))).toBe('MESSAGE_TOO_LARGE')
+  expect(errorNameOf(() => validate(batch, { maxRecordBytes: 50_000 }))).toBe('INVALID_RECORD')
 })
 
 test('a bound number of errors is told, but all records are looked at', () => {

@@ -1,22 +1,21 @@
-// Looks at every record of a produced batch, for what the header alone cannot tell: keys on
-// compacted topics, timestamps out of range, offsets that are not 0, 1, 2…. Costs a decompression;
-// done only when the topic's configs ask for it.
+// Validates the records of a produced batch, as Kafka's LogValidator does: their number, lengths,
+// offset deltas and headers, keys on compacted topics, and timestamps. Most batches never
+// get here: see scan-records.ts.
 
-import type { BatchHeader } from './batch-header.ts'
-import { maxOpenedBatchBytes, maxRecordErrors } from './limits.ts'
+import { type BatchHeader, batchAttribute } from './batch-header.ts'
+import { maxRecordErrors } from './limits.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { openedBytes } from './record-iterator.ts'
 import { RecordsError } from './records-error.ts'
 
 export interface RecordRules {
   /** The topic is compacted: every record needs a key. */
   readonly needsKeys: boolean
-  /** Earliest timestamp in ms, but -1 (none) is always allowed; undefined: any. */
-  readonly minTimestamp?: number | undefined
-  /** Latest timestamp in ms; undefined: any. */
-  readonly maxTimestamp?: number | undefined
-  /** Bound of the decompressed records. */
-  readonly maxOpenedBytes?: number | undefined
+  /** Earliest timestamp in ms; -1 (none) is always allowed. */
+  readonly minTimestamp: number
+  /** Latest timestamp in ms. */
+  readonly maxTimestamp: number
+  /** Largest size of one record. */
+  readonly maxRecordBytes: number
 }
 
 export interface RecordError {
@@ -28,15 +27,12 @@ export interface RecordError {
 
 export interface ValidRecords {
   readonly kind: 'valid'
-  /** How many bytes they are. */
-  readonly openedBytes: number
-  /** In ms, over all records; what the header claims may differ, see `stampMaxTimestamp`. */
-  readonly maxTimestamp: number
+  /** Over all records and at least -1, whatever the header declares; a bigint beyond 2^53. */
+  readonly maxTimestamp: number | bigint
 }
 
 export interface InvalidRecords {
   readonly kind: 'invalid'
-  readonly openedBytes: number
   readonly error: 'INVALID_RECORD' | 'INVALID_TIMESTAMP'
   readonly message: string
   /** Up to `maxRecordErrors` of them. */
@@ -44,49 +40,61 @@ export interface InvalidRecords {
 }
 
 /**
- * Judges the records of a whole data batch. Throws RecordsError when they cannot be read at all, or
- * are not as many as the header says.
+ * `records` are the decompressed records of `batch`. Throws RecordsError when they cannot be read,
+ * or do not match the count in the header.
  */
 export function validateRecords(
   batch: Uint8Array,
   header: BatchHeader,
+  records: Uint8Array,
   rules: RecordRules,
 ): ValidRecords | InvalidRecords {
+  // With this, offset deltas that increase and stay within the batch are 0, 1, 2….
   if (header.lastOffsetDelta !== header.recordCount - 1) {
     const message = `${header.recordCount} records end at offset delta ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', message)
   }
-  const minTimestamp = rules.minTimestamp ?? Number.NEGATIVE_INFINITY
-  const maxTimestamp = rules.maxTimestamp ?? Number.POSITIVE_INFINITY
-  const opened = openedBytes(batch, header, rules.maxOpenedBytes ?? maxOpenedBatchBytes)
-  const cursor = new RecordCursor(opened, header)
+  // The records' own timestamps count, whichever timestamp type the producer has set.
+  const attributes = header.attributes & ~batchAttribute.logAppendTime
+  return validateEach(new RecordCursor(records, { ...header, attributes }, batch), rules)
+}
+
+function validateEach(cursor: RecordCursor, rules: RecordRules): ValidRecords | InvalidRecords {
+  const { needsKeys, minTimestamp, maxTimestamp, maxRecordBytes } = rules
   const recordErrors: RecordError[] = []
-  let invalidTimestamps = 0
-  let latest = -1
+  let hasInvalidTimestamp = false
+  let latest: number | bigint = -1
   for (let batchIndex = 0; cursor.next(); batchIndex++) {
-    const { timestamp, offsetDelta } = cursor
-    if (timestamp > latest) latest = timestamp
-    let message: string | undefined
-    if (rules.needsKeys && !cursor.hasKey) {
-      message = 'a record on a compacted topic needs a key'
-    } else if (offsetDelta !== batchIndex) {
-      message = `offset delta ${offsetDelta} at record ${batchIndex}`
-    } else if (timestamp > maxTimestamp || (timestamp < minTimestamp && timestamp !== -1)) {
-      message = `timestamp ${timestamp} is out of range`
-      invalidTimestamps += 1
+    const { timestamp, sizeInBytes } = cursor
+    if (sizeInBytes > maxRecordBytes) {
+      const limit = `max.decompressed.message.bytes=${maxRecordBytes}`
+      const message = `record ${batchIndex} has ${sizeInBytes} bytes, more than ${limit}`
+      throw new RecordsError('INVALID_RECORD', message)
     }
-    if (message !== undefined && recordErrors.length < maxRecordErrors) {
-      recordErrors.push({ batchIndex, message })
-    }
+    const exact = timestamp > Number.MAX_SAFE_INTEGER ? cursor.exactCreateTime : timestamp
+    if (exact > latest) latest = exact
+    const lacksKey = needsKeys && !cursor.hasKey
+    const isInRange = timestamp === -1 || (timestamp >= minTimestamp && timestamp <= maxTimestamp)
+    if (!lacksKey && isInRange) continue
+    hasInvalidTimestamp ||= !lacksKey
+    if (recordErrors.length === maxRecordErrors) continue
+    const message = lacksKey
+      ? 'a record on a compacted topic must have a key'
+      : timestampProblem(cursor.exactCreateTime, rules)
+    recordErrors.push({ batchIndex, message })
   }
   const [first] = recordErrors
-  if (first === undefined)
-    return { kind: 'valid', openedBytes: opened.byteLength, maxTimestamp: latest }
+  if (first === undefined) return { kind: 'valid', maxTimestamp: latest }
   return {
     kind: 'invalid',
-    openedBytes: opened.byteLength,
-    error: invalidTimestamps > 0 ? 'INVALID_TIMESTAMP' : 'INVALID_RECORD',
-    message: `records are refused, first ${first.batchIndex}: ${first.message}`,
+    error: hasInvalidTimestamp ? 'INVALID_TIMESTAMP' : 'INVALID_RECORD',
+    message: `record ${first.batchIndex} is invalid: ${first.message}`,
     recordErrors,
   }
+}
+
+function timestampProblem(timestamp: bigint, { minTimestamp, maxTimestamp }: RecordRules): string {
+  return timestamp > maxTimestamp
+    ? `the timestamp must be at most ${maxTimestamp} (message.timestamp.after.max.ms), got ${timestamp}`
+    : `the timestamp must be at least ${minTimestamp} (message.timestamp.before.max.ms), got ${timestamp}`
 }

@@ -46,6 +46,7 @@ function randomScalar(random: Random, kind: ScalarKind): unknown {
       return random.pick([0, 1, -1, 0x7fffffff, -0x80000000, random.u32() | 0])
     case 'int64':
     case 'int64Clamped':
+    case 'int64Rounded':
       return random.pick(int64s) + random.pick([0, 1, -1])
     case 'float64':
       return random.pick([0, 0.1, -1.5, 1e300, Number.MAX_VALUE, random.below(1_000)])

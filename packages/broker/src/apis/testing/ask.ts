@@ -28,6 +28,7 @@ export interface AskOptions {
   readonly sasl?: RequestContext['sasl']
   readonly remoteAddress?: string
   readonly requestBytes?: number
+  readonly connectionId?: number
   readonly access?: Access
   readonly account?: ClientAccount
   readonly signal?: AbortSignal
@@ -53,7 +54,7 @@ export async function ask<Needs, S extends ServedSchema>(
     principal: options.principal ?? anonymous,
     listenerName: options.listenerName,
     sasl: options.sasl,
-    connectionId: 1,
+    connectionId: options.connectionId ?? 1,
     remoteAddress: options.remoteAddress ?? '127.0.0.1:51234',
     requestBytes: options.requestBytes ?? frame.byteLength,
     access: options.access ?? unrestricted,

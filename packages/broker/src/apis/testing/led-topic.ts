@@ -2,11 +2,15 @@
 // read and write it; its second one is led by broker 2.
 
 import { seededRandom } from '@klamm/base'
+import { silentLogger } from '@klamm/base/env'
 import { AnswerMemory } from '../../network/answer-memory.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
 import { ParkedFetches } from '../../partition/parked-fetches.ts'
+import { ProduceQueue } from '../../partition/produce-queue.ts'
 import { brokers, openReplica, partitionImage, topicId } from '../../partition/testing/replica.ts'
 import { unthrottled } from '../../partition/testing/unthrottled.ts'
+import { RecordWork } from '../../records/record-work.ts'
+import { simulatedRecordWorker } from '../../records/record-worker.ts'
 import { FetchSessionCache } from '../../replica/index.ts'
 import type { BrokerServices } from '../../services.ts'
 import { metadataOf } from './metadata.ts'
@@ -21,6 +25,8 @@ type Services = Pick<
   | 'partitions'
   | 'isCountedOn'
   | 'metadata'
+  | 'recordWork'
+  | 'produceQueue'
   | 'fetchSessions'
   | 'parkedFetches'
   | 'copyThrottle'
@@ -35,7 +41,11 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
     { name: 'orders', id: topicId, leaders: [1, 2] },
     { name: '__consumer_offsets', id: internalTopicId, leaders: [1] },
   ])
+  const worker = simulatedRecordWorker(clock)
+  const recordWork = new RecordWork({ clock, log: silentLogger }, worker)
   const services: Services = {
+    recordWork,
+    produceQueue: new ProduceQueue(clock, recordWork),
     clock,
     metadata,
     partitions: new PartitionLookup({
@@ -53,5 +63,5 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
     copyThrottle: unthrottled,
     answerMemory: new AnswerMemory(1_000_000, clock),
   }
-  return { ...replica, services }
+  return { ...replica, services, worker }
 }

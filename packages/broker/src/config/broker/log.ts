@@ -1,6 +1,6 @@
 // Broker configs of logs: segments, retention, compaction, what a batch may be.
-// Names, types and defaults are Kafka's, but for log.dir.min.free.bytes, log.dir.max.bytes
-// and log.dir.max.write.bytes.per.second.
+// Names, types and defaults are Kafka's, but for log.dir.min.free.bytes, log.dir.max.bytes,
+// log.dir.max.write.bytes.per.second and log.record.validation.enable.
 
 import type { ConfigTable } from '../definition.ts'
 
@@ -131,6 +131,7 @@ export const logConfigs = {
   'log.preallocate': { type: 'boolean', default: 'false', update: 'clusterWide' },
   'log.remote.copy.lag.bytes': { type: 'long', default: '-1', min: -1, update: 'clusterWide' },
   'log.remote.copy.lag.ms': { type: 'long', default: '0', min: -1, update: 'clusterWide' },
+  'log.record.validation.enable': { type: 'boolean', default: 'true', update: 'clusterWide' },
   'log.retention.bytes': { type: 'long', default: '-1', update: 'clusterWide' },
   'log.retention.check.interval.ms': {
     type: 'long',

@@ -2,13 +2,8 @@
 
 import { StorageError, silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
-import {
-  BatchBuilder,
-  type BatchOptions,
-  batchHeaderBytes,
-  crc32c,
-  readBatchHeader,
-} from '@klamm/protocol'
+import { BatchBuilder, type BatchOptions, readBatchHeader } from '@klamm/protocol'
+import { type RawBatch, rawBatch } from '@klamm/protocol/testing'
 import { staticLayers } from '../../broker-options.ts'
 import { topicConfig } from '../../config/topic-config.ts'
 import type { PartitionImage } from '../../metadata/index.ts'
@@ -116,13 +111,17 @@ export function batchOf({
   return new Uint8Array(builder.build(options))
 }
 
-/** Its checksum is right, and its records do not decompress. */
-export function unreadableBatch(): Uint8Array {
-  const batch = batchOf({ compression: 'gzip' })
-  batch.fill(0, batchHeaderBytes)
-  const checksum = crc32c(batch.subarray(21))
-  new DataView(batch.buffer).setUint32(17, checksum)
-  return batch
+/** Appends on the leader without any check, as a broker that did not validate records has done. */
+export function storeUnvalidated(partition: Partition, fields: RawBatch): void {
+  const { log, leader } = partition
+  if (leader === undefined) throw new Error('the replica must be the leader')
+  const bytes = rawBatch({
+    ...fields,
+    baseOffset: log.logEndOffset,
+    leaderEpoch: leader.leaderEpoch,
+  })
+  log.append(bytes, readBatchHeader(bytes))
+  partition.leaderAppended(leader)
 }
 
 /** Appends as a follower does: the batch has its offset and its epoch. */

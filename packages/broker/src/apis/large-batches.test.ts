@@ -1,0 +1,165 @@
+// Batches that are expensive to decompress: where the work runs, in which order they are appended,
+// and what limits one request.
+
+import { stampProducer } from '@klamm/protocol'
+import { type RawBatch, rawBatch } from '@klamm/protocol/testing'
+import { expect, test, vi } from 'vitest'
+import { maxQueuedProduceBytes, maxRecordWorkMs } from '../limits.ts'
+import { brokers, partitionImage, storeUnvalidated } from '../partition/testing/replica.ts'
+import { settled } from '../testing/turns.ts'
+import { ledTopic } from './testing/led-topic.ts'
+import { finish, type LedTopic, lookUp, send } from './testing/records.ts'
+
+/** A few hundred bytes that decompress to so many MiB. */
+function inflating(mebibytes: number): RawBatch {
+  const records = [{ offsetDelta: 0, value: new Uint8Array(mebibytes * 2 ** 20) }]
+  return { compression: 'zstd', body: rawBatch({ compression: 'zstd', records }).subarray(61) }
+}
+
+const large = inflating(5)
+const offsetsOf = async (topic: LedTopic, sent: ReturnType<typeof send>[]) =>
+  (await finish(topic, Promise.all(sent))).map(({ error, baseOffset }) =>
+    error === 'NONE' ? baseOffset : error,
+  )
+
+test('a large batch goes to the worker; only its own connection waits for it', async () => {
+  const topic = await ledTopic()
+  const run = vi.spyOn(topic.worker, 'run')
+  const sent = [
+    send(topic, rawBatch(large)),
+    send(topic, rawBatch()),
+    send(topic, rawBatch({ compression: 'gzip' }), { connectionId: 2 }),
+  ]
+  expect(await offsetsOf(topic, sent)).toEqual([1, 2, 0])
+  expect(run).toHaveBeenCalledTimes(1)
+})
+
+test('a producer keeps its order across connections, and its retry is stored once', async () => {
+  const topic = await ledTopic()
+  const numbered = (fields: RawBatch, baseSequence: number) => {
+    const batch = rawBatch(fields)
+    stampProducer(batch, { producerId: 7, producerEpoch: 0, baseSequence })
+    return batch
+  }
+  const sent = [
+    send(topic, numbered(large, 0)),
+    send(topic, numbered({}, 1), { connectionId: 2 }),
+    send(topic, numbered(large, 0), { connectionId: 3 }),
+  ]
+  expect(await offsetsOf(topic, sent)).toEqual([0, 1, 0])
+  expect(topic.partition.log.logEndOffset).toBe(2)
+})
+
+test('connections take turns in the worker', async () => {
+  const topic = await ledTopic()
+  const sent = [1, 1, 1, 2].map(connectionId => send(topic, rawBatch(large), { connectionId }))
+  expect(await offsetsOf(topic, sent)).toEqual([0, 2, 3, 1])
+})
+
+test('all requests share one allowance per iteration of the event loop', async () => {
+  const topic = await ledTopic()
+  const medium = inflating(3)
+  const sent = [1, 2, 3, 4].map(connectionId => send(topic, rawBatch(medium), { connectionId }))
+  await settled()
+  expect(topic.partition.log.logEndOffset).toBe(2)
+  expect(await offsetsOf(topic, sent)).toEqual([0, 1, 2, 3])
+  expect(await send(topic, rawBatch(medium))).toMatchObject({ baseOffset: 4 })
+})
+
+test.each([
+  ['another broker', false],
+  ['this broker in a later epoch', true],
+])('nothing is appended if %s leads after the validation', async (_who, leadsAgain) => {
+  const topic = await ledTopic()
+  const sent = [send(topic, rawBatch(large)), send(topic, rawBatch())]
+  await settled()
+  topic.partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))
+  if (leadsAgain) topic.partition.lead(partitionImage({ leaderEpoch: 3 }), brokers)
+  expect(await offsetsOf(topic, sent)).toEqual(sent.map(() => 'NOT_LEADER_OR_FOLLOWER'))
+  expect(topic.partition.log.logEndOffset).toBe(0)
+})
+
+test('a queued batch is appended although its connection has closed', async () => {
+  const topic = await ledTopic()
+  await finish(topic, send(topic, rawBatch(large), { signal: AbortSignal.abort() }))
+  expect(topic.partition.log.logEndOffset).toBe(1)
+})
+
+test('a batch that waits too long, or whose worker fails, gets a retriable error', async () => {
+  const topic = await ledTopic()
+  const sent = [send(topic, rawBatch(large)), send(topic, rawBatch(large))]
+  await settled()
+  topic.clock.advance(maxRecordWorkMs)
+  expect(await offsetsOf(topic, sent)).toEqual([0, 'REQUEST_TIMED_OUT'])
+  vi.spyOn(topic.worker, 'run').mockRejectedValueOnce(new Error('out of memory'))
+  const again = [send(topic, rawBatch(large)), send(topic, rawBatch(large))]
+  expect(await offsetsOf(topic, again)).toEqual(['REQUEST_TIMED_OUT', 1])
+})
+
+test('the bytes that wait for validation are limited over all connections', async () => {
+  const topic = await ledTopic({ 'max.message.bytes': '100000000' })
+  const { produceQueue, recordWork } = topic.services
+  // Too large to try on the event loop, so nothing finds out there that it is no gzip.
+  const batch = rawBatch({ compression: 'gzip', body: new Uint8Array(maxQueuedProduceBytes / 16) })
+  const errors: string[] = []
+  const add = (connectionId: number) => {
+    const budget = recordWork.budget(connectionId, 0)
+    const options = { acks: 1, origin: 'client', zstdIsAllowed: true, wallMs: 0, budget } as const
+    return produceQueue.append(topic.partition, batch, options, ({ error }) => errors.push(error))
+  }
+  const waiting = Array.from({ length: 16 }, (_, id) => add(id))
+  expect(errors).toEqual(['REQUEST_TIMED_OUT'])
+  await finish(topic, Promise.all([...waiting]))
+  await finish(topic, Promise.all([add(17)]))
+  expect(errors.slice(1)).toEqual(Array(16).fill('INVALID_RECORD'))
+})
+
+/** Batches of 5 MiB with the timestamps 1, 2, 3…, whose headers all declare 9,000. */
+async function withFalseMaxTimestamps(count: number) {
+  const topic = await ledTopic()
+  for (let baseTimestamp = 1; baseTimestamp <= count; baseTimestamp++) {
+    storeUnvalidated(topic.partition, { ...large, baseTimestamp, maxTimestamp: 9_000 })
+  }
+  await settled()
+  return topic
+}
+
+test.each([60, -3])(
+  'ListOffsets for %i stops at its budget on false max timestamps, and a retry continues',
+  async timestamp => {
+    const topic = await withFalseMaxTimestamps(60)
+    const run = vi.spyOn(topic.worker, 'run')
+    expect((await finish(topic, lookUp(topic, timestamp))).error).toBe('REQUEST_TIMED_OUT')
+    expect(run).toHaveBeenCalledTimes(52)
+    const found = { error: 'NONE', offset: 59, timestamp: 60 }
+    expect(await finish(topic, lookUp(topic, timestamp))).toEqual(found)
+    expect(await finish(topic, lookUp(topic, timestamp))).toEqual(found)
+    expect(run).toHaveBeenCalledTimes(61)
+  },
+)
+
+test('ListOffsets yields to the event loop between many small batches', async () => {
+  const topic = await ledTopic()
+  for (let i = 1; i <= 5_000; i++) {
+    storeUnvalidated(topic.partition, { baseTimestamp: i, maxTimestamp: 9_000 })
+  }
+  await settled()
+  const read = vi.spyOn(topic.partition, 'read')
+  const found = lookUp(topic, 5_000)
+  await settled()
+  expect(read.mock.calls.length).toBeLessThan(2_000)
+  expect(await finish(topic, found)).toMatchObject({ offset: 4_999 })
+})
+
+test('a lookup notices that its log has lost records, or its leader, meanwhile', async () => {
+  const topic = await withFalseMaxTimestamps(3)
+  const { partition } = topic
+  const shortened = lookUp(topic, 2)
+  await settled()
+  if (partition.leader !== undefined) partition.startAt(partition.leader, 2)
+  expect(await finish(topic, shortened)).toMatchObject({ error: 'NONE', offset: 2 })
+  const moved = lookUp(topic, 2)
+  await settled()
+  partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))
+  expect((await finish(topic, moved)).error).toBe('NOT_LEADER_OR_FOLLOWER')
+})

@@ -1,0 +1,191 @@
+// The work on the records inside a batch that requests need: validating a produced batch, and
+// searching a stored one by timestamp. Tasks and results are plain data, so the same function runs
+// on the event loop, with a cost limit, and in a worker thread.
+
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  type CompressionName,
+  compressionOf,
+  DecompressedOutput,
+  maxOpenedBatchBytes,
+  openedBytes,
+  RecordCursor,
+  type RecordError,
+  type RecordRules,
+  RecordsError,
+  type RecordsErrorName,
+  readBatchHeader,
+  recompressBatch,
+  scanRecords,
+  type TimestampedOffset,
+  validateRecords,
+} from '@klamm/protocol'
+
+export interface ValidateTask {
+  readonly kind: 'validate'
+  readonly batch: Uint8Array
+  readonly rules: RecordRules
+  readonly recompressTo: CompressionName | undefined
+  readonly compressionLevel: number | undefined
+  /** Limit of the recompressed batch. */
+  readonly maxMessageBytes: number
+}
+
+export interface Validated {
+  /** Of the records; see ValidRecords. */
+  readonly maxTimestamp: number | bigint
+  readonly recompressed: Uint8Array | undefined
+}
+
+export interface SearchTask {
+  readonly kind: 'search'
+  /** Empty if the batch has been deleted. */
+  readonly batch: Uint8Array
+  readonly timestamp: number
+  /** Records outside of [startOffset, endOffset) are ignored. */
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+export interface Searched {
+  /**
+   * The first record with at least the timestamp, or else the first one with the greatest
+   * timestamp. Negative timestamps count as -1. Undefined when there are no records.
+   */
+  readonly record: TimestampedOffset | undefined
+}
+
+export type RecordTask = ValidateTask | SearchTask
+
+export interface TaskFailure {
+  readonly error: RecordsErrorName | 'REQUEST_TIMED_OUT'
+  readonly message: string
+  readonly recordErrors: readonly RecordError[]
+}
+
+export type TaskOutcome<T extends RecordTask> =
+  | ({ readonly error: 'NONE' } & (T extends ValidateTask ? Validated : Searched))
+  | TaskFailure
+
+export interface TaskResult<T extends RecordTask> {
+  /** Undefined: the task was abandoned because it would cost more than its limit. */
+  readonly outcome: TaskOutcome<T> | undefined
+  /** The CPU time spent, as the number of bytes that could have been decompressed in it. */
+  readonly costBytes: number
+  /** The part of the cost that decompression caused. */
+  readonly decompressedBytes: number
+}
+
+/** The cost of compressing one byte, and of one step of a RecordCursor at its slowest. */
+const compressionCostBytes = 32
+const cursorCostBytes = 128
+
+/** Never changes `task.batch`. Without a limit there is always an outcome. */
+export function runRecordTask<T extends RecordTask>(
+  task: T,
+  maxCostBytes = Number.POSITIVE_INFINITY,
+): TaskResult<T> {
+  const meter = new CostMeter(maxCostBytes)
+  let outcome: TaskOutcome<RecordTask> | undefined
+  try {
+    outcome = task.kind === 'validate' ? validate(task, meter) : search(task, meter)
+  } catch (error) {
+    if (!(error instanceof RecordsError)) throw error
+    outcome = { error: error.errorName, message: error.message, recordErrors: [] }
+  }
+  const { costBytes, decompressedBytes } = meter
+  return { outcome: outcome as TaskOutcome<T> | undefined, costBytes, decompressedBytes }
+}
+
+function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTask> | undefined {
+  const { batch, rules, recompressTo, compressionLevel, maxMessageBytes } = task
+  const header = readBatchHeader(batch)
+  const records = meter.open(batch, header)
+  if (records === undefined) return undefined
+  if (meter.javaProblem !== undefined) throw new RecordsError('INVALID_RECORD', meter.javaProblem)
+  // The scan is free: it takes less time than receiving or decompressing the bytes did.
+  let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
+  if (maxTimestamp === undefined) {
+    if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined
+    const verdict = validateRecords(batch, header, records, rules)
+    if (verdict.kind === 'invalid') return verdict
+    maxTimestamp = verdict.maxTimestamp
+  }
+  if (recompressTo === undefined) return { error: 'NONE', maxTimestamp, recompressed: undefined }
+  if (records.length > maxOpenedBatchBytes) {
+    const message = `a compressed batch must have at most ${maxOpenedBatchBytes} bytes of records`
+    throw new RecordsError('MESSAGE_TOO_LARGE', `${message}, got ${records.length}`)
+  }
+  const isCopy = recompressTo === 'none'
+  if (!meter.spend(records.length * (isCopy ? 1 : compressionCostBytes))) return undefined
+  const recompressed = recompressBatch(batch, records, recompressTo, compressionLevel)
+  if (recompressed.length > maxMessageBytes) {
+    const size = `with the topic's compression.type the batch has ${recompressed.length} bytes`
+    throw new RecordsError(
+      'MESSAGE_TOO_LARGE',
+      `${size}, more than max.message.bytes=${maxMessageBytes}`,
+    )
+  }
+  return { error: 'NONE', maxTimestamp, recompressed }
+}
+
+function search(task: SearchTask, meter: CostMeter): TaskOutcome<SearchTask> | undefined {
+  const { batch, startOffset, endOffset } = task
+  if (batch.length === 0) return { error: 'NONE', record: undefined }
+  const header = readBatchHeader(batch)
+  const records = meter.open(batch, header)
+  if (records === undefined) return undefined
+  const cursor = new RecordCursor(records, header, batch)
+  if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined
+  let record: TimestampedOffset | undefined
+  while (cursor.next()) {
+    const offset = header.baseOffset + cursor.offsetDelta
+    if (offset >= endOffset) break
+    const timestamp = Math.max(-1, cursor.timestamp)
+    if (offset < startOffset || (record !== undefined && timestamp <= record.timestamp)) continue
+    record = { offset, timestamp }
+    if (timestamp >= task.timestamp) break
+  }
+  return { error: 'NONE', record }
+}
+
+class CostMeter {
+  costBytes = 0
+  decompressedBytes = 0
+  /** See DecompressedOutput. */
+  javaProblem: string | undefined
+  readonly #maxCostBytes: number
+
+  constructor(maxCostBytes: number) {
+    this.#maxCostBytes = maxCostBytes
+  }
+
+  /** False, and nothing is spent, if that would exceed the limit. */
+  spend(costBytes: number): boolean {
+    if (this.costBytes + costBytes > this.#maxCostBytes) return false
+    this.costBytes += costBytes
+    return true
+  }
+
+  /** The decompressed records; undefined if they exceed the limit. Throws RecordsError. */
+  open(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
+    if (compressionOf(header) === 'none') return batch.subarray(batchHeaderBytes)
+    if (batch.length > this.#maxCostBytes) return undefined
+    const isLimited = this.#maxCostBytes < maxOpenedBatchBytes
+    const output = new DecompressedOutput(isLimited ? this.#maxCostBytes : maxOpenedBatchBytes)
+    let records: Uint8Array
+    try {
+      records = openedBytes(batch, header, output)
+    } catch (error) {
+      const isTooLarge = error instanceof RecordsError && error.errorName === 'MESSAGE_TOO_LARGE'
+      if (isLimited && isTooLarge) return undefined
+      throw error
+    } finally {
+      this.decompressedBytes = Math.max(output.costBytes, batch.length)
+      this.costBytes += this.decompressedBytes
+    }
+    this.javaProblem = output.javaProblem
+    return records
+  }
+}

@@ -1,0 +1,139 @@
+// Schedules record tasks so that no client can block the event loop or starve the others. Cheap
+// tasks run on the event loop, up to an allowance per iteration that all requests share. The rest
+// run in the worker one at a time, with connections taking turns. Each request has one budget for
+// decompression and one deadline. See decision 25.
+
+import { present } from '@klamm/base'
+import { type Clock, type Logger, NextTurn } from '@klamm/base/env'
+import { inlineRecordBytes, maxDecompressedBytesPerRequest, maxRecordWorkMs } from '../limits.ts'
+import {
+  type RecordTask,
+  runRecordTask,
+  type TaskFailure,
+  type TaskOutcome,
+} from './record-tasks.ts'
+import type { RecordWorker } from './record-worker.ts'
+
+/** What one request may still use. */
+export interface RequestBudget {
+  readonly connectionId: number
+  readonly deadlineMs: number
+  remainingBytes: number
+}
+
+export class RecordWork implements AsyncDisposable {
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #worker: RecordWorker
+  readonly #refill: NextTurn
+  #inlineBytes: number = inlineRecordBytes.perIteration
+  /** Waiting jobs by connection, in the order in which the connections get their turn. */
+  readonly #queues = new Map<number, (() => Promise<void>)[]>()
+  #draining: Promise<void> | undefined
+  #isStopped = false
+
+  constructor(env: { readonly clock: Clock; readonly log: Logger }, worker: RecordWorker) {
+    this.#clock = env.clock
+    this.#log = env.log
+    this.#worker = worker
+    this.#refill = new NextTurn(env.clock, () => {
+      this.#inlineBytes = inlineRecordBytes.perIteration
+    })
+  }
+
+  /** For a new request. `extraBytes` raises the budget in proportion to the request's size. */
+  budget(connectionId: number, extraBytes: number): RequestBudget {
+    return {
+      connectionId,
+      deadlineMs: this.#clock.monotonicMs() + maxRecordWorkMs,
+      remainingBytes: maxDecompressedBytesPerRequest + extraBytes,
+    }
+  }
+
+  /** False when this iteration of the event loop has done its share; see `nextIteration`. */
+  get mayRunInline(): boolean {
+    return this.#inlineBytes >= inlineRecordBytes.perTask
+  }
+
+  /** Counts other work on the event loop, such as reading a batch, against the allowance. */
+  spendInline(costBytes: number): void {
+    this.#inlineBytes -= costBytes
+    // Light traffic sets a timer only now and then.
+    if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.ask()
+  }
+
+  /** Yields to the event loop. Resolves with a failure if the request must not continue. */
+  async nextIteration(budget: RequestBudget): Promise<TaskFailure | undefined> {
+    await this.#clock.sleep(0)
+    return this.#refusal(budget)
+  }
+
+  /** Runs the task now if it is cheap enough; otherwise returns undefined: use `runInWorker`. */
+  runInline<T extends RecordTask>(task: T, budget: RequestBudget): TaskOutcome<T> | undefined {
+    const allowedBytes = Math.min(this.#inlineBytes, inlineRecordBytes.perTask)
+    const maxCostBytes = budget.remainingBytes > 0 ? Math.max(0, allowedBytes) : 0
+    const { outcome, costBytes, decompressedBytes } = runRecordTask(task, maxCostBytes)
+    this.spendInline(costBytes)
+    if (outcome !== undefined) budget.remainingBytes -= decompressedBytes
+    return outcome
+  }
+
+  /**
+   * Runs the task in the worker, after the earlier ones of its connection. `makeTask` is called
+   * when its turn comes, so a waiting lookup holds no batch; the promise rejects if `makeTask`
+   * throws.
+   */
+  runInWorker<T extends RecordTask>(
+    makeTask: () => T,
+    budget: RequestBudget,
+  ): Promise<TaskOutcome<T>> {
+    const { promise, resolve, reject } = Promise.withResolvers<TaskOutcome<T>>()
+    const queue = this.#queues.get(budget.connectionId) ?? []
+    queue.push(() => this.#run(makeTask, budget).then(resolve, reject))
+    this.#queues.set(budget.connectionId, queue)
+    this.#draining ??= this.#drain()
+    return promise
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true
+    await this.#worker[Symbol.asyncDispose]()
+    await this.#draining
+  }
+
+  async #drain(): Promise<void> {
+    // A Map's iterator also visits the entries that are added meanwhile.
+    for (const [connectionId, queue] of this.#queues) {
+      await queue.shift()?.()
+      this.#queues.delete(connectionId)
+      if (queue.length > 0) this.#queues.set(connectionId, queue)
+    }
+    this.#draining = undefined
+  }
+
+  async #run<T extends RecordTask>(makeTask: () => T, budget: RequestBudget) {
+    const refusal = this.#refusal(budget)
+    if (refusal !== undefined) return refusal
+    const task = makeTask()
+    try {
+      const { outcome, decompressedBytes } = await this.#worker.run(task)
+      budget.remainingBytes -= decompressedBytes
+      return present(outcome, 'a task without a cost limit has an outcome')
+    } catch (error) {
+      if (!this.#isStopped) this.#log.error('the record worker failed', { error })
+      return retryLater('the record worker of the broker failed')
+    }
+  }
+
+  #refusal({ deadlineMs, remainingBytes }: RequestBudget): TaskFailure | undefined {
+    if (this.#isStopped) return retryLater('the broker is stopping')
+    if (remainingBytes <= 0) return retryLater('the request has used up its decompression budget')
+    if (this.#clock.monotonicMs() < deadlineMs) return undefined
+    return retryLater(`the broker could not read the records within ${maxRecordWorkMs} ms`)
+  }
+}
+
+/** The batch is not at fault, so the error is one that every client retries. */
+export function retryLater(reason: string): TaskFailure {
+  return { error: 'REQUEST_TIMED_OUT', message: `${reason}; retry`, recordErrors: [] }
+}

@@ -1,0 +1,40 @@
+// Where record tasks run that are too expensive for the event loop.
+
+import type { Clock } from '@klamm/base/env'
+import { siblingUrl } from '@klamm/base/node'
+import { WorkerThread } from '../worker-thread.ts'
+import { type RecordTask, runRecordTask, type TaskResult } from './record-tasks.ts'
+
+export interface RecordWorker extends AsyncDisposable {
+  run<T extends RecordTask>(task: T): Promise<TaskResult<T>>
+}
+
+/** A thread of its own, separate from the cleaner's: producers do not wait for compaction. */
+export class PooledRecordWorker implements RecordWorker {
+  readonly #thread = new WorkerThread(siblingUrl('record-tasks', import.meta.url))
+
+  run<T extends RecordTask>(task: T): Promise<TaskResult<T>> {
+    // Posting a view would copy the whole request that it is part of.
+    const batch = new Uint8Array(task.batch)
+    return this.#thread.run('runRecordTask', { ...task, batch }, [batch.buffer])
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#thread[Symbol.asyncDispose]()
+  }
+}
+
+/** How long a task of the simulated worker takes. */
+const simulatedTaskMs = 10
+
+/** Stands in for the thread under simulation: a task takes time, then runs on the event loop. */
+export function simulatedRecordWorker(clock: Clock): RecordWorker {
+  const stopped = new AbortController()
+  return {
+    async run(task) {
+      await clock.sleep(simulatedTaskMs, stopped.signal)
+      return runRecordTask(task)
+    },
+    [Symbol.asyncDispose]: async () => stopped.abort(new Error('the record worker has stopped')),
+  }
+}

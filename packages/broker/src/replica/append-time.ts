@@ -1,0 +1,27 @@
+// The append time of batches whose records have no timestamp. Retention and compaction go by it, as
+// Kafka goes by the modification time of a segment file. Each replica keeps its own in the batch
+// index, negated, in place of the max timestamp: every negative value there means "no timestamp",
+// so the stored format and the bytes of the batch stay the same.
+
+interface Timed {
+  readonly maxTimestamp: number
+}
+
+/** The header to store in the index. */
+export function withAppendTime<H extends Timed>(header: H, appendedMs: number): H {
+  if (header.maxTimestamp >= 0) return header
+  return { ...header, maxTimestamp: Math.min(-1, -Math.floor(appendedMs)) }
+}
+
+/**
+ * The time from which the age of an index entry counts: its max timestamp, else its append time.
+ * Undefined if the entry has neither, which happens in data directories of earlier releases.
+ */
+export function batchTimeOf({ maxTimestamp }: Timed): number | undefined {
+  return maxTimestamp === -1 ? undefined : Math.abs(maxTimestamp)
+}
+
+/** The max timestamp of an index entry as clients know it: -1 for none. */
+export function maxTimestampOf({ maxTimestamp }: Timed): number {
+  return Math.max(-1, maxTimestamp)
+}

@@ -1,0 +1,44 @@
+// One thread that runs the exported functions of a module. It starts with the first task and exits
+// after a while without tasks; most brokers never need it, so piscina is loaded only then.
+
+import { launchOptions } from '@klamm/base/node'
+import type { Piscina } from 'piscina'
+
+const idleTimeoutMs = 30_000
+
+export class WorkerThread implements AsyncDisposable {
+  readonly #module: URL
+  #pool: Promise<Piscina> | undefined
+  #isDisposed = false
+
+  constructor(module: URL) {
+    this.#module = module
+  }
+
+  /** Calls the export `name` with a copy of `task`; the buffers in `transferList` are moved. */
+  async run<T>(name: string, task: unknown, transferList: ArrayBuffer[] = []): Promise<T> {
+    if (this.#isDisposed) throw new Error('the worker thread has been stopped')
+    this.#pool ??= openPool(this.#module)
+    const pool = await this.#pool
+    return pool.run(task, { name, transferList })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isDisposed = true
+    const pool = await this.#pool
+    await pool?.destroy()
+  }
+}
+
+async function openPool(module: URL): Promise<Piscina> {
+  const { Piscina } = await import('piscina')
+  return new Piscina({
+    ...launchOptions('thread'),
+    filename: module.href,
+    minThreads: 0,
+    maxThreads: 1,
+    idleTimeout: idleTimeoutMs,
+    // The buffers of native codecs are freed by the thread's event loop, which atomics would block.
+    atomics: 'disabled',
+  })
+}

@@ -1,0 +1,69 @@
+// Collects the output of a codec frame by frame and enforces the size limit. Frames count towards
+// the limit too: a hundred thousand empty ones produce nothing and still take a second to decode.
+
+import { Buffer } from 'node:buffer'
+import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
+import { RecordsError } from './records-error.ts'
+
+export class DecompressedOutput {
+  /** Set when this package can read the data but Kafka's Java consumer cannot: the reason. */
+  javaProblem: string | undefined
+  readonly #maxBytes: number
+  readonly #parts: Uint8Array[] = []
+  #byteLength = 0
+  #framesCostBytes = 0
+  #failureCostBytes = 0
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  /** Bytes that may still be added. */
+  get remainingBytes(): number {
+    return this.#maxBytes - this.#byteLength
+  }
+
+  /** The work done so far, as bytes of output. An upper bound after a failure. */
+  get costBytes(): number {
+    return Math.max(this.#byteLength + this.#failureCostBytes, this.#framesCostBytes)
+  }
+
+  /** Call before a frame is decoded. Throws RecordsError MESSAGE_TOO_LARGE. */
+  beginFrame(costBytes = frameCostBytes): void {
+    this.#framesCostBytes += costBytes
+    if (this.#framesCostBytes <= this.#maxBytes + freeFrameCostBytes) return
+    throw new RecordsError('MESSAGE_TOO_LARGE', 'the compressed records have too many frames')
+  }
+
+  /** A decoder has failed, after producing at most `byteLength` bytes that were discarded. */
+  frameFailed(byteLength: number): void {
+    this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)
+  }
+
+  /** Throws RecordsError MESSAGE_TOO_LARGE. */
+  add(part: Uint8Array): void {
+    if (part.length > this.remainingBytes) throw this.tooLarge()
+    this.#byteLength += part.length
+    if (part.length > 0) this.#parts.push(part)
+  }
+
+  tooLarge(): RecordsError {
+    const message = `the records decompress to more than the limit of ${this.#maxBytes} bytes`
+    return new RecordsError('MESSAGE_TOO_LARGE', message)
+  }
+
+  bytes(): Uint8Array {
+    const parts = this.#parts
+    return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts, this.#byteLength)
+  }
+}
+
+/** Whether `error` reports malformed data, as opposed to a limit or a bug. */
+export function isMalformed(error: unknown): error is RecordsError {
+  return error instanceof RecordsError && error.errorName === 'INVALID_RECORD'
+}
+
+export function asBuffer(bytes: Uint8Array): Buffer {
+  if (Buffer.isBuffer(bytes)) return bytes
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}

@@ -1,0 +1,120 @@
+// The hot path of produce validation: one pass over the records with local variables only. It
+// recognizes ordinary valid batches and gives up on everything else; `validateRecords` then decides
+// with a RecordCursor, which can say what is wrong.
+
+import type { BatchHeader } from './batch-header.ts'
+import type { RecordRules } from './validate.ts'
+
+/** Varints of up to four bytes are read here, so lengths are below 2^27 and sums fit int32. */
+const maxScannedBytes = 2 ** 30
+
+/** The length -1 after zigzag. All other odd values are invalid lengths. */
+const nullLength = 1
+
+/** Stands for a varint that is truncated or too wide; as a length it is invalid. */
+const unreadable = -1
+
+/**
+ * The greatest timestamp (at least -1) if the bytes are exactly the header's number of valid
+ * records with offset deltas 0, 1, 2…; undefined if they are not, or if a field is too wide for
+ * this function.
+ *
+ * Reads are not bounds-checked one by one: positions only grow, and each record must end exactly
+ * at its declared end, which is within the bytes. A read past the end gives an unreadable varint.
+ */
+export function scanRecords(
+  bytes: Uint8Array,
+  { recordCount, lastOffsetDelta, baseTimestamp }: BatchHeader,
+  rules: RecordRules,
+): number | undefined {
+  const total = bytes.length
+  if (total > maxScannedBytes || Math.abs(baseTimestamp) > 2 ** 52) return undefined
+  if (recordCount === 0 || lastOffsetDelta !== recordCount - 1) return undefined
+  const { needsKeys } = rules
+  let at = 0
+  let minDelta = 1 << 28
+  let maxDelta = -minDelta
+  let maxLength = 0
+  for (let index = 0; index < recordCount; index++) {
+    // One-byte varints are read in place; a call costs as much as the rest of a field.
+    let zigzag = bytes[at++] as number
+    if (!(zigzag < 0x80)) {
+      zigzag = longVarint(bytes, at, zigzag)
+      at += moreBytes(zigzag)
+    }
+    const end = at + (zigzag >> 1)
+    if ((zigzag & 1) !== 0 || end > total) return undefined
+    if (zigzag >> 1 > maxLength) maxLength = zigzag >> 1
+    // The timestamp delta follows the attributes.
+    zigzag = bytes[at + 1] as number
+    at += 2
+    if (!(zigzag < 0x80)) {
+      zigzag = longVarint(bytes, at, zigzag)
+      if (zigzag === unreadable) return undefined
+      at += moreBytes(zigzag)
+    }
+    const delta = (zigzag >> 1) ^ -(zigzag & 1)
+    if (delta < minDelta) minDelta = delta
+    if (delta > maxDelta) maxDelta = delta
+    zigzag = bytes[at++] as number
+    if (!(zigzag < 0x80)) {
+      zigzag = longVarint(bytes, at, zigzag)
+      at += moreBytes(zigzag)
+    }
+    if (zigzag !== index << 1 || (needsKeys && bytes[at] === nullLength)) return undefined
+    at = afterBytes(bytes, afterBytes(bytes, at))
+    at = bytes[at] === 0 ? at + 1 : afterHeaders(bytes, at, end)
+    if (at !== end) return undefined
+  }
+  const [earliest, latest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta]
+  const isInRange = earliest >= rules.minTimestamp && latest <= rules.maxTimestamp
+  if (at !== total || !isInRange || maxLength > rules.maxRecordBytes) return undefined
+  return Math.max(-1, latest)
+}
+
+/**
+ * The varint whose first byte was `first` and whose others start at `at`, before undoing zigzag.
+ * Only the shortest encoding is accepted, so that `moreBytes` can tell its size.
+ */
+function longVarint(bytes: Uint8Array, at: number, first: number): number {
+  const second = bytes[at] as number
+  if (second < 0x80) return second === 0 ? unreadable : (first & 0x7f) | (second << 7)
+  return wideVarint(bytes, at + 1, (first & 0x7f) | ((second & 0x7f) << 7))
+}
+
+function wideVarint(bytes: Uint8Array, at: number, low: number): number {
+  const third = bytes[at] ?? 0
+  if (third < 0x80) return third === 0 ? unreadable : low | (third << 14)
+  const fourth = bytes[at + 1] ?? 0
+  return fourth === 0 || fourth >= 0x80 ? unreadable : low | ((third & 0x7f) << 14) | (fourth << 21)
+}
+
+/** The size of a long varint without its first byte. */
+function moreBytes(zigzag: number): number {
+  if (zigzag < 1 << 14) return 1
+  return zigzag < 1 << 21 ? 2 : 3
+}
+
+/** The position after a length and its bytes; past the end of `bytes` if the length is invalid. */
+function afterBytes(bytes: Uint8Array, start: number): number {
+  let at = start + 1
+  let zigzag = bytes[start] as number
+  if (zigzag === nullLength) return at
+  if (!(zigzag < 0x80)) {
+    zigzag = longVarint(bytes, at, zigzag)
+    at += moreBytes(zigzag)
+  }
+  return (zigzag & 1) === 0 ? at + (zigzag >> 1) : bytes.length + 1
+}
+
+/** The position after up to 63 headers; anything but `end` if they are invalid or more. */
+function afterHeaders(bytes: Uint8Array, start: number, end: number): number {
+  const zigzag = bytes[start] ?? unreadable
+  if ((zigzag & 0x81) !== 0) return -1
+  let at = start + 1
+  for (let count = zigzag >> 1; count > 0; count--) {
+    if (at >= end || bytes[at] === nullLength) return -1
+    at = afterBytes(bytes, afterBytes(bytes, at))
+  }
+  return at
+}

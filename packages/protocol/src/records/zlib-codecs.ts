@@ -1,0 +1,93 @@
+// gzip and zstd, decoded frame by frame with node:zlib. Left to itself Node stops after the first
+// zstd frame and rejects bytes after the last gzip member; Kafka does neither.
+
+import type { Buffer } from 'node:buffer'
+import { crc32, inflateRawSync, zstdDecompressSync } from 'node:zlib'
+import { maxCompressionRatios } from './batch-header.ts'
+import { asBuffer, type DecompressedOutput, isMalformed } from './decompressed-output.ts'
+import { RecordsError } from './records-error.ts'
+
+/** Flags of a gzip member header (RFC 1952). */
+const gzipFlag = { headerCrc: 0x02, extra: 0x04, name: 0x08, comment: 0x10 } as const
+const gzipFixedHeaderBytes = 10
+const gzipTrailerBytes = 8
+
+/** All members. As in Java, bytes after a member that are no member header end the data. */
+export function gzipDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
+  const view = asBuffer(bytes)
+  let at = gzipBodyAt(view, 0)
+  if (at === undefined) throw malformed('gzip', 'the header is missing or truncated')
+  while (at !== undefined) {
+    const { part, readBytes } = decodeFrame('gzip', view.subarray(at), output)
+    output.add(part)
+    const trailerAt = at + readBytes
+    if (trailerAt + gzipTrailerBytes > view.length) throw malformed('gzip', 'the data is truncated')
+    const isIntact =
+      view.readUInt32LE(trailerAt) === crc32(part) &&
+      view.readUInt32LE(trailerAt + 4) === part.length
+    if (!isIntact) throw malformed('gzip', 'the checksum or the length does not match')
+    at = gzipBodyAt(view, trailerAt + gzipTrailerBytes)
+  }
+}
+
+/** Where the deflate data of the member at `start` begins; undefined without a valid header. */
+function gzipBodyAt(view: Buffer, start: number): number | undefined {
+  let at = start + gzipFixedHeaderBytes
+  if (at > view.length || view.readUIntBE(start, 3) !== 0x1f8b08) return undefined
+  const flags = view.readUInt8(start + 3)
+  if ((flags & gzipFlag.extra) !== 0) {
+    if (at + 2 > view.length) return undefined
+    at += 2 + view.readUInt16LE(at)
+  }
+  for (const text of [gzipFlag.name, gzipFlag.comment]) {
+    if ((flags & text) === 0) continue
+    at = view.indexOf(0, at) + 1
+    if (at === 0) return undefined
+  }
+  if ((flags & gzipFlag.headerCrc) !== 0) {
+    if (at + 2 > view.length) return undefined
+    if (view.readUInt16LE(at) !== (crc32(view.subarray(start, at)) & 0xffff)) return undefined
+    at += 2
+  }
+  return at <= view.length ? at : undefined
+}
+
+/** All frames, skippable ones included. Bytes after a frame that do not decode end the data. */
+export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
+  let at = 0
+  try {
+    do {
+      const { part, readBytes } = decodeFrame('zstd', bytes.subarray(at), output)
+      output.add(part)
+      at += readBytes
+    } while (at < bytes.length)
+  } catch (error) {
+    if (at === 0 || !isMalformed(error)) throw error
+    output.javaProblem = `zstd: ${bytes.length - at} bytes after the last frame do not decompress`
+  }
+}
+
+/** What node:zlib returns with `info: true`; its type declarations do not know the option. */
+interface Decoded {
+  readonly buffer: Uint8Array
+  readonly engine: { readonly bytesWritten: number }
+}
+
+function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: DecompressedOutput) {
+  output.beginFrame()
+  const decode: (bytes: Uint8Array, options: object) => unknown =
+    codec === 'gzip' ? inflateRawSync : zstdDecompressSync
+  try {
+    const options = { info: true, maxOutputLength: Math.max(1, output.remainingBytes) }
+    const { buffer, engine } = decode(bytes, options) as Decoded
+    return { part: buffer, readBytes: engine.bytesWritten }
+  } catch (cause) {
+    output.frameFailed(bytes.length * maxCompressionRatios[codec])
+    if (cause instanceof RangeError) throw output.tooLarge()
+    throw malformed(codec, 'the records do not decompress', { cause })
+  }
+}
+
+function malformed(codec: string, problem: string, options?: ErrorOptions): RecordsError {
+  return new RecordsError('INVALID_RECORD', `${codec}: ${problem}`, options)
+}
