@@ -6,7 +6,7 @@ import type { Codec } from './codec.ts'
 import { DecodeError } from './decode-error.ts'
 import { numbersPerItem } from './limits.ts'
 import type { Reader } from './reader.ts'
-import { isNumber, scalarCodec } from './scalar-codecs.ts'
+import { ErrorMessageCodec, isNumber, scalarCodec } from './scalar-codecs.ts'
 import {
   defaultsOf,
   type Field,
@@ -71,8 +71,15 @@ function codecOfWire(
   }
 }
 
-function codecOfField(field: Field<unknown>, version: number, flexible: boolean): Codec<unknown> {
-  return codecOfWire(field.wire, version, flexible, version >= field.nullableSince)
+function codecOfField(
+  name: string,
+  field: Field<unknown>,
+  version: number,
+  flexible: boolean,
+): Codec<unknown> {
+  const nullable = version >= field.nullableSince
+  if (name === 'errorMessage') return new ErrorMessageCodec(flexible, nullable)
+  return codecOfWire(field.wire, version, flexible, nullable)
 }
 
 type Struct = Record<string, unknown>
@@ -83,7 +90,7 @@ function structCodec(fields: Fields, version: number, flexible: boolean): Struct
   const tagged: TaggedField[] = []
   for (const [name, field] of Object.entries(fields)) {
     const carried = isCarried(field, version)
-    const codec = carried ? codecOfField(field, version, flexible) : undefined
+    const codec = carried ? codecOfField(name, field, version, flexible) : undefined
     names.push(name)
     codecs.push(field.tag === undefined ? codec : undefined)
     if (field.tag === undefined || codec === undefined) continue

@@ -4,6 +4,9 @@
 /** Longest string, in bytes of UTF-8: what a signed 16-bit length can say, in every encoding. */
 export const maxStringBytes = 0x7fff
 
+/** Error messages are truncated to this many UTF-16 units; each takes at most 3 bytes. */
+export const maxErrorMessageLength = 10_000
+
 /** Longest frame, without its length prefix, unless the owner of the connection says otherwise. */
 export const defaultMaxFrameBytes = 100 * 1024 * 1024
 

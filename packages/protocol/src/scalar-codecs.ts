@@ -3,6 +3,7 @@
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'
 import { DecodeError } from './decode-error.ts'
+import { maxErrorMessageLength } from './limits.ts'
 import type { Reader } from './reader.ts'
 import type { RecordsData, ScalarKind } from './schema.ts'
 import type { Writer } from './writer.ts'
@@ -104,6 +105,14 @@ class StringCodec implements Codec<string | null> {
     if (value !== null || !this.#nullable) writer.string(value ?? '', this.#flexible)
     else if (this.#flexible) writer.uvarint(0)
     else writer.int16(-1)
+  }
+}
+
+/** Error messages quote names from the request, and with them can exceed the longest string. */
+export class ErrorMessageCodec extends StringCodec {
+  override write(writer: Writer, value: string | null): void {
+    const isLong = value !== null && value.length > maxErrorMessageLength
+    super.write(writer, isLong ? `${value.slice(0, maxErrorMessageLength)}...` : value)
   }
 }
 

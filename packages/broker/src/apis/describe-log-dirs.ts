@@ -23,6 +23,8 @@ export const describeLogDirs = handler({
   versions: [1, 5],
   handle(needs: Needs, _context, { topics }: DescribeLogDirsRequest): DescribeLogDirsResponse {
     const { freeBytes, usedBytes, isFull } = needs.disk()
+    // Memory and elastic file systems report more free space than a number holds exactly.
+    const totalBytes = Math.min(freeBytes + usedBytes, Number.MAX_SAFE_INTEGER)
     return {
       throttleTimeMs: 0,
       errorCode: errorCodes.NONE,
@@ -31,8 +33,8 @@ export const describeLogDirs = handler({
           errorCode: errorCodes.NONE,
           logDir: needs.staticConfigs.get('log.dirs') ?? 'memory',
           topics: topicsOf(needs, topics),
-          totalBytes: freeBytes + usedBytes,
-          usableBytes: freeBytes,
+          totalBytes,
+          usableBytes: totalBytes - usedBytes,
           isCordoned: isFull,
         },
       ],

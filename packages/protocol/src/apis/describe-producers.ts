@@ -34,7 +34,7 @@ export const DescribeProducers = apiSchema({
         errorCode: int16(),
         errorMessage: nullableString(),
         activeProducers: array({
-          producerId: int64(),
+          producerId: int64Rounded(),
           producerEpoch: int32(),
           lastSequence: int32({ default: -1 }),
           lastTimestamp: int64Rounded({ default: -1 }),
