@@ -83,6 +83,7 @@ export interface BrokerTimes {
   readonly snapshotAfterBytes: number
   /** Over which rates of quotas are measured: whole samples, the one under way is none. */
   readonly quotaWindowSeconds: number
+  readonly mutationWindowSeconds: number
   readonly replicationWindowSeconds: number
 }
 
@@ -93,18 +94,23 @@ export function staticLayers(config: ReadonlyMap<string, string>) {
 export function brokerTimes(config: ReadonlyMap<string, string>): BrokerTimes {
   const layers = staticLayers(config)
   const number = (name: string): number => numberOf(brokerValue(name, layers) ?? '')
-  const windowSeconds = (what: string): number => {
-    const samples = Math.max(1, number(`${what}.window.num`) - 1)
-    return samples * number(`${what}.window.size.seconds`)
-  }
+  const windowSeconds = (samples: string, sampleSeconds: string): number =>
+    Math.max(1, number(samples) - 1) * number(sampleSeconds)
   return {
     heartbeatIntervalMs: number('broker.heartbeat.interval.ms'),
     sessionTimeoutMs: number('broker.session.timeout.ms'),
     balanceIntervalMs: number('leader.imbalance.check.interval.seconds') * 1_000,
     isBalancing: isTrue(brokerValue('auto.leader.rebalance.enable', layers)),
     snapshotAfterBytes: number('metadata.log.max.record.bytes.between.snapshots'),
-    quotaWindowSeconds: windowSeconds('quota'),
-    replicationWindowSeconds: windowSeconds('replication.quota'),
+    quotaWindowSeconds: windowSeconds('quota.window.num', 'quota.window.size.seconds'),
+    mutationWindowSeconds: windowSeconds(
+      'controller.quota.window.num',
+      'controller.quota.window.size.seconds',
+    ),
+    replicationWindowSeconds: windowSeconds(
+      'replication.quota.window.num',
+      'replication.quota.window.size.seconds',
+    ),
   }
 }
 

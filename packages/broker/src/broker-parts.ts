@@ -22,7 +22,7 @@ import { GroupService } from './coordinators/group-service.ts'
 import { ProducerIds } from './coordinators/producer-ids.ts'
 import { TopicCreator } from './coordinators/topic-creator.ts'
 import { groupConfig, internalTopicSpecs, offsetsTopic } from './group-config.ts'
-import { maxFetchSessionPartitions, maxFetchSessions } from './limits.ts'
+import { maxFetchSessionPartitions } from './limits.ts'
 import {
   brokerLayers,
   clusterLayers,
@@ -47,6 +47,7 @@ import { Replication } from './replication/replication.ts'
 import { Logins } from './security/logins.ts'
 import { newDecoyKey } from './security/new-users.ts'
 import type { BrokerServices } from './services.ts'
+import { type SizeLimits, sizeLimits } from './size-limits.ts'
 import type { BrokerStores } from './storage/broker-stores.ts'
 import { DiskWatch } from './storage/disk-watch.ts'
 
@@ -77,6 +78,7 @@ export class BrokerParts implements AsyncDisposable {
   readonly #options: BrokerOptions
   readonly #whole: Whole
   readonly #times: BrokerTimes
+  readonly #sizes: SizeLimits
   readonly #decoyKey: string
   readonly #stopping = new AbortController()
   readonly #peers: PeerChannels
@@ -94,6 +96,7 @@ export class BrokerParts implements AsyncDisposable {
     this.#options = options
     this.#whole = whole
     this.#times = brokerTimes(options.config)
+    this.#sizes = sizeLimits(options.config)
     this.#decoyKey = newDecoyKey(env.secrets)
     this.stores = this.#all.use(stores)
     this.disk = this.#all.use(this.#makeDiskWatch())
@@ -181,7 +184,9 @@ export class BrokerParts implements AsyncDisposable {
       layers: () => this.layers(),
       clientRequestBytes: clientRequestBytes(config),
       slowRequestMs,
+      maxRequestBytes: this.#sizes.requestBytes,
       quotaWindowSeconds: this.#times.quotaWindowSeconds,
+      mutationWindowSeconds: this.#times.mutationWindowSeconds,
     })
   }
 
@@ -217,6 +222,7 @@ export class BrokerParts implements AsyncDisposable {
       isBehind: () => this.disk.isBehind,
       // Who stays fenced until its losses are known was not elected meanwhile.
       isUpToDate: async signal => !this.partitions.mayServe || this.#whole.isCountedOn(signal),
+      fetchLimits: this.#sizes.replicaFetch,
       throttleWindowSeconds: this.#times.replicationWindowSeconds,
     })
   }
@@ -336,10 +342,11 @@ export class BrokerParts implements AsyncDisposable {
       produceQueue: new ProduceQueue(clock, recordWork),
       fetchSessions: new FetchSessionCache({
         maxPartitions: maxFetchSessionPartitions,
-        maxSlots: maxFetchSessions,
+        maxSlots: this.#sizes.fetchSessionSlots,
         evictionMs: fetchSessionEvictionMs,
         random: random.fork('fetch sessions'),
       }),
+      maxFetchBytes: this.#sizes.fetchBytes,
       parkedFetches: new ParkedFetches(),
       copyThrottle: this.#replication.throttles.leader,
       answerMemory: this.listeners.answerMemory,
@@ -375,6 +382,7 @@ export class BrokerParts implements AsyncDisposable {
       services: this.#makeServices(),
       isController: () => this.quorum.controller.isActive,
       clock: this.#env.clock,
+      log: this.#env.log,
       accountOf: (user, clientId) => this.listeners.quotas.accountOf(user, clientId),
       accessOf: sender => this.#accessControl.of(sender),
       onChange: ({ name: api }, context, items) => {

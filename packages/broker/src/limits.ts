@@ -1,8 +1,11 @@
 // Every bound of the broker, with its unit and its reason. Nothing that a peer or a client sends
 // makes a queue, a buffer or a wait grow past one of these.
 
-/** Largest frame taken from a client, as Kafka's socket.request.max.bytes. */
-export const maxFrameBytes = 100 * 1024 * 1024
+/**
+ * Upper bound on socket.request.max.bytes, fetch.max.bytes and replica.fetch.*.bytes: a batch
+ * that was accepted has to fit into a frame between brokers, with the rest of its response.
+ */
+export const maxConfiguredFrameBytes = 200 * 1024 * 1024
 
 /** Largest frame between brokers: a fetch response of many partitions with large batches. */
 export const maxPeerFrameBytes = 256 * 1024 * 1024
@@ -135,9 +138,6 @@ export const queuedBatchOverheadBytes = 2 * 1024
 /** Batches per partition whose false max timestamp the leader remembers; about 50 bytes each. */
 export const maxCorrectedTimestamps = 10_000
 
-/** Fetch sessions kept per broker, as Kafka's max.incremental.fetch.session.cache.slots. */
-export const maxFetchSessions = 1_000
-
 /**
  * What groups keep in memory because clients have said so, over all that one broker coordinates:
  * subscriptions, assignments, what is written beside offsets. Nobody else gets a say beyond it.
@@ -152,13 +152,6 @@ export const maxFetchSessionPartitions = 500_000
 
 /** Groups whose configs one request may ask for: they need not exist, and each has many. */
 export const maxDescribedGroups = 1_000
-
-/** Largest answer to one Fetch request, whatever the client asks for, in bytes. */
-export const maxFetchResponseBytes = 55 * 1024 * 1024
-
-/** Bytes asked for by a follower from one leader in one request, and from one partition. */
-export const replicaFetchMaxBytes = 10 * 1024 * 1024
-export const replicaFetchMaxBytesPerPartition = 1024 * 1024
 
 /**
  * A follower without room asks for no more than this, by which its leader knows that it cannot

@@ -54,6 +54,8 @@ export interface BrokerServices {
   readonly disk: () => BrokerReport['disk']
   /** The values this broker was started with, by Kafka's broker config names. */
   readonly staticConfigs: ReadonlyMap<string, string>
+  /** fetch.max.bytes: of one Fetch response, whatever the client requests. */
+  readonly maxFetchBytes: number
   /** Keys and versions served, as ApiVersions tells them. */
   readonly advertisedApis: ApiVersionsResponse['apiKeys']
   /**

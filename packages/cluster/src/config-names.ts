@@ -1,31 +1,38 @@
-// Kafka's broker configs as an operator gives them: a name that does not exist, or a value that
-// cannot be, is told before any broker starts.
+// Checks Kafka's broker and topic configs as an operator gives them, before any broker starts.
 
 import { ConfigError } from '@klamm/base/env'
 import {
+  brokerSynonymOf,
   conflictOf,
+  excerpt,
   generalName,
+  isSecretConfigName,
   staticConfigNames,
   staticConfigProblem,
+  staticConfigRejection,
   topicConfigNames,
   topicConfigProblem,
 } from '@klamm/broker/config'
-import { closest } from 'fastest-levenshtein'
+import { closest, distance } from 'fastest-levenshtein'
+
+export type ConfigValues = Readonly<Record<string, string | number | boolean>>
 
 /** Values as text, by name. Throws ConfigError for the first that is wrong. */
-export function checkedConfig(
-  config: Readonly<Record<string, string | number | boolean>>,
-): ReadonlyMap<string, string> {
+export function checkedConfig(config: ConfigValues): ReadonlyMap<string, string> {
   const names = staticConfigNames()
   const known = new Set(names)
   const checked = new Map(
     Object.entries(config).map(([name, given]) => {
       const value = `${given}`
-      if (!known.has(generalName(name)))
-        throw new ConfigError(`config: ${unknownName(name, names)}`)
+      if (!known.has(generalName(name))) {
+        throw new ConfigError(`config: ${unknownBrokerConfig(name, names)}`)
+      }
+      const rejection = staticConfigRejection(name, value)
+      if (rejection !== undefined) throw new ConfigError(`config: ${rejection}`)
       const problem = staticConfigProblem(name, value)
-      if (problem !== undefined) throw new ConfigError(`config: ${name}: ${problem}, not ${value}`)
-      return [name, value]
+      if (problem === undefined) return [name, value]
+      const received = isSecretConfigName(name) ? '' : `, not ${excerpt(value)}`
+      throw new ConfigError(`config: ${name}: ${problem}${received}`)
     }),
   )
   const conflict = conflictOf(name => checked.get(name))
@@ -33,23 +40,64 @@ export function checkedConfig(
   return checked
 }
 
-/** The same for configs of a topic; `at` is where they are said. */
-export function checkTopicConfig(
-  at: string,
-  config: Readonly<Record<string, string | number | boolean>>,
-): void {
+/** The same for configs of a topic; `at` is their place in the file. */
+export function checkTopicConfig(at: string, config: ConfigValues): void {
   for (const [name, value] of Object.entries(config)) {
     const problem = topicConfigProblem(name, `${value}`)
     if (problem === undefined) continue
     const isKnown = topicConfigNames().includes(name)
     const text = isKnown
-      ? `${name}: ${problem}, not ${value}`
-      : unknownName(name, topicConfigNames())
+      ? `${name}: ${problem}, not ${excerpt(`${value}`)}`
+      : unknownTopicConfig(name)
     throw new ConfigError(`${at}: ${text}`)
   }
 }
 
-/** `there is no 'zoen'; did you mean 'zone'?` */
-export function unknownName(name: string, names: readonly string[]): string {
-  return `there is no '${name}'; did you mean '${closest(name, names)}'?`
+function unknownBrokerConfig(name: string, names: readonly string[]): string {
+  const synonym = brokerSynonymOf(name)
+  if (synonym !== undefined) return `'${name}' is a topic config; did you mean '${synonym}'?`
+  const [, prefix = ''] = /^(listener\.name\.[\w-]{1,100}\.)/.exec(name) ?? []
+  const candidates = names.map(each => prefix + each)
+  return unknownName(
+    name,
+    candidates.filter((each, i) => generalName(each) === names[i]),
+    prefix,
+  )
+}
+
+function unknownTopicConfig(name: string): string {
+  const names = topicConfigNames()
+  const own = names.find(each => brokerSynonymOf(each) === name)
+  if (own === undefined) return unknownName(name, names)
+  return `'${name}' is a broker config; did you mean '${own}'?`
+}
+
+/** More names than this are not listed in a message. */
+const maxListedNames = 20
+
+/**
+ * `there is no 'zoen'; did you mean 'zone'?` A name is suggested only if it is similar, not
+ * counting the `prefix` that all names share.
+ */
+export function unknownName(given: string, names: readonly string[], prefix = ''): string {
+  // With a wrong separator the value, which can be a password, is part of the name.
+  const [head = ''] = given.split(/[=:\s]/, 1)
+  const name = excerpt(head)
+  const problem = `there is no '${name}${head === given ? '' : '...'}'`
+  const byForm = new Map(names.map(each => [normalized(each), each]))
+  const form = normalized(name)
+  const nearest = names.length === 0 ? '' : closest(form, [...byForm.keys()])
+  const maxDistance = Math.max(2, Math.floor((form.length - prefix.length) / 5))
+  const isSimilar = distance(form, nearest) <= Math.min(maxDistance, form.length - 1)
+  if (isSimilar) return `${problem}; did you mean '${byForm.get(nearest)}'?`
+  const isListed = names.length > 0 && names.length <= maxListedNames
+  return isListed ? `${problem}; valid names are ${names.join(', ')}` : problem
+}
+
+/** Also maps KAFKA_NUM_PARTITIONS, the form that container images use, to num.partitions. */
+function normalized(name: string): string {
+  return name
+    .replace(/^KAFKA_(CFG_)?/, '')
+    .toLowerCase()
+    .replaceAll(/[_-]/g, '.')
 }

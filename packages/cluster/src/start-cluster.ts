@@ -2,6 +2,7 @@
 
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import { Cluster } from './cluster.ts'
+import { warnOfIgnoredConfigs } from './ignored-configs.ts'
 import type { Launcher } from './launcher.ts'
 import { Members } from './members.ts'
 import { type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
@@ -20,6 +21,9 @@ export async function startWith(
   spec: ClusterSpec,
 ): Promise<Cluster> {
   const checked = checkSpec(spec)
+  warnOfIgnoredConfigs(checked.config, checked.listeners, () =>
+    createLogger({ level: checked.logLevel }),
+  )
   await using stack = new AsyncDisposableStack()
   const launcher = stack.use(await openLauncher(checked.mode))
   const { supervise, logLevel } = checked

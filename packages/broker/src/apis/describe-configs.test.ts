@@ -1,5 +1,6 @@
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
+import { staticBrokerDefinitions } from '../config/definitions.ts'
 import { maxDescribedGroups } from '../limits.ts'
 import { describeConfigs } from './describe-configs.ts'
 import { incrementalAlterConfigs } from './incremental-alter-configs.ts'
@@ -48,7 +49,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
     const response = await ask(describeConfigs, services, { apiVersion }, { resources })
     const told = response.results.map(({ errorCode, configs }) => [errorCode, configs.length])
     expect(told).toEqual([
-      [errorCodes.NONE, 360],
+      [errorCodes.NONE, staticBrokerDefinitions.size],
       [errorCodes.INVALID_REQUEST, 0],
       [errorCodes.NONE, 0],
     ])

@@ -4,7 +4,7 @@
 import { DecodeError, Envelope, errorCodes, KafkaError, type ResponseOf } from '@klamm/protocol'
 import { fromEnvelope } from '../network/envelope-sender.ts'
 import type { BrokerServices } from '../services.ts'
-import { type Handler, handler } from './handler.ts'
+import { CloseConnection, type Handler, handler } from './handler.ts'
 
 type Needs = Pick<BrokerServices, 'answerEnvelope'>
 
@@ -21,6 +21,7 @@ export const envelope: Handler<Needs, typeof Envelope> = handler({
       // A client's garbage must not cost the connection between the brokers.
       if (error instanceof DecodeError) return refused(errorCodes.INVALID_REQUEST)
       if (error instanceof KafkaError) return refused(errorCodes[error.errorName])
+      if (error instanceof CloseConnection) return refused(errorCodes.UNKNOWN_SERVER_ERROR)
       throw error
     }
   },

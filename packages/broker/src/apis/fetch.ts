@@ -9,7 +9,7 @@
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes, Fetch, type FetchRequest, type FetchResponse } from '@klamm/protocol'
-import { freeRequestBytesPerConnection, maxFetchResponseBytes, noRoomBytes } from '../limits.ts'
+import { freeRequestBytesPerConnection, noRoomBytes } from '../limits.ts'
 import {
   type FetchedData,
   FetchReader,
@@ -31,6 +31,7 @@ type Needs = Pick<
   | 'parkedFetches'
   | 'copyThrottle'
   | 'answerMemory'
+  | 'maxFetchBytes'
 >
 type TopicResponse = FetchResponse['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
@@ -64,7 +65,10 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       clock.monotonicMs(),
     )
     if (session.error !== 'NONE') return refusal(request, errorCodes[session.error])
-    const maxBytes = maxBytesOf(request, context, clock.monotonicMs())
+    const maxBytes = Math.min(
+      needs.maxFetchBytes,
+      maxBytesOf(request, context, clock.monotonicMs()),
+    )
     const reader = new FetchReader({
       clock,
       lookup: partitions,
@@ -139,7 +143,7 @@ function maxBytesOf(
   { account }: RequestContext,
   nowMs: number,
 ): number {
-  return Math.min(maxBytes, maxFetchResponseBytes, account?.maxFetchBytes(nowMs) ?? maxBytes)
+  return Math.min(maxBytes, account?.maxFetchBytes(nowMs) ?? maxBytes)
 }
 
 type Image = BrokerServices['metadata']['image']

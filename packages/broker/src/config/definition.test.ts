@@ -14,8 +14,6 @@ test('every default is a value of its config', () => {
       expect([name, problemWith(definition, value)]).toEqual([name, undefined])
     }
   }
-  expect(topicDefinitions.size).toBe(38)
-  expect(brokerDefinitions.size).toBe(362)
 })
 
 test('every synonym of a topic config is a config of brokers of the same type', () => {

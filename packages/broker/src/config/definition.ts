@@ -13,12 +13,26 @@ export type ConfigType =
   | 'password'
 
 /**
- * How a config can be set while brokers run: for all of them and for a single one, or (where
- * leaders and the controller must agree) for all of them only. Absent: only at start. Whatever has
- * a mode takes effect at once; some that Kafka can change and that mean nothing here have none.
+ * How a broker config can be set at run time. Absent: it can only be set at start.
+ * - `clusterWide`: for one broker or as the default of all, and it applies immediately.
+ * - `clusterOnly`: the same, but only as the default, because all brokers must agree on it.
+ * - `storedOnly`: Kafka can change it. The value is stored and described, and has no effect.
+ * - `unchangedOnly`: Kafka can change it, but a listener reads it at start. A value is stored only
+ *   if no listener would have to change for it.
  */
-export type UpdateMode = 'clusterWide' | 'clusterOnly'
+export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchangedOnly'
 
+/** Why a config is rejected. Values that pass have no effect. */
+export interface Rejection {
+  /** The reason and what to use instead, for the error message. */
+  readonly instead: string
+  /** Values that pass, in any letter case, because they describe what Klamm does anyway. */
+  readonly allowed?: readonly string[]
+  /** Only values that match are rejected. */
+  readonly onlyIf?: RegExp
+}
+
+/** In effect unless marked `ignored` or `rejected`; scripts/configs.test.ts checks the marks. */
 export interface ConfigDefinition {
   readonly type: ConfigType
   /** In the form a client would write; absent: null. */
@@ -38,6 +52,9 @@ export interface ConfigDefinition {
   readonly throttledReplicas?: boolean
   /** Of a list: why this cannot be one of its elements; undefined when it can. */
   readonly problemWithElement?: (element: string) => string | undefined
+  /** Accepted and described, but no code reads it. */
+  readonly ignored?: true
+  readonly rejected?: Rejection
   /** For broker configs. */
   readonly update?: UpdateMode
   /** For topic configs: broker configs that hold the value for topics without one. */
@@ -57,6 +74,35 @@ export function definitionsOf(...tables: readonly ConfigTable[]): Map<string, Co
   }
   return definitions
 }
+
+export function isInEffect({ ignored, rejected }: ConfigDefinition): boolean {
+  return ignored === undefined && rejected === undefined
+}
+
+/** The error message if Klamm rejects this config with this value. It never contains the value. */
+export function rejectionOf(
+  name: string,
+  { rejected }: ConfigDefinition,
+  value: string,
+): string | undefined {
+  if (rejected === undefined) return undefined
+  const { instead, allowed = [], onlyIf } = rejected
+  const text = value.trim()
+  if (allowed.some(each => each.toLowerCase() === text.toLowerCase())) return undefined
+  return onlyIf?.test(text) === false ? undefined : `${name} is not supported: ${instead}`
+}
+
+/** Whether the value must stay out of messages. */
+export function isSecret(definition: ConfigDefinition): boolean {
+  return definition.type === 'password'
+}
+
+/** A value or name from a user as an error message quotes it. */
+export function excerpt(text: string): string {
+  return text.length > maxExcerptLength ? `${text.slice(0, maxExcerptLength)}...` : text
+}
+
+const maxExcerptLength = 200
 
 const bounds = {
   short: [-(2n ** 15n), 2n ** 15n - 1n],
@@ -143,5 +189,5 @@ function problemWithText(definition: ConfigDefinition, text: string): string | u
   const isKnown = oneOf.some(known =>
     ignoreCase ? known.toLowerCase() === text.toLowerCase() : known === text,
   )
-  return isKnown ? undefined : `must be one of ${oneOf.join(', ')}`
+  return isKnown ? undefined : `must be one of ${oneOf.map(known => known || "''").join(', ')}`
 }

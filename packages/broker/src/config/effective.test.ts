@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { staticBrokerDefinitions } from './definitions.ts'
 import {
   type BrokerLayers,
   brokerDefaultEntries,
@@ -65,7 +66,7 @@ test('every config of a topic is answered, sorted, with its documentation', () =
 test('every config of a broker is answered; only some can be changed while it runs', () => {
   const entries = brokerEntries(layers({ static: { 'node.id': '1' } }))
   const find = (name: string) => entries.find(entry => entry.name === name)
-  expect(entries.length).toBe(360)
+  expect(entries.length).toBe(staticBrokerDefinitions.size)
   expect(find('node.id')).toMatchObject({ value: '1', source: 'staticBroker', isReadOnly: true })
   expect(find('message.max.bytes')).toMatchObject({ isReadOnly: false, source: 'default' })
   expect(find('broker.rack')).toMatchObject({ value: undefined, source: 'default', synonyms: [] })

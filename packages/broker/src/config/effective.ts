@@ -2,7 +2,8 @@
 // all brokers, given at start, or the default.
 
 import { present } from '@klamm/base'
-import type { ConfigDefinition, ConfigType } from './definition.ts'
+import { brokerKey } from './broker-key.ts'
+import { type ConfigDefinition, type ConfigType, isInEffect, isSecret } from './definition.ts'
 import {
   brokerDefinitions,
   groupDefinitions,
@@ -46,6 +47,9 @@ export interface ConfigEntry {
   readonly synonyms: readonly ConfigSynonym[]
   readonly doc: string | undefined
 }
+
+/** The documentation of a config starts with this if the described value has no effect. */
+export const noEffectNote = 'No effect in Klamm'
 
 /** Broker configs that say the same in another unit, in milliseconds. */
 const unitsMs: ReadonlyMap<string, number> = new Map([
@@ -99,15 +103,15 @@ export function topicEntries(
 /** Every config of a broker, sorted by name. */
 export function brokerEntries(layers: BrokerLayers): ConfigEntry[] {
   const names = new Set(staticBrokerDefinitions.keys())
-  for (const name of layers.broker.keys()) names.add(name)
-  for (const name of layers.brokerDefault.keys()) names.add(name)
+  for (const layer of [layers.broker, layers.brokerDefault, layers.static]) {
+    for (const name of layer.keys()) names.add(name)
+  }
   return [...names].sort().flatMap(name => {
-    const definition = brokerDefinitions.get(name)
+    const definition = brokerKey(name)?.definition
     if (definition === undefined) return []
     const synonyms: ConfigSynonym[] = []
     addLayers(name, layers, synonyms)
-    const isReadOnly = definition.update === undefined
-    return [entry(name, definition, brokerValue(name, layers), synonyms, isReadOnly)]
+    return [entry(name, definition, brokerValue(name, layers), synonyms, isReadOnly(definition))]
   })
 }
 
@@ -134,15 +138,20 @@ export function groupEntries(
 /** What is set at run time for all brokers, sorted by name. */
 export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>): ConfigEntry[] {
   return [...brokerDefault.keys()].sort().flatMap(name => {
-    const definition = brokerDefinitions.get(name)
+    const definition = brokerKey(name)?.definition
     const value = brokerDefault.get(name)
     if (definition === undefined || value === undefined) return []
     const synonyms: ConfigSynonym[] = [{ name, value, source: 'dynamicDefaultBroker' }]
     if (definition.default !== undefined) {
       synonyms.push({ name, value: definition.default, source: 'default' })
     }
-    return [entry(name, definition, value, synonyms, definition.update === undefined)]
+    return [entry(name, definition, value, synonyms, isReadOnly(definition))]
   })
+}
+
+/** Tools take this as "can be set to any valid value". */
+function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
+  return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
 
 function addLayers(name: string, layers: BrokerLayers, synonyms: ConfigSynonym[]): void {
@@ -166,19 +175,29 @@ function entry(
   definition: ConfigDefinition,
   value: string | undefined,
   synonyms: readonly ConfigSynonym[],
-  isReadOnly: boolean,
+  readOnly: boolean,
 ): ConfigEntry {
-  const isSensitive = definition.type === 'password'
+  const isSensitive = isSecret(definition)
+  const source = synonyms[0]?.source ?? 'default'
   return {
     name,
     value: isSensitive ? undefined : value,
-    source: synonyms[0]?.source ?? 'default',
+    source,
     type: definition.type,
-    isReadOnly,
+    isReadOnly: readOnly,
     isSensitive,
     synonyms: isSensitive ? [] : synonyms,
-    doc: definition.doc,
+    doc: documentationOf(definition, source),
   }
+}
+
+function documentationOf(definition: ConfigDefinition, source: ConfigSource): string | undefined {
+  const { doc, update, rejected } = definition
+  if (rejected !== undefined) return `${noEffectNote}: ${rejected.instead}.`
+  if (!isInEffect(definition)) return `${noEffectNote}.${doc === undefined ? '' : ` ${doc}`}`
+  const isDynamic = source === 'dynamicBroker' || source === 'dynamicDefaultBroker'
+  const isOnlyStored = isDynamic && (update === 'storedOnly' || update === 'unchangedOnly')
+  return isOnlyStored ? `${noEffectNote} when set at run time: listeners read it at start.` : doc
 }
 
 /** -1 stands for no limit in every unit. */

@@ -1,7 +1,8 @@
 // Listeners as operators write them.
 
 import { expect, test } from 'vitest'
-import { listenerValue, planListeners, withoutListener } from './listeners.ts'
+import { brokerKey } from './broker-key.ts'
+import { listenerValue, planListeners } from './listeners.ts'
 
 const plan = (config: Readonly<Record<string, string>>) =>
   planListeners(new Map(Object.entries(config)))
@@ -44,6 +45,6 @@ test('a config of one listener holds for that one alone', () => {
   const config = new Map([[name, 'PLAIN']])
   expect(listenerValue(config, 'EXTERNAL', 'sasl.enabled.mechanisms')).toBe('PLAIN')
   expect(listenerValue(config, 'INTERNAL', 'sasl.enabled.mechanisms')).toContain('SCRAM')
-  expect(withoutListener(name)).toBe('sasl.enabled.mechanisms')
-  expect(withoutListener('listener.name.external.log.dirs')).toBeUndefined()
+  expect(brokerKey(name)?.base).toBe('sasl.enabled.mechanisms')
+  expect(brokerKey('listener.name.external.log.dirs')).toBeUndefined()
 })

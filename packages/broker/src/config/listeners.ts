@@ -61,11 +61,6 @@ export function listenerValue(
   return own ?? config.get(name) ?? staticBrokerDefinitions.get(name)?.default
 }
 
-/** The config that `listener.name.<name>.<config>` sets for one listener; undefined: it is none. */
-export function withoutListener(name: string): string | undefined {
-  return /^listener\.name\.[^.]+\.((?:sasl|ssl|connections)\..+)$/.exec(name)?.[1]
-}
-
 function endpointsOf(
   config: 'listeners' | 'advertised.listeners',
   values: ReadonlyMap<string, string>,

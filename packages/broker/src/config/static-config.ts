@@ -1,26 +1,49 @@
 // What a broker may be started with, for whoever checks it before there is a broker.
 
 export { conflictOf } from './addresses.ts'
+export { excerpt } from './definition.ts'
+export { noEffectNote } from './effective.ts'
 export { type ListenerPlan, listenerValue, planListeners, securityProtocols } from './listeners.ts'
 export { voterCount } from './voter-count.ts'
 
-import { problemWith } from './definition.ts'
+import { brokerKey } from './broker-key.ts'
+import { isInEffect, isSecret, problemWith, rejectionOf } from './definition.ts'
 import { staticBrokerDefinitions, topicDefinitions } from './definitions.ts'
-import { withoutListener } from './listeners.ts'
 
 export function staticConfigNames(): readonly string[] {
   return [...staticBrokerDefinitions.keys()]
 }
 
-/** Of the config that it sets for one listener alone, if it does; else as it is. */
+/** The name without its listener prefix. */
 export function generalName(name: string): string {
-  return withoutListener(name) ?? name
+  return brokerKey(name)?.base ?? name
 }
 
 /** Why the value cannot be; undefined when it can, and for a name that does not exist. */
 export function staticConfigProblem(name: string, value: string): string | undefined {
   const definition = staticBrokerDefinitions.get(generalName(name))
   return definition === undefined ? undefined : problemWith(definition, value)
+}
+
+/** The error message if Klamm rejects the config with this value. */
+export function staticConfigRejection(name: string, value: string): string | undefined {
+  const key = brokerKey(name)
+  return key === undefined ? undefined : rejectionOf(name, key.definition, value)
+}
+
+/** Whether a broker with these listeners never reads the config. */
+export function isIgnoredAtStart(name: string, listenerNames: readonly string[]): boolean {
+  const key = brokerKey(name)
+  if (key === undefined) return false
+  const { listener, definition } = key
+  // As in Kafka, a prefix has the name of the listener in lower case.
+  const isRead = listener === undefined || listenerNames.some(n => n.toLowerCase() === listener)
+  return !isRead || !isInEffect(definition)
+}
+
+export function isSecretConfigName(name: string): boolean {
+  const key = brokerKey(name)
+  return key !== undefined && isSecret(key.definition)
 }
 
 export function topicConfigNames(): readonly string[] {
@@ -33,7 +56,21 @@ export function topicConfigProblem(name: string, value: string): string | undefi
   return definition === undefined ? 'there is no such config' : problemWith(definition, value)
 }
 
-/** Whether the config can be set for all brokers while they run, and holds at once then. */
+export function isIgnoredTopicConfig(name: string): boolean {
+  const definition = topicDefinitions.get(name)
+  return definition !== undefined && !isInEffect(definition)
+}
+
+/** The broker config that holds the default of a topic config. */
+export function brokerSynonymOf(topicConfigName: string): string | undefined {
+  return topicDefinitions.get(topicConfigName)?.synonyms?.[0]
+}
+
+/**
+ * Whether provisioning sets the config at run time instead of at start. Configs that are only
+ * stored are set at start, because during a rolling upgrade an older controller would reject them.
+ */
 export function isLiveConfig(name: string): boolean {
-  return staticBrokerDefinitions.get(name)?.update !== undefined
+  const update = staticBrokerDefinitions.get(name)?.update
+  return update === 'clusterWide' || update === 'clusterOnly'
 }

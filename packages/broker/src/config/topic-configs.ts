@@ -3,6 +3,7 @@
 // one set wins.
 
 import type { ConfigTable } from './definition.ts'
+import { rejections } from './rejections.ts'
 
 export const topicConfigs = {
   'cleanup.policy': {
@@ -27,7 +28,8 @@ export const topicConfigs = {
     min: 1,
     max: 17,
     synonyms: ['compression.lz4.level'],
-    doc: 'Accepted without effect: lz4 is used for its speed.',
+    doc: 'The lz4 encoder has one level.',
+    ignored: true,
   },
   'compression.type': {
     type: 'string',
@@ -55,27 +57,31 @@ export const topicConfigs = {
     type: 'boolean',
     default: 'false',
     doc: 'Whether groups may use the topic as a dead letter queue.',
+    ignored: true,
   },
   'file.delete.delay.ms': {
     type: 'long',
     default: '60000',
     min: 0,
     synonyms: ['log.segment.delete.delay.ms'],
-    doc: "Kafka's pause before files are removed. Accepted; segments here go at once.",
+    doc: 'Segments are deleted without delay.',
+    ignored: true,
   },
   'flush.messages': {
     type: 'long',
     default: '9223372036854775807',
     min: 1,
     synonyms: ['log.flush.interval.messages'],
-    doc: 'Accepted; when to flush is the durability of the cluster.',
+    doc: 'The durability setting of the cluster decides when records are flushed.',
+    ignored: true,
   },
   'flush.ms': {
     type: 'long',
     default: '9223372036854775807',
     min: 0,
     synonyms: ['log.flush.interval.ms', 'log.flush.scheduler.interval.ms'],
-    doc: 'Accepted; when to flush is the durability of the cluster.',
+    doc: 'The durability setting of the cluster decides when records are flushed.',
+    ignored: true,
   },
   'follower.replication.throttled.replicas': {
     type: 'list',
@@ -88,7 +94,8 @@ export const topicConfigs = {
     default: '4096',
     min: 0,
     synonyms: ['log.index.interval.bytes'],
-    doc: 'Accepted without effect: the index has an entry per commit.',
+    doc: 'The index has an entry per commit.',
+    ignored: true,
   },
   'leader.replication.throttled.replicas': {
     type: 'list',
@@ -102,6 +109,7 @@ export const topicConfigs = {
     min: -2,
     synonyms: ['log.local.retention.bytes'],
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'local.retention.ms': {
     type: 'long',
@@ -109,6 +117,7 @@ export const topicConfigs = {
     min: -2,
     synonyms: ['log.local.retention.ms'],
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'max.compaction.lag.ms': {
     type: 'long',
@@ -179,7 +188,8 @@ export const topicConfigs = {
     type: 'boolean',
     default: 'false',
     synonyms: ['log.preallocate'],
-    doc: "Kafka's preallocation of segment files. Accepted without effect.",
+    doc: "Kafka's preallocation of segment files.",
+    ignored: true,
   },
   'record.validation.enable': {
     type: 'boolean',
@@ -193,6 +203,7 @@ export const topicConfigs = {
     min: -1,
     synonyms: ['log.remote.copy.lag.bytes'],
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'remote.copy.lag.ms': {
     type: 'long',
@@ -200,21 +211,25 @@ export const topicConfigs = {
     min: -1,
     synonyms: ['log.remote.copy.lag.ms'],
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'remote.log.copy.disable': {
     type: 'boolean',
     default: 'false',
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'remote.log.delete.on.disable': {
     type: 'boolean',
     default: 'false',
     doc: 'Of tiered storage, which is not offered.',
+    ignored: true,
   },
   'remote.storage.enable': {
     type: 'boolean',
     default: 'false',
     doc: 'Of tiered storage, which is not offered.',
+    rejected: rejections.tieredStorage,
   },
   'retention.bytes': {
     type: 'long',
@@ -234,28 +249,30 @@ export const topicConfigs = {
     default: '1073741824',
     min: 1048576,
     synonyms: ['log.segment.bytes'],
-    doc: 'Accepted without effect: partitions share segments, and records go one batch at a time.',
+    doc: 'Compaction leaves this many of the newest bytes alone, until segment.ms has passed.',
   },
   'segment.index.bytes': {
     type: 'int',
     default: '10485760',
     min: 4,
     synonyms: ['log.index.size.max.bytes'],
-    doc: "Kafka's size of an index file. Accepted without effect.",
+    doc: "Kafka's size of an index file.",
+    ignored: true,
   },
   'segment.jitter.ms': {
     type: 'long',
     default: '0',
     min: 0,
     synonyms: ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
-    doc: 'Accepted without effect, as segment.ms.',
+    doc: 'Partitions share segments, which roll by size.',
+    ignored: true,
   },
   'segment.ms': {
     type: 'long',
     default: '604800000',
     min: 1,
     synonyms: ['log.roll.ms', 'log.roll.hours'],
-    doc: 'Accepted without effect: no record has to wait for the end of its segment.',
+    doc: 'Compaction leaves records younger than this alone, up to segment.bytes of them.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

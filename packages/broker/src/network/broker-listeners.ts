@@ -5,9 +5,10 @@ import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
 import type { ListenerKind } from '../apis/handler.ts'
 import type { ListenerOptions } from '../broker-options.ts'
 import type { BrokerLayers } from '../config/effective.ts'
-import { maxClientAnswerBytes } from '../limits.ts'
+import { maxClientAnswerBytes, maxPeerFrameBytes } from '../limits.ts'
 import type { BrokerReport } from '../observe/report.ts'
 import { bucketBoundsMs, RequestMeter } from '../observe/request-meter.ts'
+import { ConnectionRates } from '../quota/connection-rates.ts'
 import type { Logins } from '../security/logins.ts'
 import { anonymous, brokerPrincipal, owner } from '../security/principal.ts'
 import { AnswerMemory } from './answer-memory.ts'
@@ -30,10 +31,14 @@ export interface BrokerListenersOptions {
   readonly layers: () => BrokerLayers
   /** Bytes of requests that all clients together may have here. */
   readonly clientRequestBytes: number
+  /** Of one request of a client. */
+  readonly maxRequestBytes: number
   /** A request of a client that takes longer is logged, in ms. */
   readonly slowRequestMs: number
   /** What a quota allows in so many seconds may be used at once. */
   readonly quotaWindowSeconds: number
+  /** The same for controller_mutation_rate. */
+  readonly mutationWindowSeconds: number
 }
 
 /** What differs between the listeners of a broker. */
@@ -55,7 +60,12 @@ export class BrokerListeners implements AsyncDisposable {
     const { clock, log } = options.env
     this.#options = options
     this.answerMemory = new AnswerMemory(maxClientAnswerBytes, clock)
-    this.quotas = new QuotaKeeper(clock, options.quotaWindowSeconds, options.layers)
+    this.quotas = new QuotaKeeper(
+      clock,
+      options.quotaWindowSeconds,
+      options.layers,
+      options.mutationWindowSeconds,
+    )
     this.#meters = {
       client: new RequestMeter({ clock, log, slowRequestMs: options.slowRequestMs }),
       // Brokers wait for each other as a matter of course.
@@ -87,6 +97,7 @@ export class BrokerListeners implements AsyncDisposable {
       address: { kind: 'peer', brokerId },
       identify: () => ({ principal: brokerPrincipal }),
       census: this.#census.peer,
+      maxFrameBytes: maxPeerFrameBytes,
       // What clients hold is bounded over all of them; brokers bound what they ask of each other.
       limits: undefined,
       admits: undefined,
@@ -98,13 +109,18 @@ export class BrokerListeners implements AsyncDisposable {
     const requestMemory = new RequestMemory({ limitBytes, clock })
     const requestTurns = new RequestTurns(clock)
     for (const door of this.#doors()) {
+      const limits = () => connectionLimits(layers(), door.name)
+      const ownRate = new ConnectionRates(this.#options.quotaWindowSeconds)
       const opened = await BrokerListener.open({
         ...common,
         ...door,
         kind: 'client',
         census: this.#census.client,
-        limits: () => connectionLimits(layers()),
-        admits: (host, maxRate) => this.quotas.admits(host, maxRate),
+        maxFrameBytes: this.#options.maxRequestBytes,
+        limits,
+        admits: (host, maxRate) =>
+          ownRate.admit(host, limits().maxListenerCreationRate, clock.monotonicMs()) &&
+          this.quotas.admits(host, maxRate),
         requestMemory,
         answerMemory: this.answerMemory,
         requestTurns,

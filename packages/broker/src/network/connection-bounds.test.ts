@@ -26,6 +26,8 @@ const limits: ConnectionLimits = {
   },
   maxConnections: 100,
   maxCreationRate: Infinity,
+  maxListenerConnections: Number.POSITIVE_INFINITY,
+  maxListenerCreationRate: Number.POSITIVE_INFINITY,
   maxConnectionsPerIp: 100,
   overrides: new Map(),
   allowed: undefined,

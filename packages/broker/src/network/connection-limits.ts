@@ -15,10 +15,13 @@ import type { IdleLimits } from './connection.ts'
 
 export interface ConnectionLimits {
   readonly idle: IdleLimits
-  /** On all of a listener. */
+  /** On all listeners together. */
   readonly maxConnections: number
-  /** Opened by the second, on all of a listener. */
+  /** Opened per second, on all listeners together. */
   readonly maxCreationRate: number
+  /** On this listener alone. */
+  readonly maxListenerConnections: number
+  readonly maxListenerCreationRate: number
   /** From one address. */
   readonly maxConnectionsPerIp: number
   /** From the addresses that have a number of their own. */
@@ -28,8 +31,12 @@ export interface ConnectionLimits {
 }
 
 /** The limits that hold now. A negative connections.max.idle.ms means no limit, as in Kafka. */
-export function connectionLimits(layers: BrokerLayers): ConnectionLimits {
+export function connectionLimits(layers: BrokerLayers, listener?: string): ConnectionLimits {
   const number = (name: string): number => numberOf(brokerValue(name, layers) ?? '')
+  const ofListener = (name: string): number => {
+    const own = listener && brokerValue(`listener.name.${listener.toLowerCase()}.${name}`, layers)
+    return own ? numberOf(own) : Number.POSITIVE_INFINITY
+  }
   const maxIdleMs = number('connections.max.idle.ms')
   return {
     idle: {
@@ -40,6 +47,8 @@ export function connectionLimits(layers: BrokerLayers): ConnectionLimits {
     },
     maxConnections: Math.min(maxConnections, number('max.connections')),
     maxCreationRate: number('max.connection.creation.rate'),
+    maxListenerConnections: ofListener('max.connections'),
+    maxListenerCreationRate: ofListener('max.connection.creation.rate'),
     maxConnectionsPerIp: number('max.connections.per.ip'),
     overrides: connectionsByAddress(brokerValue('max.connections.per.ip.overrides', layers) ?? ''),
     allowed: allowedOf(brokerValue('allowed.connections', layers) ?? ''),

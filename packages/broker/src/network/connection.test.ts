@@ -177,6 +177,7 @@ test('a connection that comes when the listener has stopped is not kept', async 
     log: silentLogger,
     answer: () => Promise.resolve(undefined),
     nextConnectionId: () => 1,
+    maxFrameBytes: 100 * 1024 * 1024,
     limits: undefined,
     admits: undefined,
     requestMemory: undefined,

@@ -15,8 +15,6 @@ import { DecodeError, FrameReader } from '@klamm/protocol'
 import type { ListenerKind } from '../apis/handler.ts'
 import {
   freeRequestBytesPerConnection,
-  maxFrameBytes,
-  maxPeerFrameBytes,
   maxPeerRequestBytesInFlight,
   maxPeerRequestsInFlight,
   maxRequestBytesInFlightPerConnection,
@@ -47,6 +45,8 @@ export interface ConnectionOptions {
   readonly listenerName: string | undefined
   /** Who is there, or the login by which he has to prove it. */
   readonly identity: Identity
+  /** A longer request closes the connection. */
+  readonly maxFrameBytes: number
   readonly clock: Clock
   readonly log: Logger
   /** Shared by the connections of clients. Brokers bound what they ask of each other themselves. */
@@ -94,7 +94,6 @@ export class Connection {
   readonly #frames: FrameReader
   readonly #responses: ResponseQueue<RequestTimes>
   readonly #abort = new AbortController()
-  readonly #maxFrameBytes: number
   readonly #maxRequests: number
   readonly #maxRequestBytes: number
   readonly #requestMemory: RequestMemory | undefined
@@ -143,7 +142,6 @@ export class Connection {
       evict: reason => this.close(reason),
     })
     const isPeer = options.listener === 'peer'
-    this.#maxFrameBytes = isPeer ? maxPeerFrameBytes : maxFrameBytes
     this.#frames = new FrameReader()
     this.#maxRequests = isPeer ? maxPeerRequestsInFlight : maxRequestsInFlightPerConnection
     this.#maxRequestBytes = isPeer
@@ -263,7 +261,7 @@ export class Connection {
     try {
       while (!this.#isClosing && !this.#isClosed && !this.#isBusy) {
         const maxBytes = this.sasl?.maxRequestBytes ?? Number.POSITIVE_INFINITY
-        this.#frames.maxFrameBytes = Math.min(this.#maxFrameBytes, maxBytes)
+        this.#frames.maxFrameBytes = Math.min(this.#options.maxFrameBytes, maxBytes)
         if (!this.#frames.hasNext()) break
         this.#awaitsTurn = this.#options.requestTurns?.mayBegin(this.#goOn) === false
         const frame = this.#awaitsTurn ? undefined : this.#frames.next()

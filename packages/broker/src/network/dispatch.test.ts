@@ -1,7 +1,7 @@
 // From frames to answers: unknown APIs and versions, kinds of failure, forwarding.
 
-import { concatBytes, InvariantError } from '@klamm/base'
-import { TimeoutError } from '@klamm/base/env'
+import { assert, concatBytes, InvariantError } from '@klamm/base'
+import { silentLogger, TimeoutError } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import {
   AllocateProducerIds,
@@ -81,6 +81,7 @@ function dispatching(
     services: undefined,
     isController: () => true,
     clock: new TestClock(),
+    log: silentLogger,
     accessOf: () => unrestricted,
     accountOf: () => undefined,
     onChange: () => undefined,
@@ -442,4 +443,22 @@ test('a client that the controller holds up is not read from, be it here or else
     expect(body).toEqual(answer)
     expect(connection.mute).toHaveBeenCalledExactlyOnceWith(7)
   }
+})
+
+test.each([
+  ['a handler', (): never => assert(false, 'broken') as never],
+  ['encoding a response', () => ({ ...heartbeatAnswer, errorCode: 0n as unknown as number })],
+])('a bug in %s is logged as an error with the name of the API, seldom', async (_where, handle) => {
+  const error = vi.fn()
+  const clock = new TestClock()
+  const { dispatch } = dispatching([heartbeat(handle)], { clock, log: { ...silentLogger, error } })
+  for (let i = 0; i < 3; i++) await expect(dispatch.answer(client, beat)).rejects.toThrow()
+  clock.advance(10_000)
+  await expect(dispatch.answer(client, beat)).rejects.toThrow()
+  expect(error.mock.calls).toEqual(
+    [0, 2].map(suppressed => [
+      'Heartbeat request failed with an internal error',
+      expect.objectContaining({ api: 'Heartbeat', suppressed, error: expect.any(Error) }),
+    ]),
+  )
 })

@@ -2,7 +2,7 @@
 // what belongs to the controller, and is the one place where kinds of failure are told apart.
 
 import { assert, concatBytes, putInt32, totalBytes } from '@klamm/base'
-import type { Clock } from '@klamm/base/env'
+import type { Clock, Logger } from '@klamm/base/env'
 import {
   type ApiSchema,
   ApiVersions,
@@ -29,8 +29,9 @@ import type { ClientAccount } from '../quota/client-account.ts'
 import { brokerPrincipal } from '../security/principal.ts'
 import type { Connection, ResponseChunks } from './connection.ts'
 import type { Sender } from './envelope-sender.ts'
-import { classify, toldName } from './failures.ts'
+import { classify, type Failure, toldName } from './failures.ts'
 import type { Intercept, Interception } from './interception.ts'
+import { RequestFailures } from './request-failures.ts'
 
 export interface DispatchOptions<Services> {
   readonly handlers: readonly Handler<Services>[]
@@ -44,6 +45,7 @@ export interface DispatchOptions<Services> {
     handler: Pick<Handler<Services>, 'isRepeatable'>,
   ) => Promise<Uint8Array>
   readonly clock: Clock
+  readonly log: Logger
   /** What a client may do, by who it is and where it is. */
   readonly accessOf: (sender: Sender) => Access
   /** What a client may use of this broker; undefined: it has no quota. */
@@ -67,9 +69,11 @@ export const raftMessageKey = 32_000
 export class Dispatch<Services> {
   readonly #options: DispatchOptions<Services>
   readonly #byKey = new Map<number, Handler<Services>>()
+  readonly #failures: RequestFailures
 
   constructor(options: DispatchOptions<Services>) {
     this.#options = options
+    this.#failures = new RequestFailures(options.clock, options.log)
     for (const handler of options.handlers) this.#byKey.set(handler.schema.key, handler)
   }
 
@@ -151,7 +155,7 @@ export class Dispatch<Services> {
       account: this.#options.accountOf(context.principal.name, header.clientId),
     }
     const response = await this.#ownAnswer(handler, inner, request)
-    const chunks = encodeResponse(schema, header.apiVersion, header.correlationId, response)
+    const chunks = this.#encode(schema, { ...inner, correlationId: header.correlationId }, response)
     return concatBytes(chunks).subarray(4)
   }
 
@@ -166,7 +170,11 @@ export class Dispatch<Services> {
       assert(response !== noResponse, 'what brokers ask each other has an answer')
       return response
     } catch (error) {
-      if (!(error instanceof KafkaError)) throw error
+      if (!(error instanceof KafkaError)) {
+        if (classify(error, context.signal).kind === 'crash')
+          this.#failures.report(handler.schema, context, error)
+        throw error
+      }
       const errorName = toldName(handler, error.errorName)
       if (errorName === 'NOT_CONTROLLER') throw new KafkaError(errorName, error.message)
       return handler.refuse(request, errorCodes[errorName], context)
@@ -198,7 +206,7 @@ export class Dispatch<Services> {
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
     const context = this.#contextOf(connection, header, frame)
     const response = refusalOf(handler, request, error, context)
-    return encodeResponse(schema, header.apiVersion, header.correlationId, response)
+    return this.#encode(schema, context, response)
   }
 
   #contextOf(connection: Connection, header: RequestHeader, frame: Uint8Array): RequestContext {
@@ -253,24 +261,39 @@ export class Dispatch<Services> {
     try {
       response = await this.#begin(handler, context, request)
     } catch (error) {
-      const failure = classify(error, context.signal)
-      if (failure.kind === 'crash') this.#options.onBug(failure.bug)
+      const failure = this.#classify(handler, context, error)
       if (failure.kind !== 'answer') throw error
       const errorName = toldName(handler, failure.errorName)
       response = refusalOf(handler, request, errorName, context)
     }
-    const { apiVersion, correlationId } = header
-    const chunks =
-      response === noResponse
-        ? undefined
-        : encodeResponse(schema, apiVersion, correlationId, response)
+    const chunks = response === noResponse ? undefined : this.#encode(schema, context, response)
     const ownMs = response === noResponse ? 0 : throttleIn(response)
     const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
     if (throttleTimeMs === 0) return chunks
     // Answered at once, so that the client knows why it has to wait (KIP-219).
     connection.mute(throttleTimeMs)
     if (response === noResponse) return undefined
-    return encodeResponse(schema, apiVersion, correlationId, { ...response, throttleTimeMs })
+    return this.#encode(schema, context, { ...response, throttleTimeMs })
+  }
+
+  /** A bug in a handler may have left state half changed, so it stops the broker. */
+  #classify({ schema }: Handler<Services>, context: RequestContext, error: unknown): Failure {
+    const failure = classify(error, context.signal)
+    if (failure.kind === 'crash') {
+      this.#failures.report(schema, context, error)
+      this.#options.onBug(failure.bug)
+    }
+    return failure
+  }
+
+  /** Encoding changes no state, so a failure only closes the connection. */
+  #encode(schema: ApiSchema, context: RequestContext, response: ResponseOf<ApiSchema>) {
+    try {
+      return encodeResponse(schema, context.apiVersion, context.correlationId, response)
+    } catch (error) {
+      this.#failures.report(schema, context, error)
+      throw new CloseConnection(`the ${schema.name} response could not be encoded`)
+    }
   }
 
   /** Runs the synchronous part of the handler, and has the client account for its time. */
@@ -342,11 +365,10 @@ export class Dispatch<Services> {
       }
       return framed(response)
     } catch (error) {
-      const failure = classify(error, context.signal)
-      if (failure.kind === 'crash') this.#options.onBug(failure.bug)
+      const failure = this.#classify(handler, context, error)
       if (failure.kind !== 'answer') throw error
       const refusal = handler.refuse(request, errorCodes[failure.errorName], context)
-      return encodeResponse(handler.schema, header.apiVersion, header.correlationId, refusal)
+      return this.#encode(handler.schema, context, refusal)
     }
   }
 

@@ -34,6 +34,7 @@ export interface BrokerListenerOptions {
   readonly limits: (() => ConnectionLimits) | undefined
   /** Whether the address may open one more now, as quotas have it. */
   readonly admits: ((host: string, maxRate: number) => boolean) | undefined
+  readonly maxFrameBytes: number
   readonly requestMemory: ConnectionOptions['requestMemory']
   readonly answerMemory: ConnectionOptions['answerMemory']
   readonly requestTurns: ConnectionOptions['requestTurns']
@@ -105,13 +106,14 @@ export class BrokerListener implements AsyncDisposable {
       return
     }
     const { kind, name, clock, log, answer, meter } = this.#options
-    const { requestMemory, answerMemory, requestTurns } = this.#options
+    const { maxFrameBytes, requestMemory, answerMemory, requestTurns } = this.#options
     const connection = new Connection({
       id: this.#options.nextConnectionId(),
       stream,
       listener: kind,
       listenerName: name,
       identity,
+      maxFrameBytes,
       clock,
       log,
       requestMemory,
@@ -131,6 +133,9 @@ export class BrokerListener implements AsyncDisposable {
     // Whoever has the cluster in his process is not kept out of it by others.
     if (limits === undefined || address.kind !== 'tcp') return undefined
     if (!mayConnect(limits, host, address.port)) return 'nobody may connect from there'
+    if (this.#connections.size >= limits.maxListenerConnections) {
+      return 'too many connections on this listener'
+    }
     const { census } = this.#options
     const openConnections = census.count + this.#refused.size
     return refusalOf(limits, openConnections, census.countOf(host), host)

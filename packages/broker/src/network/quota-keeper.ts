@@ -24,10 +24,15 @@ export class QuotaKeeper implements MetadataPublisher {
   #total: TotalRates = { produced: undefined, fetched: undefined }
 
   /** What a rate allows in `windowSeconds` may be used at once; `layers`: configs as they are. */
-  constructor(clock: Clock, windowSeconds: number, layers: () => BrokerLayers) {
+  constructor(
+    clock: Clock,
+    windowSeconds: number,
+    layers: () => BrokerLayers,
+    mutationWindowSeconds = windowSeconds,
+  ) {
     this.#clock = clock
     this.#layers = layers
-    this.#clients = new ClientQuotas(windowSeconds)
+    this.#clients = new ClientQuotas(windowSeconds, mutationWindowSeconds)
     this.#connections = new ConnectionRates(windowSeconds)
   }
 

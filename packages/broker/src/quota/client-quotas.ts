@@ -27,6 +27,7 @@ const noLimits: LimitsOf = () => new Map()
  */
 export class ClientQuotas {
   readonly #windowSeconds: number
+  readonly #mutationWindowSeconds: number
   /** Undefined while nobody has a quota: then nothing is looked up. */
   #limitsOf: LimitsOf | undefined
   /** By user and client id: what was found out since the quotas were changed last. */
@@ -37,8 +38,9 @@ export class ClientQuotas {
 
   #totals: { readonly [K in keyof TotalRates]: TokenBucket | undefined } = noTotals
 
-  /** What a rate allows in `windowSeconds` may be used at once. */
-  constructor(windowSeconds: number) {
+  /** What a rate allows in its window may be used at once. */
+  constructor(windowSeconds: number, mutationWindowSeconds = windowSeconds) {
+    this.#mutationWindowSeconds = mutationWindowSeconds
     this.#windowSeconds = windowSeconds
   }
 
@@ -91,7 +93,8 @@ export class ClientQuotas {
       // One percent of a second are 10 ms.
       workedMs: bucket('request_percentage', 10),
       changed: bucket('controller_mutation_rate'),
-      maxThrottleMs: this.#windowSeconds * 1_000,
+      // Responses carry it as an int32.
+      maxThrottleMs: Math.min(this.#windowSeconds * 1_000, 2 ** 31 - 1),
     })
     let ofUser = this.#accounts.get(user)
     if (ofUser === undefined) {
@@ -123,7 +126,9 @@ export class ClientQuotas {
       const rate = limit * unitsPerSecond
       const known = this.#buckets.get(id)
       known?.change(rate, nowMs)
-      const bucket = known ?? new TokenBucket(rate, this.#windowSeconds, nowMs)
+      const isMutations = key === 'controller_mutation_rate'
+      const windowSeconds = isMutations ? this.#mutationWindowSeconds : this.#windowSeconds
+      const bucket = known ?? new TokenBucket(rate, windowSeconds, nowMs)
       this.#buckets.set(id, bucket)
       return bucket
     }

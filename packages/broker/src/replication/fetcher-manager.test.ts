@@ -6,6 +6,7 @@ import type { PeerChannels } from '../network/peer-channels.ts'
 import type { Partition } from '../partition/partition.ts'
 import { partitionImage } from '../partition/testing/replica.ts'
 import { unthrottled } from '../partition/testing/unthrottled.ts'
+import { sizeLimits } from '../size-limits.ts'
 import { settled } from '../testing/turns.ts'
 import { FetcherManager } from './fetcher-manager.ts'
 import { openReplicas, ScriptedLeader } from './testing/followed.ts'
@@ -23,6 +24,7 @@ async function managing(count: number) {
   }
   const failures: unknown[] = []
   const manager = new FetcherManager({
+    fetchLimits: sizeLimits(new Map()).replicaFetch,
     brokerId: 1,
     peers: { to } as unknown as PeerChannels,
     clock,

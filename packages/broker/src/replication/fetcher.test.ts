@@ -8,6 +8,7 @@ import { appendProduced } from '../partition/append.ts'
 import type { Partition } from '../partition/partition.ts'
 import { batchOf, brokers, partitionImage } from '../partition/testing/replica.ts'
 import { unthrottled } from '../partition/testing/unthrottled.ts'
+import { sizeLimits } from '../size-limits.ts'
 import { settled } from '../testing/turns.ts'
 import { Fetcher } from './fetcher.ts'
 import { follow, ledBatch, openReplicas, ScriptedLeader } from './testing/followed.ts'
@@ -18,6 +19,7 @@ async function fetching(count = 1, throttle = unthrottled) {
   const failures: unknown[] = []
   const disk = { hasRoom: true, isBehind: false }
   const fetcher = new Fetcher({
+    fetchLimits: sizeLimits(new Map()).replicaFetch,
     brokerId: 1,
     channel: leader as unknown as PeerChannel,
     clock,

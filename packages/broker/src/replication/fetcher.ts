@@ -14,7 +14,7 @@ import {
   readBatches,
   verifyCrcs,
 } from '@klamm/protocol'
-import { noRoomBytes, replicaFetchMaxBytes, replicaFetchMaxBytesPerPartition } from '../limits.ts'
+import { noRoomBytes } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { CopyThrottle } from '../partition/fetch-reader.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -29,6 +29,7 @@ import {
   type SessionFetchRequest,
   wantedWaitMs,
 } from '../replica/index.ts'
+import type { SizeLimits } from '../size-limits.ts'
 import { applyFetched } from './apply-fetched.ts'
 
 export interface FetcherOptions {
@@ -43,6 +44,7 @@ export interface FetcherOptions {
   readonly isBehind: () => boolean
   /** Of what this broker fetches as a follower. */
   readonly throttle: CopyThrottle
+  readonly fetchLimits: SizeLimits['replicaFetch']
   /** Called before partitions are asked for: the last moment to add some. */
   readonly beforeRequest?: () => void
   /** Records of the partition are applied. True: it is not asked for here any more. */
@@ -62,10 +64,6 @@ const fullPauseMs = 1_000
 /** Between two looks whether the disk has caught up with what leaders have sent. */
 const behindPauseMs = 20
 const maxPartitionsPerRequest = 2_000
-const limits = {
-  maxBytes: replicaFetchMaxBytes,
-  partitionMaxBytes: replicaFetchMaxBytesPerPartition,
-}
 
 const fetchVersion = 17
 
@@ -89,7 +87,7 @@ export class Fetcher implements AsyncDisposable {
     this.#options = options
     this.#news = new Bell(options.clock)
     this.#planner = new FetchPlanner({
-      ...limits,
+      ...options.fetchLimits,
       backoffMs,
       maxPartitions: maxPartitionsPerRequest,
     })
@@ -157,7 +155,7 @@ export class Fetcher implements AsyncDisposable {
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
       using deadline = new Deadline(clock, answerTimeoutMs, 'calling a fetch back', signal)
-      const body = this.#request(limits, nothing, 0)
+      const body = this.#request(this.#options.fetchLimits, nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       // Then the fetch itself has failed too, or will by its own deadline.

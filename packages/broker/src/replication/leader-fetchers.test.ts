@@ -6,6 +6,7 @@ import { expect, test, vi } from 'vitest'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { Partition } from '../partition/partition.ts'
 import { unthrottled } from '../partition/testing/unthrottled.ts'
+import { sizeLimits } from '../size-limits.ts'
 import { settled } from '../testing/turns.ts'
 import { LeaderFetchers } from './leader-fetchers.ts'
 import { follow, ledBatch, openReplicas, ScriptedLeader } from './testing/followed.ts'
@@ -15,6 +16,7 @@ async function following(count: number) {
   const leader = new ScriptedLeader()
   const failures: unknown[] = []
   const fetchers = new LeaderFetchers({
+    fetchLimits: sizeLimits(new Map()).replicaFetch,
     brokerId: 1,
     channel: leader as unknown as PeerChannel,
     clock,

@@ -5,6 +5,7 @@ import type { Clock, Logger } from '@klamm/base/env'
 import type { ControllerChannel } from '../network/controller-channel.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
 import type { PartitionManagerOptions } from '../partition/partition-manager.ts'
+import type { SizeLimits } from '../size-limits.ts'
 import { FetcherManager } from './fetcher-manager.ts'
 import { IsrProposals } from './isr-proposals.ts'
 import { LossReports } from './loss-reports.ts'
@@ -24,6 +25,7 @@ export interface ReplicationOptions {
   /** Whether the disk has so much to write already that leaders had better keep the rest. */
   readonly isBehind: () => boolean
   readonly staticConfigs: ReadonlyMap<string, string>
+  readonly fetchLimits: SizeLimits['replicaFetch']
   /** Over which the rates of throttled replicas are measured. */
   readonly throttleWindowSeconds: number
   readonly onFailure: (error: unknown) => void

@@ -31,13 +31,21 @@ function get(): Command {
         command: Command,
       ) =>
         withAdmin(command, async (admin, globals) => {
-          const [found] = await admin.describeConfigs({ resources: [{ type, name }] })
-          const entries = [...(found?.configs.values() ?? [])]
+          const { noEffectNote } = await import('@klamm/broker/config')
+          const query = { resources: [{ type, name }], includeDocumentation: true }
+          const [found] = await admin.describeConfigs(query)
+          const entries = [...(found?.configs.values() ?? [])].map(
+            ({ documentation, ...entry }) => ({
+              ...entry,
+              hasEffect: documentation?.startsWith(noEffectNote) !== true,
+            }),
+          )
           const shown = options.all ? entries : entries.filter(({ isDefault }) => !isDefault)
           printRows(globals, shown, [
             { title: 'CONFIG', cell: entry => entry.name },
             { title: 'VALUE', cell: entry => (entry.isSensitive ? 'secret' : entry.value) },
             { title: 'FROM', cell: entry => entry.source },
+            { title: 'NOTE', cell: entry => (entry.hasEffect ? '' : 'no effect') },
           ])
         }),
     )

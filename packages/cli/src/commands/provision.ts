@@ -47,6 +47,7 @@ function plan(): Command {
     .action(async (_options: object, command: Command) => {
       const { options, spec, cluster } = await given(command)
       printSteps(options, await cluster.plan(spec))
+      await warnOfConfigs(spec)
     })
 }
 
@@ -57,6 +58,7 @@ function apply(): Command {
       const { options, spec, cluster } = await given(command)
       const isTold = isForPeople(options)
       const operation = await watched(cluster, () => cluster.apply(spec), isTold)
+      await warnOfConfigs(spec)
       if (operation === undefined && isTold) say('it is so already')
       const now = await cluster.status()
       if (!isTold) printJson({ operation, brokers: now?.brokers })
@@ -162,6 +164,11 @@ function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
     truststore: resolve(directory, tls.truststore),
   }
   return { ...spec, access: { ...spec.access, tls: { ...tls, keystore, ...truststore } } }
+}
+
+async function warnOfConfigs(spec: ProvisionSpec): Promise<void> {
+  const { configWarnings } = await import('@klamm/cluster/provision')
+  for (const warning of configWarnings(spec)) say(`warning: ${warning}`)
 }
 
 async function existing(cluster: ProvisionedCluster) {

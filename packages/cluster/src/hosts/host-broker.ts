@@ -16,6 +16,7 @@ import {
 import { type Broker, newUsers, peerListener } from '@klamm/broker'
 import { certificatesOf } from '../certificates.ts'
 import { isFirstStart, isUnused, markFirstStart } from '../first-start.ts'
+import { warnOfIgnoredConfigs } from '../ignored-configs.ts'
 import { listenError } from '../listen-error.ts'
 import type { NodeOptions } from '../node-options.ts'
 import type { AskStates } from '../observe/answer.ts'
@@ -62,6 +63,7 @@ export async function startHostBroker(
 ): Promise<HostBroker> {
   const { brokerId, clusterId, listeners, peers, voters } = settings
   const log = createLogger({ level: settings.logLevel, fields: { broker: brokerId } })
+  warnOfIgnoredConfigs(settings.config, listeners, () => log)
   let broker: Broker | undefined
   await using stack = new AsyncDisposableStack()
   const report = () => (broker === undefined ? undefined : nodeReport(broker))

@@ -71,14 +71,14 @@ export class ProvisionedCluster {
 
   /** What `apply` would do. Starts nothing. Throws ConfigError when it cannot be done. */
   async plan(spec: ProvisionSpec): Promise<readonly string[]> {
-    const checked = checkProvision(spec)
+    const { begunWith, spec: before } = await readJournal(this.#directory)
+    const checked = checkProvision(spec, before)
     await checkFiles(checked)
     const version = versionHere()
     const asked: AskedPlan = { spec, version }
     const steps = await this.#ask<readonly string[]>('/plan', asked)
     if (steps !== undefined) return steps
     const wanted = wantedCluster(checked, {}, version)
-    const { begunWith, spec: before } = await readJournal(this.#directory)
     checkChange(before, checked)
     const first = { kind: begunWith === undefined ? 'create' : 'start' } as const
     const others = begunWith === undefined ? planSteps(wanted, newCluster(wanted)) : []
@@ -90,7 +90,8 @@ export class ProvisionedCluster {
    * undefined when it was so already. Throws ConfigError when it cannot be; to try again goes on.
    */
   async apply(spec: ProvisionSpec): Promise<Operation | undefined> {
-    await checkFiles(checkProvision(spec))
+    const { spec: before } = await readJournal(this.#directory)
+    await checkFiles(checkProvision(spec, before))
     await this.#supervised()
     await this.#succeeded()
     const done = await this.#ask<Operation | null>('/apply', spec)

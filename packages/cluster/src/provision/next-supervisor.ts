@@ -10,7 +10,7 @@ import { checkSpec } from '../spec.ts'
 import { readJournal } from './journal.ts'
 import { ProcessLine } from './process-line.ts'
 import { startSpec } from './settings.ts'
-import { checkProvision } from './spec.ts'
+import { checkStored } from './spec.ts'
 import type { FromNew, FromOld, Heritage } from './succession.ts'
 
 /** How a supervisor is started. */
@@ -63,7 +63,7 @@ export async function inherit(directory: string): Promise<Inheritance | undefine
   const old = new ProcessLine<FromNew, FromOld>(process)
   try {
     const { spec } = await readJournal(directory)
-    if (spec !== undefined) checkSpec(startSpec(checkProvision({ ...spec, users: [] }), directory))
+    if (spec !== undefined) checkSpec(startSpec(checkStored(spec), directory))
     old.say({ kind: 'ready' })
   } catch (error) {
     old.say({ kind: 'ready', error: error instanceof Error ? error.message : String(error) })

@@ -280,5 +280,5 @@ function mebibytes(bytes: number | undefined): string | undefined {
 
 /** Its value is never shown and never kept. */
 export function isSecretConfig(name: string): boolean {
-  return /password|passphrase|secret|[.]key$/.test(name)
+  return /password|passphrase|secret|jaas|[.]key$/.test(name)
 }

@@ -31,10 +31,12 @@ import {
   type CheckedProvision,
   checkChange,
   checkProvision,
+  checkStored,
   type ProvisionSpec,
   withoutSecrets,
 } from './spec.ts'
 import { type ClusterState, stateOf } from './state.ts'
+import { rejectWarnings } from './stored-configs.ts'
 import { Volumes } from './volumes.ts'
 
 /** What an operator is told of a cluster. */
@@ -72,6 +74,7 @@ export class Provisioner implements AsyncDisposable {
   readonly #version: string
   readonly #journal: Journal
   readonly #clock: Clock
+  readonly #log: Logger
   readonly #tasks: TaskScope
   #cluster: Cluster | undefined
   #keeper: Keeper | undefined
@@ -91,6 +94,7 @@ export class Provisioner implements AsyncDisposable {
     this.#version = version
     this.#journal = journal
     this.#clock = clock
+    this.#log = log
     this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
   }
 
@@ -123,7 +127,7 @@ export class Provisioner implements AsyncDisposable {
    * What `apply` by that version would do, for people. Throws ConfigError when it cannot be done.
    */
   async plan(spec: ProvisionSpec, version: string): Promise<readonly string[]> {
-    const checked = checkProvision(spec)
+    const checked = checkProvision(spec, this.#journal.facts.spec)
     checkChange(this.#journal.facts.spec, checked)
     const wanted = wantedCluster(checked, this.#fingerprints(checked), version)
     return (await this.#plan(wanted)).map(textOfStep)
@@ -131,7 +135,8 @@ export class Provisioner implements AsyncDisposable {
 
   /** Resolves when the cluster is as `spec` says, with what was done; rejects when it cannot be. */
   apply(spec: ProvisionSpec): Promise<Operation | undefined> {
-    const checked = checkProvision(spec)
+    const checked = checkProvision(spec, this.#journal.facts.spec)
+    for (const warning of rejectWarnings(spec)) this.#log.warn(warning)
     return this.#inTurn(() => this.#apply(checked, withoutSecrets(spec)))
   }
 
@@ -329,7 +334,7 @@ export class Provisioner implements AsyncDisposable {
     this.#heir = new Heir(launcher, old, brokers, this.#clock)
     const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
     // Without what is secret: nothing is started before `apply` says it.
-    const begun = this.#startSpec(checkProvision({ ...spec, users: [] }))
+    const begun = this.#startSpec(checkStored(spec))
     await this.#run(new Keeper(this.#heir), begun, id => revisions.get(id) ?? {})
   }
 

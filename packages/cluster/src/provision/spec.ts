@@ -15,6 +15,7 @@ import { type BrokerTypeName, brokerTypes } from './broker-types.ts'
 import { isSecretConfig } from './plan-steps.ts'
 import { startSpec } from './settings.ts'
 import { sizeBytes } from './size.ts'
+import { hiddenValue, isRejected, withoutStoredRejects } from './stored-configs.ts'
 
 /** A number with a unit, such as `10GiB`. The pattern is for editors; `parse` decides. */
 function quantity(parse: (text: string) => number | undefined, rule: string) {
@@ -130,6 +131,8 @@ const schema = z.strictObject({
 
 export type ProvisionSpec = z.input<typeof schema>
 
+type StoredSpec = Omit<ProvisionSpec, 'users'>
+
 /** With everything filled in, sizes in bytes and times in ms. */
 export type CheckedProvision = z.output<typeof schema>
 
@@ -138,10 +141,14 @@ export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
   return z.toJSONSchema(schema, { io: 'input' })
 }
 
-/** Throws ConfigError that says what is wrong, where, and what was probably meant. */
-export function checkProvision(spec: ProvisionSpec): CheckedProvision {
+/**
+ * Throws ConfigError that says what is wrong, where, and what was probably meant. Rejected configs
+ * that the `stored` spec of the cluster has already are dropped instead.
+ */
+export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)
   if (!parsed.success) throw validationError(parsed.error.issues, spec, provisionJsonSchema())
+  parsed.data.config = withoutStoredRejects(parsed.data.config, stored?.config ?? {})
   const { topics, users, acls, access, config } = parsed.data
   checkedConfig(config)
   for (const [i, topic] of topics.entries()) checkTopicConfig(`topics.${i}.config`, topic.config)
@@ -168,6 +175,11 @@ export function checkProvision(spec: ProvisionSpec): CheckedProvision {
   return parsed.data
 }
 
+/** The spec that was applied last, as provision.json has it. */
+export function checkStored(stored: StoredSpec): CheckedProvision {
+  return checkProvision({ ...stored, users: [] }, stored)
+}
+
 /** What is asked for can be had with the brokers that there are to be. */
 function checkMeans(spec: CheckedProvision): void {
   const { network, brokersPerZone, access, topics } = spec
@@ -188,11 +200,11 @@ function checkMeans(spec: CheckedProvision): void {
 
 /** `before`: as it was applied last. Throws ConfigError about what cannot be changed afterwards. */
 export function checkChange(
-  before: Omit<ProvisionSpec, 'users'> | undefined,
+  before: StoredSpec | undefined,
   { network, storage }: CheckedProvision,
 ): void {
   if (before === undefined) return
-  const old = checkProvision({ ...before, users: [] })
+  const old = checkStored(before)
   if (JSON.stringify(old.network.subnets) !== JSON.stringify(network.subnets)) {
     throw new ConfigError('network.subnets: a cluster stays in the networks it was made in')
   }
@@ -207,7 +219,10 @@ export function checkChange(
 /** For what is kept and shown: whoever applies it again has to say the passwords. */
 export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'> {
   const { users = [], config = {}, ...others } = spec
-  const shown = Object.entries(config).filter(([name]) => !isSecretConfig(name))
+  const shown = Object.entries(config).flatMap(([name, value]) => {
+    if (!isSecretConfig(name)) return [[name, value] as const]
+    return isRejected(name, value) ? [[name, hiddenValue] as const] : []
+  })
   return {
     ...others,
     ...(shown.length === 0 ? {} : { config: Object.fromEntries(shown) }),

@@ -4,7 +4,7 @@ import type { Clock } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import type { Journal } from './journal.ts'
 import { allBrokers, liveConfigs, volumeConfig } from './look.ts'
-import { checkProvision } from './spec.ts'
+import { checkStored } from './spec.ts'
 import { grownVolume } from './storage-growth.ts'
 
 export class Volumes {
@@ -23,7 +23,7 @@ export class Volumes {
   async look(): Promise<void> {
     const { spec, grownMs } = this.#journal.facts
     if (spec === undefined) return
-    const rule = checkProvision({ ...spec, users: [] }).storage.autoExpand
+    const rule = checkStored(spec).storage.autoExpand
     const nowMs = this.#clock.monotonicMs()
     if (rule === undefined || nowMs - this.#lookedMs < rule.checkEvery) return
     this.#lookedMs = nowMs

@@ -31,6 +31,7 @@ type Services = Pick<
   | 'parkedFetches'
   | 'copyThrottle'
   | 'answerMemory'
+  | 'maxFetchBytes'
 >
 
 export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
@@ -59,6 +60,7 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
       evictionMs: 120_000,
       random: seededRandom(1),
     }),
+    maxFetchBytes: 55 * 1024 * 1024,
     parkedFetches: new ParkedFetches(),
     copyThrottle: unthrottled,
     answerMemory: new AnswerMemory(1_000_000, clock),

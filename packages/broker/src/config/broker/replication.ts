@@ -2,10 +2,21 @@
 // Names, types and defaults are Kafka's.
 
 import type { ConfigTable } from '../definition.ts'
+import { rejections } from '../rejections.ts'
 
 export const replicationConfigs = {
-  'alter.log.dirs.replication.quota.window.num': { type: 'int', default: '11', min: 1 },
-  'alter.log.dirs.replication.quota.window.size.seconds': { type: 'int', default: '1', min: 1 },
+  'alter.log.dirs.replication.quota.window.num': {
+    type: 'int',
+    default: '11',
+    min: 1,
+    ignored: true,
+  },
+  'alter.log.dirs.replication.quota.window.size.seconds': {
+    type: 'int',
+    default: '1',
+    min: 1,
+    ignored: true,
+  },
   'auto.leader.rebalance.enable': { type: 'boolean', default: 'true' },
   'default.replication.factor': {
     type: 'int',
@@ -13,8 +24,13 @@ export const replicationConfigs = {
     doc: 'Replicas of a topic that is created without saying how many.',
     update: 'clusterOnly',
   },
-  'follower.fetch.last.tiered.offset.enable': { type: 'boolean', default: 'false' },
-  'inter.broker.listener.name': { type: 'string' },
+  'follower.fetch.last.tiered.offset.enable': {
+    type: 'boolean',
+    default: 'false',
+    ignored: true,
+    update: 'storedOnly',
+  },
+  'inter.broker.listener.name': { type: 'string', rejected: rejections.interBroker },
   'leader.imbalance.check.interval.seconds': {
     type: 'long',
     default: '300',
@@ -28,22 +44,28 @@ export const replicationConfigs = {
     doc: 'Partitions of a topic that is created without saying how many.',
     update: 'clusterOnly',
   },
-  'num.replica.alter.log.dirs.threads': { type: 'int' },
-  'num.replica.fetchers': { type: 'int', default: '1', min: 1 },
-  'replica.fetch.backoff.ms': { type: 'int', default: '1000', min: 0 },
+  'num.replica.alter.log.dirs.threads': { type: 'int', ignored: true },
+  'num.replica.fetchers': {
+    type: 'int',
+    default: '1',
+    min: 1,
+    ignored: true,
+    update: 'storedOnly',
+  },
+  'replica.fetch.backoff.ms': { type: 'int', default: '1000', min: 0, ignored: true },
   'replica.fetch.max.bytes': { type: 'int', default: '1048576', min: 0 },
-  'replica.fetch.min.bytes': { type: 'int', default: '1' },
+  'replica.fetch.min.bytes': { type: 'int', default: '1', ignored: true },
   'replica.fetch.response.max.bytes': { type: 'int', default: '10485760', min: 0 },
-  'replica.fetch.wait.max.ms': { type: 'int', default: '500' },
+  'replica.fetch.wait.max.ms': { type: 'int', default: '500', ignored: true },
   'replica.high.watermark.checkpoint.interval.ms': { type: 'long', default: '5000' },
   'replica.lag.time.max.ms': {
     type: 'long',
     default: '30000',
     doc: 'A follower that has not caught up for so long leaves the ISR.',
   },
-  'replica.selector.class': { type: 'string' },
-  'replica.socket.receive.buffer.bytes': { type: 'int', default: '65536' },
-  'replica.socket.timeout.ms': { type: 'int', default: '30000' },
+  'replica.selector.class': { type: 'string', ignored: true },
+  'replica.socket.receive.buffer.bytes': { type: 'int', default: '65536', ignored: true },
+  'replica.socket.timeout.ms': { type: 'int', default: '30000', ignored: true },
   'replication.quota.window.num': { type: 'int', default: '11', min: 1 },
   'replication.quota.window.size.seconds': { type: 'int', default: '1', min: 1 },
 } as const satisfies ConfigTable

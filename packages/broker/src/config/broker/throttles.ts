@@ -18,4 +18,11 @@ export const throttleConfigs = {
     min: 0,
     update: 'clusterWide',
   },
+  'replica.alter.log.dirs.io.max.bytes.per.second': {
+    type: 'long',
+    default: longestMax,
+    min: 0,
+    ignored: true,
+    update: 'storedOnly',
+  },
 } as const satisfies ConfigTable

@@ -1,28 +1,36 @@
 // What may be set for whom: names, values, and values that contradict each other.
 
 import { conflictOf } from '../../config/addresses.ts'
-import { type ConfigDefinition, problemWith } from '../../config/definition.ts'
-import { brokerDefinitions, groupDefinitions, topicDefinitions } from '../../config/definitions.ts'
+import { brokerKey } from '../../config/broker-key.ts'
+import {
+  type ConfigDefinition,
+  excerpt,
+  isSecret,
+  problemWith,
+  rejectionOf,
+} from '../../config/definition.ts'
+import { groupDefinitions, topicDefinitions } from '../../config/definitions.ts'
 import { type BrokerLayers, brokerValue, topicValue } from '../../config/effective.ts'
-import { isTrue, numberOf } from '../../config/topic-config.ts'
+import { changesListener, type RunningListener } from '../../config/listener-changes.ts'
+import { securityProtocols } from '../../config/listeners.ts'
+import { numberOf } from '../../config/topic-config.ts'
 import type { ConfigResourceType } from '../records/records.ts'
-import { refused } from './state.ts'
+import { type ControllerState, layersOf, refused } from './state.ts'
 import type { ConfigResource, ItemResult } from './types.ts'
 
-const definitions: Readonly<
-  Record<ConfigResourceType, ReadonlyMap<string, ConfigDefinition> | undefined>
-> = {
-  topic: topicDefinitions,
-  broker: brokerDefinitions,
-  group: groupDefinitions,
-  clientMetrics: undefined,
-}
+/** Configs set for one broker or as the default. Listener prefixes make the names unbounded. */
+const maxBrokerConfigs = 1_000
+
+/** In bytes of UTF-8: the longest string that a DescribeConfigs response can hold. */
+const maxValueBytes = 32_767
 
 export function configDefinition(
   type: ConfigResourceType,
   name: string,
 ): ConfigDefinition | undefined {
-  return definitions[type]?.get(name)
+  if (type === 'broker') return brokerKey(name)?.definition
+  if (type === 'topic') return topicDefinitions.get(name)
+  return type === 'group' ? groupDefinitions.get(name) : undefined
 }
 
 /** Why `name` cannot be set for the resource at all; undefined when it can. */
@@ -32,11 +40,12 @@ export function problemWithConfigName(
 ): ItemResult | undefined {
   const definition = configDefinition(resource.type, name)
   if (definition === undefined) {
-    return refused('INVALID_CONFIG', `Unknown ${resource.type} config name: ${name}`)
+    return refused('INVALID_CONFIG', `Unknown ${resource.type} config name: ${excerpt(name)}`)
   }
   if (resource.type !== 'broker') return undefined
   if (definition.update === undefined) {
-    return refused('INVALID_CONFIG', `Cannot update these configs dynamically: ${name}`)
+    const advice = definition.rejected === undefined ? '' : `; ${definition.rejected.instead}`
+    return refused('INVALID_CONFIG', `Cannot update these configs dynamically: ${name}${advice}`)
   }
   if (definition.update === 'clusterOnly' && resource.name !== '') {
     return refused('INVALID_CONFIG', `${name} can only be set for the whole cluster`)
@@ -51,10 +60,57 @@ export function problemWithConfigValue(
   value: string,
 ): ItemResult | undefined {
   const definition = configDefinition(type, name)
-  const problem = definition === undefined ? undefined : problemWith(definition, value)
+  if (definition === undefined) return undefined
+  const rejection = rejectionOf(name, definition, value)
+  if (rejection !== undefined) return refused('INVALID_CONFIG', rejection)
+  const problem = isTooLong(value)
+    ? `must be at most ${maxValueBytes} bytes long`
+    : problemWith(definition, value)
   if (problem === undefined) return undefined
-  const shown = definition?.type === 'password' ? '[hidden]' : value
+  const shown = isSecret(definition) ? '[hidden]' : excerpt(value)
   return refused('INVALID_CONFIG', `Invalid value ${shown} for configuration ${name}: ${problem}`)
+}
+
+/** Counts bytes of UTF-8; each half of a surrogate pair stands for two. */
+function isTooLong(value: string): boolean {
+  let bytes = 0
+  for (let i = 0; i < value.length && bytes <= maxValueBytes; i++) {
+    const unit = value.charCodeAt(i)
+    const isSurrogate = unit >= 0xd800 && unit <= 0xdfff
+    bytes += unit < 0x80 ? 1 : unit < 0x800 || isSurrogate ? 2 : 3
+  }
+  return bytes > maxValueBytes
+}
+
+/** Rejects new values that a running listener would have to apply, and cannot. */
+export function problemWithListenerConfigs(
+  state: ControllerState,
+  brokerName: string,
+  values: ReadonlyMap<string, string>,
+): ItemResult | undefined {
+  const before = state.image.configs.of('broker', brokerName)
+  const listeners = listenersOf(state, brokerName)
+  for (const [name, value] of values) {
+    const key = brokerKey(name)
+    if (key?.definition.update !== 'unchangedOnly' || before.get(name) === value) continue
+    if (!changesListener(key, value, listeners, layersOf(state).static)) continue
+    const message =
+      `${name} cannot be changed at run time: set it in the config that the broker starts with ` +
+      'and restart the broker. Key store and trust store files are reloaded when they change.'
+    return refused('INVALID_CONFIG', message)
+  }
+  return undefined
+}
+
+/** Of one broker, or of all when `brokerName` is empty. */
+function listenersOf({ image }: ControllerState, brokerName: string): RunningListener[] {
+  return [...image.cluster.brokers.values()]
+    .filter(({ id }) => brokerName === '' || brokerName === `${id}`)
+    .flatMap(({ endpoints }) => endpoints)
+    .map(({ listener: name, securityProtocol }) => ({
+      name,
+      protocol: securityProtocols[securityProtocol] ?? 'PLAINTEXT',
+    }))
 }
 
 /** Everything that will be set for one broker, or for all when `name` is empty. */
@@ -63,6 +119,12 @@ export function problemWithBrokerConfigs(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
 ): ItemResult | undefined {
+  if (values.size > maxBrokerConfigs) {
+    return refused(
+      'INVALID_CONFIG',
+      `At most ${maxBrokerConfigs} configs can be set for a broker, got ${values.size}`,
+    )
+  }
   const next = name === '' ? { ...layers, brokerDefault: values } : { ...layers, broker: values }
   const conflict = conflictOf(config => brokerValue(config, next))
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
@@ -86,9 +148,6 @@ export function problemWithTopicConfigs(
       `conflict between topic config setting min.compaction.lag.ms (${minLagMs}) ` +
       `and max.compaction.lag.ms (${maxLagMs})`
     return refused('INVALID_CONFIG', message)
-  }
-  if (isTrue(values.get('remote.storage.enable'))) {
-    return refused('INVALID_CONFIG', 'Tiered storage is not offered: remote.storage.enable')
   }
   return undefined
 }

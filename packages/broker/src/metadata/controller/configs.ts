@@ -8,6 +8,7 @@ import {
   problemWithBrokerConfigs,
   problemWithConfigName,
   problemWithConfigValue,
+  problemWithListenerConfigs,
   problemWithTopicConfigs,
 } from './config-schema.ts'
 import { recordsAfterMinIsrChange } from './min-isr.ts'
@@ -80,7 +81,11 @@ function conflictWith(
   values: ReadonlyMap<string, string>,
 ): ItemResult | undefined {
   if (type === 'topic') return problemWithTopicConfigs(values, layersOf(state))
-  return type === 'broker' ? problemWithBrokerConfigs(name, values, layersOf(state)) : undefined
+  if (type !== 'broker') return undefined
+  return (
+    problemWithBrokerConfigs(name, values, layersOf(state)) ??
+    problemWithListenerConfigs(state, name, values)
+  )
 }
 
 function problemWithResource(

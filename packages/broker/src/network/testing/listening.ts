@@ -41,6 +41,7 @@ export async function listening(
       return promise
     },
     nextConnectionId: () => ++connections,
+    maxFrameBytes: 100 * 1024 * 1024,
     limits: undefined,
     admits: undefined,
     requestMemory: undefined,

@@ -1,0 +1,50 @@
+// The name of a broker config as a user writes it: plain, or for one listener as
+// `listener.name.<listener>.<config>` or `listener.name.<listener>.<mechanism>.<config>`.
+
+import { type ConfigDefinition, isInEffect } from './definition.ts'
+import { brokerDefinitions } from './definitions.ts'
+
+export interface BrokerKey {
+  /** The name without the prefix. */
+  readonly base: string
+  /** As written; undefined without a prefix. */
+  readonly listener: string | undefined
+  /** What holds for this form of the name, which can differ from what holds for `base`. */
+  readonly definition: ConfigDefinition
+}
+
+const prefixed =
+  /^listener\.name\.([^.]{1,200})\.(?:(plain|scram-sha-256|scram-sha-512|oauthbearer|gssapi)\.)?(.+)$/
+
+/** The configs that can have a prefix. */
+const perListener =
+  /^(?:(?:sasl|ssl|connections)\..+|principal\.builder\.class|num\.network\.threads|max\.connections|max\.connection\.creation\.rate)$/
+
+/** Undefined if there is no such config. */
+export function brokerKey(name: string): BrokerKey | undefined {
+  const [, listener, mechanism, base = name] = prefixed.exec(name) ?? []
+  const definition = brokerDefinitions.get(base)
+  if (definition === undefined) return undefined
+  if (listener === undefined) return { base, listener, definition }
+  if (!perListener.test(base)) return undefined
+  return { base, listener, definition: forListener(definition, base, listener, mechanism) }
+}
+
+/** Kafka accepts every name with a prefix at run time, so each gets an update mode. */
+function forListener(
+  definition: ConfigDefinition,
+  base: string,
+  listener: string,
+  mechanism: string | undefined,
+): ConfigDefinition {
+  if (!isInEffect(definition)) return { ...definition, update: 'storedOnly' }
+  if (mechanism !== undefined) {
+    const instead = `it cannot be set for one mechanism. Use listener.name.${listener}.${base}`
+    return { ...definition, update: 'storedOnly', rejected: { instead } }
+  }
+  // All listeners share one idle limit.
+  if (base === 'connections.max.idle.ms') {
+    return { ...definition, update: 'storedOnly', ignored: true }
+  }
+  return { ...definition, update: definition.update ?? 'unchangedOnly' }
+}

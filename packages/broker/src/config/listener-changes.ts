@@ -1,0 +1,32 @@
+// Listeners read their TLS and SASL configs at start. Kafka can change those at run time; storing
+// a new value here would describe a protection that the listener does not have (decision 27).
+
+import type { BrokerKey } from './broker-key.ts'
+import { isSecret } from './definition.ts'
+import { listenerValue, type SecurityProtocol } from './listeners.ts'
+
+export interface RunningListener {
+  readonly name: string
+  readonly protocol: SecurityProtocol
+}
+
+/** Whether any of the listeners would have to change for this value. */
+export function changesListener(
+  { base, listener, definition }: BrokerKey,
+  value: string,
+  listeners: readonly RunningListener[],
+  staticConfigs: ReadonlyMap<string, string>,
+): boolean {
+  return listeners.some(({ name, protocol }) => {
+    if (listener !== undefined && listener.toLowerCase() !== name.toLowerCase()) return false
+    if (!reads(protocol, base)) return false
+    // Comparing a secret would let the caller test guesses.
+    return isSecret(definition) || listenerValue(staticConfigs, name, base)?.trim() !== value.trim()
+  })
+}
+
+function reads(protocol: SecurityProtocol, name: string): boolean {
+  if (name.startsWith('ssl.')) return protocol.endsWith('SSL')
+  const isSasl = name.startsWith('sasl.') || name === 'connections.max.reauth.ms'
+  return !isSasl || protocol.startsWith('SASL')
+}

@@ -1,0 +1,78 @@
+// Why some of Kafka's configs are rejected, and what to use instead (decision 27). Ignoring one of
+// these would leave its user relying on a protection or a location that does not exist.
+
+import type { Rejection } from './definition.ts'
+
+const common = 'org.apache.kafka.common.security'
+const noJava = 'Klamm does not load Java classes'
+
+const interBroker =
+  'brokers use a private network, not a client listener. Between hosts, set peers and peers.tls in the broker file'
+
+const authentication = `${noJava}. Create users with klamm user, or verify tokens with sasl.oauthbearer.jwks.endpoint.url`
+
+const tls = 'TLS is provided by Node.js. Use ssl.enabled.protocols and ssl.cipher.suites'
+
+export const rejections = {
+  dataLocation: {
+    instead:
+      'a broker has one data directory. Set it with dataDirectory (startCluster), --data (klamm up), data (broker file) or --home (klamm provision)',
+  },
+  cordon: {
+    instead: 'a broker has one data directory. Use max.partitions to limit its replicas',
+    allowed: [''],
+  },
+  rack: {
+    instead:
+      'the rack of a broker is its zone. Set zones (startCluster), --zones (klamm up), zone (broker file) or network.subnets (klamm provision)',
+  },
+  quorum: {
+    instead: 'Klamm chooses the voters. Between hosts, set voters and peers in the broker file',
+  },
+  controllerListener: { instead: interBroker },
+  interBroker: { instead: interBroker, allowed: ['PLAINTEXT'] },
+  interBrokerMechanism: { instead: interBroker, allowed: ['GSSAPI'] },
+  policy: {
+    instead: `${noJava}. Restrict these requests with ACLs (authorizer.class.name)`,
+    allowed: [''],
+  },
+  quotaCallback: { instead: `${noJava}. Set quotas with klamm quota`, allowed: [''] },
+  configProviders: {
+    instead: 'placeholders in values are not resolved. Pass the values themselves',
+    allowed: [''],
+  },
+  principalBuilder: {
+    instead: `${noJava}. Use ssl.principal.mapping.rules or sasl.oauthbearer.sub.claim.name`,
+    allowed: ['', `${common}.authenticator.DefaultKafkaPrincipalBuilder`],
+  },
+  serverCallback: {
+    instead: authentication,
+    allowed: [
+      '',
+      `${common}.scram.internals.ScramServerCallbackHandler`,
+      `${common}.oauthbearer.OAuthBearerValidatorCallbackHandler`,
+    ],
+  },
+  login: { instead: authentication, allowed: [''] },
+  jwtValidator: {
+    instead: `${noJava}. Use sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience`,
+    allowed: [
+      '',
+      `${common}.oauthbearer.DefaultJwtValidator`,
+      `${common}.oauthbearer.BrokerJwtValidator`,
+    ],
+  },
+  jaas: {
+    instead:
+      'users and login modules are not read from JAAS. Create users with users, --users or klamm user',
+    // Kafka needs a line that names its own module for each mechanism; that alone promises nothing.
+    onlyIf:
+      /\buser_|\bunsecuredValidator|(?:^|;)\s*(?!org\.apache\.kafka\.common\.security\.)[^\s;]/,
+  },
+  tlsEngine: { instead: tls, allowed: ['', `${common}.ssl.DefaultSslEngineFactory`] },
+  tlsProvider: { instead: tls, allowed: [''] },
+  tieredStorage: {
+    instead: 'Klamm has no tiered storage. Limit local data with retention.ms or retention.bytes',
+    allowed: ['false'],
+  },
+} as const satisfies Readonly<Record<string, Rejection>>

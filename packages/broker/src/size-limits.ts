@@ -1,0 +1,32 @@
+// The configs that limit the size of requests and responses, within the bounds of limits.ts.
+
+import { staticLayers } from './broker-options.ts'
+import { brokerValue } from './config/effective.ts'
+import { numberOf } from './config/topic-config.ts'
+import { maxConfiguredFrameBytes, noRoomBytes } from './limits.ts'
+
+export interface SizeLimits {
+  /** Of one request of a client. */
+  readonly requestBytes: number
+  /** Of the records in one Fetch response; a first batch that is larger is still returned. */
+  readonly fetchBytes: number
+  /** What a follower requests from one leader, in total and for each partition. */
+  readonly replicaFetch: { readonly maxBytes: number; readonly partitionMaxBytes: number }
+  readonly fetchSessionSlots: number
+}
+
+export function sizeLimits(config: ReadonlyMap<string, string>): SizeLimits {
+  const number = (name: string): number => numberOf(brokerValue(name, staticLayers(config)) ?? '')
+  const bytes = (name: string): number => Math.min(number(name), maxConfiguredFrameBytes)
+  // Leaders take a request for noRoomBytes as a sign that the disk of the follower is full.
+  const replicaBytes = (name: string): number => Math.max(bytes(name), noRoomBytes + 1)
+  return {
+    requestBytes: bytes('socket.request.max.bytes'),
+    fetchBytes: bytes('fetch.max.bytes'),
+    replicaFetch: {
+      maxBytes: replicaBytes('replica.fetch.response.max.bytes'),
+      partitionMaxBytes: replicaBytes('replica.fetch.max.bytes'),
+    },
+    fetchSessionSlots: number('max.incremental.fetch.session.cache.slots'),
+  }
+}

@@ -1,0 +1,18 @@
+// The one warning at start about broker configs that are accepted and have no effect.
+
+import type { Logger } from '@klamm/base/env'
+import { isIgnoredAtStart, type ListenerPlan } from '@klamm/broker/config'
+
+export function warnOfIgnoredConfigs(
+  config: ReadonlyMap<string, string>,
+  listeners: readonly ListenerPlan[],
+  openLog: () => Logger,
+): void {
+  const listenerNames = listeners.map(({ name }) => name)
+  const configs = [...config.keys()].filter(name => isIgnoredAtStart(name, listenerNames)).sort()
+  if (configs.length > 0) openLog().warn(noEffectWarning(configs), { configs })
+}
+
+export function noEffectWarning(names: readonly string[]): string {
+  return `these configs have no effect in Klamm: ${names.join(', ')} (see docs/configuration.md)`
+}

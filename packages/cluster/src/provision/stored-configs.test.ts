@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import { wantedCluster } from './settings.ts'
+import {
+  checkChange,
+  checkProvision,
+  checkStored,
+  type ProvisionSpec,
+  withoutSecrets,
+} from './spec.ts'
+import { configWarnings } from './stored-configs.ts'
+
+const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_a="hunter2";'
+
+const spec: ProvisionSpec = {
+  name: 'lab',
+  network: { subnets: { a: '127.0.1.0/24' } },
+  storage: { size: '1GiB' },
+  config: { 'log.dirs': '/data', 'sasl.jaas.config': jaas, 'num.io.threads': 4 },
+  topics: [{ name: 't', config: { 'flush.ms': 1, 'retention.ms': 1 } }],
+}
+
+test('a new cluster cannot have a rejected config, and an existing one cannot get one', () => {
+  expect(() => checkProvision(spec)).toThrow('log.dirs is not supported')
+  for (const more of [{ 'log.dirs': '/other' }, { 'log.dir': '/data' }]) {
+    const changed = { ...spec, config: { ...spec.config, ...more } }
+    expect(() => checkProvision(changed, spec)).toThrow('is not supported')
+  }
+})
+
+test('a cluster that was stored with rejected configs opens and is applied without them', () => {
+  expect(checkStored(spec).config).toEqual({ 'num.io.threads': 4 })
+  const checked = checkProvision(spec, spec)
+  expect(checked.config).toEqual({ 'num.io.threads': 4 })
+  expect(() => checkChange(spec, checked)).not.toThrow()
+})
+
+test('a rejected secret is not stored again, and the same file still applies', () => {
+  const stored = withoutSecrets(spec)
+  expect(JSON.stringify(stored)).not.toContain('hunter2')
+  expect(checkProvision(spec, stored).config).toEqual({ 'num.io.threads': 4 })
+  expect(checkStored(stored).config).toEqual({ 'num.io.threads': 4 })
+})
+
+test('the warnings name rejected configs and those without effect, but no value', () => {
+  expect(configWarnings(spec)).toEqual([
+    expect.stringMatching(/^log\.dirs is not supported/),
+    expect.stringMatching(/^sasl\.jaas\.config is not supported/),
+    expect.stringContaining('no effect in Klamm: flush.ms, num.io.threads '),
+  ])
+  expect(configWarnings(spec).join()).not.toContain('hunter2')
+})
+
+test('a config that is only stored is passed at start, which an older controller allows', () => {
+  const { revision, live } = wantedCluster(checkStored(spec), {}, 'v')
+  expect(revision['num.io.threads']).toBe('4')
+  expect(live['num.io.threads']).toBeUndefined()
+})

@@ -1,0 +1,54 @@
+// Rejected configs that a provisioned cluster already has, because an earlier release accepted
+// them. The cluster keeps running and can be applied again; the configs are dropped with a warning.
+
+import {
+  isIgnoredAtStart,
+  isIgnoredTopicConfig,
+  isSecretConfigName,
+  staticConfigRejection,
+} from '@klamm/broker/config'
+import type { ConfigValues } from '../config-names.ts'
+import { noEffectWarning } from '../ignored-configs.ts'
+import type { ProvisionSpec } from './spec.ts'
+
+/** Stored in place of a rejected secret, so that the next `apply` still knows the name. */
+export const hiddenValue = '[hidden]'
+
+export function isRejected(name: string, value: ConfigValues[string]): boolean {
+  return staticConfigRejection(name, `${value}`) !== undefined
+}
+
+/** `config` without the rejected configs that `stored` has with the same value. */
+export function withoutStoredRejects(config: ConfigValues, stored: ConfigValues): ConfigValues {
+  const isStored = (name: string): boolean =>
+    Object.hasOwn(stored, name) &&
+    (isSecretConfigName(name) || `${stored[name]}` === `${config[name]}`)
+  const entries = Object.entries(config)
+  return Object.fromEntries(
+    entries.filter(([name, value]) => !(isRejected(name, value) && isStored(name))),
+  )
+}
+
+/** One for each rejected config of a spec that has passed `checkProvision`. */
+export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): string[] {
+  return Object.entries(config).flatMap(([name, value]) => {
+    const rejection = staticConfigRejection(name, `${value}`)
+    if (rejection === undefined) return []
+    return [`${rejection}. It is ignored because this cluster already has it; remove it`]
+  })
+}
+
+/** All warnings about the configs of a spec that `plan` or `apply` has accepted. */
+export function configWarnings(spec: ProvisionSpec): string[] {
+  const { config = {}, topics = [], access } = spec
+  const listenerNames = `${config.listeners ?? ''}`.match(/[\w-]+(?=:\/\/)/g) ??
+    access?.listeners.map(({ protocol }) => protocol) ?? ['PLAINTEXT']
+  const ignored = new Set([
+    ...Object.entries(config)
+      .filter(([name, value]) => !isRejected(name, value) && isIgnoredAtStart(name, listenerNames))
+      .map(([name]) => name),
+    ...topics.flatMap(topic => Object.keys(topic.config ?? {}).filter(isIgnoredTopicConfig)),
+  ])
+  const warnings = rejectWarnings(spec)
+  return ignored.size === 0 ? warnings : [...warnings, noEffectWarning([...ignored].sort())]
+}

@@ -1,0 +1,89 @@
+// The marks in the config tables agree with the code and with docs/configuration.md.
+
+import { expect, test } from 'vitest'
+import { type ConfigDefinition, isInEffect } from '../packages/broker/src/config/definition.ts'
+import {
+  brokerDefinitions,
+  groupDefinitions,
+  topicDefinitions,
+} from '../packages/broker/src/config/definitions.ts'
+import { filesBelow, readFile } from './repository.ts'
+
+type Definitions = ReadonlyMap<string, ConfigDefinition>
+
+/** Tests, the tables, and code that sets or describes configs without acting on them. */
+const notReaders =
+  /\.test\.ts$|\/testing\/|config\/broker\/|(topic|group|own)-configs\.ts$|config\/(effective|broker-key|listener-changes)\.ts$|config-defaults\.ts$|provision\/(settings|broker-types)\.ts$/
+
+const source = filesBelow(['packages/broker/src', 'packages/cluster/src'], ['.ts'])
+  .filter(path => !notReaders.test(path))
+  .map(path => readFile(path).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ''))
+  .join('\n')
+
+/** Names that the code puts together, such as that of the throttled rate of a role. */
+const templates = [...source.matchAll(/`((?:[a-z.]|\$\{\w+\})+)`/g)]
+  .map(([, text = '']) => text.replaceAll(/\$\{\w+\}/g, '*'))
+  .filter(pattern => pattern.split('.').filter(part => /^[a-z]+$/.test(part)).length >= 2)
+
+/** The code matches these names, but never uses a value that an operator gave. */
+const unread = ['process.roles', 'log.dirs', 'compression.lz4.level']
+
+function matches(pattern: string, name: string): boolean {
+  return new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(name)
+}
+
+function isRead(name: string): boolean {
+  if (unread.includes(name)) return false
+  // The token checks leave out the common prefix.
+  return [name, name.replace(/^sasl\.(?=oauthbearer)/, '')].some(
+    form => source.includes(`'${form}'`) || templates.some(pattern => matches(pattern, form)),
+  )
+}
+
+function namesOf(definitions: Definitions, has: (each: ConfigDefinition) => boolean): string[] {
+  return [...definitions.keys()]
+    .filter(name => has(definitions.get(name) ?? { type: 'int' }))
+    .sort()
+}
+
+test('a config is marked as in effect exactly if the code reads it', () => {
+  const readOfTopics = [...topicDefinitions.keys()].filter(isRead).sort()
+  expect(namesOf(topicDefinitions, isInEffect)).toEqual(readOfTopics)
+  const defaults = readOfTopics.flatMap(name => topicDefinitions.get(name)?.synonyms ?? [])
+  const readOfBrokers = [...brokerDefinitions.keys()].filter(
+    name => isRead(name) || defaults.includes(name),
+  )
+  expect(namesOf(brokerDefinitions, isInEffect)).toEqual(readOfBrokers.sort())
+  expect(namesOf(groupDefinitions, isInEffect)).toEqual([...groupDefinitions.keys()].filter(isRead))
+})
+
+function section(heading: string): string {
+  const text = readFile('docs/configuration.md')
+  return text.slice(text.indexOf(`\n## ${heading}\n`)).split('\n## ')[1] ?? ''
+}
+
+function quotedIn(text: string, linePattern: RegExp): string[] {
+  const lines = text.split('\n').filter(line => linePattern.test(line))
+  return [...lines.join('').matchAll(/`([^`]+)`/g)].map(([, name = '']) => name)
+}
+
+test('the manual lists the rejected configs', () => {
+  const all = new Map([...brokerDefinitions, ...topicDefinitions])
+  const rejected = namesOf(all, each => each.rejected !== undefined)
+  expect(quotedIn(section('Rejected'), /^\|/).sort()).toEqual(rejected)
+})
+
+test.each([
+  ['broker', brokerDefinitions, /^\|/],
+  ['topic', topicDefinitions, /^Topic configs/],
+])('the manual lists the %s configs without effect', (_kind, definitions, linePattern) => {
+  const patterns = quotedIn(section('Without effect'), linePattern)
+  const accepted = namesOf(definitions, each => each.rejected === undefined)
+  const listed = accepted.filter(name => patterns.some(pattern => matches(pattern, name)))
+  expect(listed).toEqual(namesOf(definitions, each => each.ignored === true))
+  expect(patterns.filter(pattern => !listed.some(name => matches(pattern, name)))).toEqual([])
+})
+
+test('no config of a group is in effect, as the manual says', () => {
+  expect(namesOf(groupDefinitions, isInEffect)).toEqual([])
+})
