@@ -5,7 +5,9 @@ import type { TaskScope } from '@klamm/base/env'
 import { listOf, type Partitions, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { isOtherTopic, type TopicInfo } from '../metadata/topic-info.ts'
 import { within } from '../network/within.ts'
+import { type Bookmark, Bookmarks } from './bookmarks.ts'
 import type { Delivery } from './delivery.ts'
 import type { FetchDriver } from './fetch-driver.ts'
 import { OwnedPartition, type Owner } from './owned-partition.ts'
@@ -36,6 +38,7 @@ export class Assignment<K, V> {
   onOwned: ((partition: OwnedPartition<K, V>) => void) | undefined
   readonly #options: AssignmentOptions<K, V>
   readonly #stragglers = new Stragglers()
+  readonly #bookmarks = new Bookmarks()
 
   constructor(options: AssignmentOptions<K, V>) {
     this.#options = options
@@ -45,15 +48,38 @@ export class Assignment<K, V> {
     return this.owned.get(`${topic}-${partition}`)
   }
 
+  /** The partition as the application last saw it, whether or not it is still assigned. */
+  lastSeen({ topic, partition }: TopicPartition): Bookmark | undefined {
+    return this.get(topic, partition)?.fetch ?? this.#bookmarks.get(`${topic}-${partition}`)
+  }
+
+  /** Whether one of these topics has another id than the partitions that are read from it. */
+  isAnyRecreated(topics: readonly TopicInfo[]): boolean {
+    const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+    return [...this.owned.values()].some(({ topic, fetch: { topicId } }) => {
+      return isOtherTopic(topicId, ids.get(topic))
+    })
+  }
+
+  /** After a rebalance: other members continue the partitions that exist and did not return. */
+  forgetReassigned(): void {
+    const { metadata } = this.#options.core
+    this.#bookmarks.retain(({ topic, key }) => {
+      return metadata.cached(topic) === undefined || this.#stragglers.whenDone(key) !== undefined
+    })
+  }
+
   add({ topic, partition }: TopicPartition): OwnedPartition<K, V> {
     const { core, driver, deserializers, owner, delivery, wishes } = this.#options
     const { fetching } = driver
     const known = core.metadata.cached(topic)
     if (known !== undefined) fetching.topicKnown(topic, known)
     else core.metadata.invalidate(topic)
-    const fetch = fetching.add(topic, partition)
+    const earlier = this.#bookmarks.take(`${topic}-${partition}`)
+    const fetch = fetching.add(topic, partition, earlier)
     if (wishes.pauses.has(fetch)) fetching.pause(fetch)
     const owned = new OwnedPartition<K, V>(fetch, deserializers, owner)
+    owned.earlierPosition = earlier?.position ?? -1
     this.owned.set(owned.key, owned)
     const straggler = this.#stragglers.whenDone(owned.key)
     if (straggler !== undefined) {
@@ -115,6 +141,7 @@ export class Assignment<K, V> {
     for (const partition of partitions) {
       partition.state = 'gone'
       this.owned.delete(partition.key)
+      this.#bookmarks.add(partition.fetch)
       this.#options.driver.fetching.remove(partition.fetch)
       partition.onReady?.()
       this.#stragglers.left(partition)

@@ -8,8 +8,7 @@ import type { CommitOwner, Commits } from './commits.ts'
 /** A partition and how far it is. */
 export interface Progress extends CommitOwner {
   readonly isCommitDue: boolean
-  readonly fetch: {
-    readonly course: number
+  readonly fetch: CommitOwner['fetch'] & {
     readonly position: number
     readonly positionEpoch: number
   }
@@ -54,7 +53,8 @@ export class AutoCommit {
       [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
-      return { topic, partition, offset: fetch.position, leaderEpoch: fetch.positionEpoch }
+      const { topicId, position: offset, positionEpoch: leaderEpoch } = fetch
+      return { topic, topicId, partition, offset, leaderEpoch }
     })
     await this.#commits.commit(offsets, ({ topic, partition }) => due.get(`${topic}-${partition}`))
   }

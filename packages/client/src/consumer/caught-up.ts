@@ -2,6 +2,7 @@
 // once, and then it has to come there.
 
 import { type FoundOffset, listOffsets } from '../admin/topic-offsets.ts'
+import { isOtherTopic } from '../metadata/topic-info.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/within.ts'
 import type { Engine } from './engine.ts'
@@ -15,11 +16,13 @@ export async function caughtUp<K, V>(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await engine.joined(signal)
+  const topicIds = new Map([...engine.owned].map(([key, { fetch }]) => [key, fetch.topicId]))
   const ends = await unlessAborted(endsOf(engine), signal)
   const isThere = (): boolean =>
     ends.every(({ topic, partition, offset }) => {
       const owned = engine.owned.get(`${topic}-${partition}`)
-      return owned === undefined || owned.fetch.position >= offset
+      if (owned === undefined || owned.fetch.position >= offset) return true
+      return isOtherTopic(topicIds.get(owned.key), owned.fetch.topicId)
     })
   await engine.milestones.reached(isThere, signal)
 }

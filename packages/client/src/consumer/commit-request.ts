@@ -1,6 +1,6 @@
 // OffsetCommit: one request to the coordinator of a group, and what it says of each partition.
 
-import { zeroUuid } from '@klamm/base'
+import { type Uuid, zeroUuid } from '@klamm/base'
 import {
   type ErrorName,
   errorNameOf,
@@ -20,50 +20,87 @@ export interface OffsetToCommit extends TopicPartition {
   readonly metadata?: string | undefined
 }
 
-/** Later versions of OffsetCommit tell topics by id, which a group may have outlived. */
+/** An offset and the topic that it belongs to; `zeroUuid`: the current topic of that name. */
+export interface TopicOffset extends OffsetToCommit {
+  readonly topicId: Uuid
+}
+
+interface Committer {
+  readonly groupId: string
+  readonly groupInstanceId: string | undefined
+}
+
+/** Later versions of OffsetCommit identify topics by id. */
 const lastVersionByName = 9
 
 type CommittedTopic = ItemOf<OffsetCommitRequest['topics']>
 
-/** Answers by `topic-partition`. Rejects with KafkaError when there is no answer. */
+/**
+ * Answers by `topic-partition`; a topic id that no longer exists is UNKNOWN_TOPIC_OR_PARTITION.
+ * Rejects with KafkaError when there is no answer.
+ */
 export async function requestCommit(
   core: ClientCore,
-  { groupId, groupInstanceId }: { groupId: string; groupInstanceId: string | undefined },
+  committer: Committer,
   identity: MemberIdentity,
-  offsets: Iterable<OffsetToCommit>,
+  offsets: readonly TopicOffset[],
 ): Promise<ReadonlyMap<string, ErrorName>> {
-  const { signal } = core.scope
-  const brokerId = await core.coordinators.find('group', groupId, { signal })
-  const body = {
-    groupId,
-    generationIdOrMemberEpoch: identity.generationId,
-    memberId: identity.memberId,
-    groupInstanceId: groupInstanceId ?? null,
-    retentionTimeMs: -1,
-    topics: topicsOf(offsets),
-  }
-  const options = { maxVersion: lastVersionByName, signal }
-  const response = await core.brokers.request(brokerId, OffsetCommit, body, options)
   const answers = new Map<string, ErrorName>()
-  for (const { name, partitions } of response.topics) {
-    for (const { partitionIndex, errorCode } of partitions) {
-      answers.set(`${name}-${partitionIndex}`, errorNameOf(errorCode))
-    }
+  // One request names either all its topics by id or none.
+  for (const part of Map.groupBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
+    await send(core, committer, identity, part, answers)
   }
   return answers
 }
 
-function topicsOf(offsets: Iterable<OffsetToCommit>): CommittedTopic[] {
-  const byTopic = new Map<string, ItemOf<CommittedTopic['partitions']>[]>()
-  for (const { topic, partition, offset, leaderEpoch, metadata } of offsets) {
-    const partitions = byTopic.get(topic) ?? []
-    byTopic.set(topic, partitions)
-    partitions.push({
+async function send(
+  core: ClientCore,
+  { groupId, groupInstanceId }: Committer,
+  identity: MemberIdentity,
+  offsets: readonly TopicOffset[],
+  answers: Map<string, ErrorName>,
+): Promise<void> {
+  const { signal } = core.scope
+  const brokerId = await core.coordinators.find('group', groupId, { signal })
+  const names = new Map(offsets.map(({ topic, topicId }) => [topicId, topic]))
+  const body = (version: number) => {
+    // By name the coordinator cannot tell the topics apart, so the client's metadata has to.
+    const sent = offsets.filter(({ topic, topicId, partition }) => {
+      const isChecked = version > lastVersionByName || topicId === zeroUuid
+      if (isChecked || core.metadata.nameOf(topicId) === topic) return true
+      answers.set(`${topic}-${partition}`, 'UNKNOWN_TOPIC_OR_PARTITION')
+      return false
+    })
+    return {
+      groupId,
+      generationIdOrMemberEpoch: identity.generationId,
+      memberId: identity.memberId,
+      groupInstanceId: groupInstanceId ?? null,
+      retentionTimeMs: -1,
+      topics: topicsOf(sent),
+    }
+  }
+  const options = { maxVersion: names.has(zeroUuid) ? lastVersionByName : undefined, signal }
+  const response = await core.brokers.request(brokerId, OffsetCommit, body, options)
+  for (const { name, topicId, partitions } of response.topics) {
+    for (const { partitionIndex, errorCode } of partitions) {
+      const error = errorNameOf(errorCode)
+      const key = `${name || names.get(topicId)}-${partitionIndex}`
+      answers.set(key, error === 'UNKNOWN_TOPIC_ID' ? 'UNKNOWN_TOPIC_OR_PARTITION' : error)
+    }
+  }
+}
+
+function topicsOf(offsets: readonly TopicOffset[]): CommittedTopic[] {
+  const byTopic = Map.groupBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
+  return [...byTopic.values()].map(ofTopic => ({
+    name: ofTopic[0]?.topic ?? '',
+    topicId: ofTopic[0]?.topicId ?? zeroUuid,
+    partitions: ofTopic.map(({ partition, offset, leaderEpoch, metadata }) => ({
       partitionIndex: partition,
       committedOffset: offset,
       committedLeaderEpoch: leaderEpoch ?? -1,
       committedMetadata: metadata ?? '',
-    })
-  }
-  return [...byTopic].map(([name, partitions]) => ({ name, topicId: zeroUuid, partitions }))
+    })),
+  }))
 }

@@ -1,7 +1,13 @@
 // What is committed, when, in whose name, and what becomes of it when the coordinator has changed
 // its mind.
 
-import { errorCodes, Heartbeat, JoinGroup, OffsetCommit } from '@klamm/protocol'
+import {
+  errorCodes,
+  Heartbeat,
+  JoinGroup,
+  OffsetCommit,
+  type OffsetCommitRequest,
+} from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import type { Message } from './message.ts'
 import { ConsumerBench } from './testing/consumer-bench.ts'
@@ -277,8 +283,9 @@ async function consumerJoined(
 
 function commitAnswer(error: Parameters<typeof codeOf>[0]) {
   const partitions = [{ partitionIndex: 0, errorCode: codeOf(error) }]
-  const topicId = 'AAAAAAAAAAAAAAAAAAAAAA'
-  return { throttleTimeMs: 0, topics: [{ name: 't', topicId, partitions }] }
+  return ({ topics }: OffsetCommitRequest) => {
+    return { throttleTimeMs: 0, topics: topics.map(topic => ({ ...topic, partitions })) }
+  }
 }
 
 function codeOf(error: keyof typeof errorCodes): number {

@@ -1,7 +1,7 @@
 // Offsets on their way to the coordinator: one request at a time, so that none overtakes another;
 // always in the generation in which the partitions are owned; never while that is about to change.
 
-import { backoffMs } from '@klamm/base'
+import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol'
 import type { TopicPartition } from '../assignors/partitions.ts'
@@ -10,7 +10,8 @@ import { KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { actionFor, type GroupAction, type GroupError } from '../membership/actions.ts'
 import type { MemberIdentity } from '../membership/effects.ts'
-import { type OffsetToCommit, requestCommit } from './commit-request.ts'
+import { isOtherTopic } from '../metadata/topic-info.ts'
+import { requestCommit, type TopicOffset } from './commit-request.ts'
 import type { EventHub } from './events.ts'
 
 /** How long a commit is tried, in ms: the coordinator may be moving, or the group rebalance. */
@@ -21,7 +22,7 @@ export interface CommitOwner extends TopicPartition {
   /** `topic-partition`. */
   readonly key: string
   readonly state: 'active' | 'revoking' | 'gone'
-  readonly fetch: { readonly course: number }
+  readonly fetch: { readonly course: number; readonly topicId: Uuid }
   /** The next offset to read as the coordinator has it; -1 when it has none. */
   committed: number
   /** Of the fetch when that was committed. */
@@ -31,7 +32,7 @@ export interface CommitOwner extends TopicPartition {
 /** An offset of one partition that was asked for, and those who wait for it. */
 interface Pending {
   /** What was asked for last. */
-  at: OffsetToCommit
+  at: TopicOffset
   readonly owner: CommitOwner | undefined
   course: number
   readonly askedAtMs: number
@@ -67,11 +68,12 @@ export class Commits {
 
   /**
    * Resolves when the coordinator has them all. Rejects with the first error that does not pass
-   * within a minute; with ILLEGAL_GENERATION for a partition that was taken away meanwhile.
+   * within a minute; with ILLEGAL_GENERATION for a partition that was taken away meanwhile. An
+   * offset of a topic that has been re-created is discarded, and counts as committed.
    */
   async commit(
-    offsets: readonly OffsetToCommit[],
-    ownerOf: (offset: OffsetToCommit) => CommitOwner | undefined,
+    offsets: readonly TopicOffset[],
+    ownerOf: (offset: TopicOffset) => CommitOwner | undefined,
   ): Promise<void> {
     if (this.#isClosed) throw closedError()
     const asked = offsets.map(offset => this.#ask(offset, ownerOf(offset)).done.promise)
@@ -87,7 +89,7 @@ export class Commits {
   commitUpTo(owner: CommitOwner, offset: number, leaderEpoch: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(closedError())
     const { key, topic, partition } = owner
-    const { course } = owner.fetch
+    const { course, topicId } = owner.fetch
     const covers = (pending: Pending | undefined): pending is Pending =>
       pending?.owner === owner && pending.course === course && pending.at.offset >= offset
     const waiting = this.#waiting.get(key)
@@ -97,7 +99,7 @@ export class Commits {
       if (covers(sending)) return sending.done.promise
       if (owner.committedCourse === course && owner.committed >= offset) return Promise.resolve()
     }
-    return this.#ask({ topic, partition, offset, leaderEpoch }, owner).done.promise
+    return this.#ask({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
   }
 
   /** Sends what waits, if that is possible now. */
@@ -156,7 +158,7 @@ export class Commits {
     return this.#options.core.env.clock.monotonicMs()
   }
 
-  #ask(at: OffsetToCommit, owner: CommitOwner | undefined): Pending {
+  #ask(at: TopicOffset, owner: CommitOwner | undefined): Pending {
     const key = `${at.topic}-${at.partition}`
     const course = owner?.fetch.course ?? -1
     const known = this.#waiting.get(key)
@@ -184,10 +186,17 @@ export class Commits {
 
   #expire(nowMs: number): void {
     for (const [key, pending] of this.#waiting) {
-      if (nowMs < pending.askedAtMs + commitTimeoutMs) continue
+      const isObsolete = this.#isObsolete(pending)
+      if (!isObsolete && nowMs < pending.askedAtMs + commitTimeoutMs) continue
       this.#waiting.delete(key)
-      pending.done.reject(pending.error ?? expiredError(pending.at))
+      if (isObsolete) pending.done.resolve()
+      else pending.done.reject(pending.error ?? expiredError(pending.at))
     }
+  }
+
+  /** Whether its topic has been deleted and re-created. */
+  #isObsolete({ at }: Pending): boolean {
+    return isOtherTopic(at.topicId, this.#options.core.metadata.cached(at.topic)?.topicId)
   }
 
   #send(identity: MemberIdentity): void {
@@ -222,7 +231,12 @@ export class Commits {
         succeed(pending)
         continue
       }
+      if (this.#isObsolete(pending)) {
+        pending.done.resolve()
+        continue
+      }
       firstError ??= error
+      if (error === 'UNKNOWN_TOPIC_OR_PARTITION') core.metadata.invalidate(pending.at.topic)
       if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
       pending.error = commitError(error, pending.at)
       if (mayComeAgain(action, pending) && !this.#isGone(error, pending)) this.#again(key, pending)
@@ -272,9 +286,10 @@ export class Commits {
 
   #tell(batch: ReadonlyMap<string, Pending>, error: unknown): void {
     const { core, events, groupId } = this.#options
-    const offsets = [...batch.values()].map(({ at: { topic, partition, offset } }) => {
-      return { topic, partition, offset }
-    })
+    const offsets = [...batch.values()]
+      .filter(pending => !this.#isObsolete(pending))
+      .map(({ at: { topic, partition, offset } }) => ({ topic, partition, offset }))
+    if (offsets.length === 0) return
     events.emit('commit', { offsets, error })
     const { consumerCommit } = core.diagnostics
     if (!consumerCommit.hasSubscribers) return
@@ -293,7 +308,7 @@ function mayComeAgain(action: GroupAction, { owner }: Pending): boolean {
 }
 
 function succeed({ owner, at, course, done }: Pending): void {
-  if (owner !== undefined) {
+  if (owner !== undefined && !isOtherTopic(at.topicId, owner.fetch.topicId)) {
     owner.committed = at.offset
     owner.committedCourse = course
   }

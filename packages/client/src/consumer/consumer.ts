@@ -186,10 +186,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   seek(target: TopicPartition & SeekTarget): void {
     this.#demandOpen()
     checkTarget(target)
-    const key = `${target.topic}-${target.partition}`
-    const owned = this.#engine?.owned.get(key)
-    if (owned === undefined) this.#wishes.seeks.set(key, target)
-    else this.#engine?.seek(owned, target)
+    if (this.#engine !== undefined) this.#engine.seek(target)
+    else this.#wishes.seeks.set(`${target.topic}-${target.partition}`, target)
   }
 
   /** Hands out nothing more of these, also when they are assigned later; what is at work ends. */

@@ -1,8 +1,9 @@
 // A consumer while it runs: joins the group or takes the partitions it was given, has them fetched,
 // commits what is done, and gives everything back in the end.
 
+import { zeroUuid } from '@klamm/base'
 import { TaskScope } from '@klamm/base/env'
-import { listOf, type Partitions } from '../assignors/partitions.ts'
+import { listOf, type Partitions, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { FetchPartition } from '../fetching/fetch-partition.ts'
@@ -20,11 +21,14 @@ import type { EventHub } from './events.ts'
 import { FetchDriver } from './fetch-driver.ts'
 import { Group, type GroupHost } from './group.ts'
 import { Milestones } from './milestones.ts'
+import type { NewPartitions } from './new-partitions.ts'
 import type { OwnedPartition, Owner } from './owned-partition.ts'
+import { PartitionHistory } from './partition-history.ts'
 import type { Patience } from './patience.ts'
 import { Reports } from './reports.ts'
 import { type Caller, RunningHandlers } from './running-handlers.ts'
-import { Bookmarks, standaloneChange } from './standalone.ts'
+import { standaloneChange } from './standalone.ts'
+import { StartCommits } from './start-commits.ts'
 import { applySeek, type SeekTarget, StartOffsets } from './start-offsets.ts'
 import { TopicSubscription } from './subscription.ts'
 import type { Wishes } from './wishes.ts'
@@ -59,10 +63,10 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly #subscription: TopicSubscription
   readonly #commits: Commits | undefined
   readonly #autoCommit: AutoCommit | undefined
+  readonly #startCommits: StartCommits | undefined
   readonly #over = Promise.withResolvers<void>()
   /** Without a group, once it is known what there is. */
   #isReading = false
-  readonly #bookmarks = new Bookmarks()
 
   constructor(
     core: ClientCore,
@@ -95,26 +99,22 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       delivery: this.delivery,
       driver: this.driver,
       wishes,
-      flush: async owned => this.#autoCommit?.flush(owned),
-      onGone: owned => this.#commits?.drop(owned),
+      flush: owned => this.#flush(owned),
+      onGone: owned => {
+        this.#commits?.drop(owned)
+        this.#startCommits?.check()
+      },
     })
-    this.#startOffsets = new StartOffsets({
-      core: this.core,
-      groupId,
-      seeks: wishes.seeks,
-      fetching: this.driver.fetching,
-      onCommitted: (fetch, offset) => this.#committedKnown(fetch, offset),
-      onProgress: fetch => this.#progressed(fetch),
-      onDone: () => this.driver.pump(),
-      onFailed: error => this.failed(error),
-    })
-    const isMember = groupId !== undefined && partitions === undefined
-    this.group = isMember ? new Group(this.core, anyOptions, groupId, this) : undefined
-    this.#commits = groupId === undefined ? undefined : this.#openCommits(groupId, events)
-    this.#autoCommit = this.#commits && this.#openAutoCommit(this.#commits)
     const isGiven = partitions !== undefined && partitions !== 'all'
     const wanted = isGiven ? [...new Set(partitions.map(p => p.topic))] : topics
     this.#subscription = new TopicSubscription(this.core, wanted, change => this.#learn(change))
+    const isMember = groupId !== undefined && partitions === undefined
+    this.#startOffsets = this.#openStartOffsets(isMember)
+    this.group = isMember ? new Group(this.core, anyOptions, groupId, this) : undefined
+    this.#commits = groupId === undefined ? undefined : this.#openCommits(groupId, events)
+    this.#autoCommit = this.#commits && this.#openAutoCommit(this.#commits)
+    const autoCommit = options.autoCommit ? this.#autoCommit : undefined
+    this.#startCommits = autoCommit && new StartCommits(autoCommit, this.milestones, core.env.clock)
   }
 
   start(): void {
@@ -125,6 +125,10 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   /** Partitions that are this consumer's now, by `topic-partition`. */
   get owned(): ReadonlyMap<string, OwnedPartition<K, V>> {
     return this.assignment.owned
+  }
+
+  get newPartitions(): NewPartitions {
+    return this.#subscription.newPartitions
   }
 
   /** Resolves when nothing of it is left; rejects when it cannot go on. */
@@ -145,19 +149,36 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   async subscribe(topics: readonly (string | RegExp)[]): Promise<void> {
     await this.#subscription.update(topics, this.options.allowAutoTopicCreation, this.#scope.signal)
     this.group?.subscribe(this.#subscription.topics)
-    if (this.#isReading) this.#read(false)
+    if (this.#isReading) this.#read()
   }
 
   /** `undefined`: everything that was done. */
   async commit(offsets: readonly OffsetToCommit[] | undefined): Promise<void> {
     if (this.#commits === undefined) throw noGroup()
-    if (offsets === undefined) await this.#autoCommit?.commitDone(this.owned.values())
-    else await this.#commits.commit(offsets, at => this.assignment.get(at.topic, at.partition))
+    if (offsets === undefined) return this.#autoCommit?.commitDone(this.owned.values())
+    const current = offsets.flatMap(at => {
+      const { topicId = zeroUuid, isRecreated = false } = this.assignment.lastSeen(at) ?? {}
+      return isRecreated && at.offset > 0 ? [] : [{ ...at, topicId }]
+    })
+    await this.#commits.commit(current, at => this.assignment.get(at.topic, at.partition))
   }
 
-  seek(partition: OwnedPartition<K, V>, target: SeekTarget): void {
-    applySeek(partition.fetch, target)
+  seek(target: TopicPartition & SeekTarget): void {
+    const { topic, partition } = target
+    const owned = this.assignment.get(topic, partition)
+    const isOffset = 'offset' in target && typeof target.offset === 'number'
+    if (owned === undefined) {
+      const known = this.assignment.lastSeen(target) ?? this.core.metadata.cached(topic)
+      const topicId = isOffset ? known?.topicId : undefined
+      this.#wishes.seeks.set(`${topic}-${partition}`, { ...target, topicId })
+      return
+    }
+    // The handler is still working on a record of the deleted topic.
+    if (isOffset && owned.fetch.isRecreated && owned.isBusy) return
+    owned.fetch.isRecreated = false
+    applySeek(owned.fetch, target)
     this.driver.pump()
+    this.#progressed(owned.fetch)
   }
 
   /**
@@ -222,6 +243,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
 
   own(owning: Owning, durationMs: number): void {
     const fresh = listOf(owning.added).map(each => this.assignment.add(each))
+    this.assignment.forgetReassigned()
     this.rebalances += 1
     this.#reports.rebalance(fresh, [], [])
     this.#reports.join(this.group?.membership.memberId ?? '', owning, durationMs)
@@ -282,6 +304,23 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     if (this.driver.fetching.wantsMore(partition.fetch)) this.driver.pump()
   }
 
+  #openStartOffsets(isMember: boolean): StartOffsets {
+    return new StartOffsets({
+      core: this.core,
+      groupId: this.options.groupId,
+      isMember,
+      resetPolicy: this.options.resetPolicy,
+      seeks: this.#wishes.seeks,
+      fetching: this.driver.fetching,
+      newPartitions: this.newPartitions,
+      ownedOf: fetch => this.#ownedOf(fetch),
+      onUncommitted: owned => this.#startCommits?.add(owned),
+      onProgress: fetch => this.#progressed(fetch),
+      onDone: () => this.driver.pump(),
+      onFailed: error => this.failed(error),
+    })
+  }
+
   #openCommits(groupId: string, events: EventHub): Commits {
     const { groupInstanceId } = this.options
     return new Commits({
@@ -306,7 +345,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   }
 
   async #start(signal: AbortSignal): Promise<void> {
-    const { env, options } = this.core
+    const { env, options, metadata } = this.core
     const isRetriable = (error: unknown) => KafkaError.is(error) && error.retriable
     try {
       await retrying(env, { retry: options.retry, signal, isRetriable }, async () => {
@@ -323,52 +362,61 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       this.group.start(this.#subscription.topics)
       return
     }
+    if (this.options.partitions === 'all') {
+      const topics = [...this.#subscription.topics].flatMap(name => metadata.cached(name) ?? [])
+      await new PartitionHistory(this.core, this.options, this.newPartitions).compare(
+        topics,
+        signal,
+      )
+      if (this.stopping.signal.aborted) return
+    }
     this.#isReading = true
-    this.#read(false)
+    this.#read()
     this.milestones.check()
   }
 
   /** Without a group: takes the partitions there are by now, and leaves those that are gone. */
-  #read(isNews: boolean): void {
+  #read(): void {
     const { partitions = [] } = this.options
     const { topics } = this.#subscription
-    const { metadata } = this.core
     const owned = this.owned.values()
-    const { added, gone } = standaloneChange(partitions, topics, metadata, owned)
-    for (const { topic, partition } of listOf(gone)) {
-      const left = this.assignment.get(topic, partition)
-      if (left !== undefined) this.#bookmarks.leave(left)
-    }
+    const { added, gone } = standaloneChange(partitions, topics, this.core.metadata, owned)
     if (gone.size > 0) this.lose(gone)
-    for (const each of added) {
-      const { seeks } = this.#wishes
-      const key = `${each.topic}-${each.partition}`
-      const known = this.#bookmarks.take(each, metadata.cached(each.topic)?.topicId)
-      // What was made while it reads has nothing that could be too old.
-      const start = known ?? (isNews ? { offset: 'beginning' } : undefined)
-      if (start !== undefined && !seeks.has(key)) seeks.set(key, start)
-      this.assignment.add(each)
-    }
+    for (const each of added) this.assignment.add(each)
     this.driver.pump()
   }
 
   #learn(change: MetadataChange): void {
+    const isRecreated = this.assignment.isAnyRecreated(change.changed)
     for (const topic of change.changed) this.driver.topicKnown(topic.name, topic)
     for (const name of change.gone) this.driver.topicKnown(name, undefined)
-    if (this.#isReading) this.#read(true)
+    if (this.#isReading) this.#read()
     this.driver.pump()
     if (this.group?.membership.state !== 'idle') this.group?.subscribe(this.#subscription.topics)
+    if (isRecreated) this.group?.topicRecreated()
   }
 
   #progressed(fetch: FetchPartition): void {
-    const partition = this.owned.get(fetch.key)
-    if (partition?.fetch === fetch) this.delivery.ready(partition)
+    const partition = this.#ownedOf(fetch)
+    if (partition !== undefined) this.delivery.ready(partition)
+    this.#startCommits?.check()
     this.milestones.check()
   }
 
-  #committedKnown(fetch: FetchPartition, offset: number): void {
+  #ownedOf(fetch: FetchPartition): OwnedPartition<K, V> | undefined {
     const owned = this.owned.get(fetch.key)
-    if (owned?.fetch === fetch) owned.committed = offset
+    return owned?.fetch === fetch ? owned : undefined
+  }
+
+  /** Before partitions are revoked: commits their positions, including start offsets. */
+  async #flush(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {
+    await this.#autoCommit?.flush(partitions)
+    const starting = partitions.filter(({ topic, committed }) => {
+      return committed < 0 && this.options.resetPolicy(topic) !== 'earliest'
+    })
+    if (starting.length === 0 || this.#startCommits === undefined) return
+    await this.#startCommits.whenPositioned(starting, this.#scope.signal)
+    await this.#autoCommit?.flush(starting.filter(({ state }) => state !== 'gone'))
   }
 
   /** Also after a handler or a record failed; but who has failed as a member cannot. */
@@ -388,7 +436,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     for (const { fetch } of this.owned.values()) {
       if (fetch.phase === 'positioning' || fetch.phase === 'resetting') return false
     }
-    return true
+    return this.#startCommits?.isSettled ?? true
   }
 
   #taskFailed(task: string, error: unknown): void {

@@ -11,13 +11,13 @@ import {
   LeaveGroup,
   SyncGroup,
 } from '@klamm/protocol'
-import { listOf, noPartitions, type Partitions, partitionsOf } from '../assignors/partitions.ts'
+import { listOf, type Partitions, partitionsOf } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { GroupError } from '../membership/actions.ts'
 import type { JoinAnswer, MemberAssignment, MemberIdentity } from '../membership/effects.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
-import { assignedPartitions } from './leader.ts'
+import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
 
 /** Beyond the rebalance timeout, for the answer to come, in ms. */
 const graceMs = 5_000
@@ -89,9 +89,9 @@ export class GroupRequests {
     protocolName: string,
     assignments: readonly MemberAssignment[],
     signal: AbortSignal,
-  ): Promise<{ readonly error: GroupError; readonly partitions: Partitions } & Sent> {
+  ): Promise<{ readonly error: GroupError } & OwnAssignment & Sent> {
     let sentAtMs = this.#nowMs
-    let partitions = noPartitions
+    let assignment = noAssignment
     const error = await this.#ask(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const protocol = { protocolType: 'consumer', protocolName, assignments }
@@ -99,10 +99,10 @@ export class GroupRequests {
       const options = { ...this.#parked, signal }
       const response = await this.#core.brokers.request(brokerId, SyncGroup, body, options)
       const answered = errorNameOf(response.errorCode)
-      if (answered === 'NONE') partitions = assignedPartitions(response.assignment)
+      if (answered === 'NONE') assignment = readAssignment(response.assignment)
       return answered
     })
-    return { error, partitions, sentAtMs }
+    return { error, ...assignment, sentAtMs }
   }
 
   async heartbeat(identity: MemberIdentity, signal: AbortSignal): Promise<GroupError> {
@@ -137,7 +137,7 @@ export class GroupRequests {
       })
       const [group] = groups
       if (group === undefined || group.errorCode !== 0) return undefined
-      const parts = group.members.map(member => assignedPartitions(member.memberAssignment))
+      const parts = group.members.map(member => readAssignment(member.memberAssignment).partitions)
       return partitionsOf(parts.flatMap(listOf))
     })
     return typeof answer === 'string' ? undefined : answer

@@ -13,10 +13,13 @@ import { unlessAborted } from '../network/within.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import { GroupRequests } from './group-requests.ts'
 import { assignGroup, countTopics, type Ownership, subscriptionFor } from './leader.ts'
+import type { NewPartitions } from './new-partitions.ts'
 import { Overseer } from './overseer.ts'
+import { PartitionHistory } from './partition-history.ts'
 
 /** What the consumer does at the group's word. */
 export interface GroupHost {
+  readonly newPartitions: NewPartitions
   /** A member that was in the group has to join again. */
   rebalancing(): void
   /** Stops these, waits for their handlers, commits; resolves in any case, in bounded time. */
@@ -46,6 +49,7 @@ export class Group {
   #last: Ownership = { owned: noPartitions, generationId: -1 }
   readonly #requests: GroupRequests
   readonly #overseer: Overseer
+  readonly #history: PartitionHistory
   #timer: Timer | undefined
   /** Monotonic; undefined while it has nothing to join for. */
   #joiningSinceMs: number | undefined
@@ -74,6 +78,7 @@ export class Group {
       core.env.random,
     )
     this.#requests = new GroupRequests(core, groupId, options)
+    this.#history = new PartitionHistory(core, options, host.newPartitions)
     this.#overseer = new Overseer(core, topic => {
       const reason = `the partitions of ${topic} changed`
       this.#input(nowMs => this.membership.requestRejoin(reason, nowMs))
@@ -90,6 +95,12 @@ export class Group {
     if (isSameSet(topics, this.#topics)) return
     this.#topics = topics
     this.#input(nowMs => this.membership.subscribe(topics, nowMs))
+  }
+
+  /** The new topic may have other partitions; a leader that reads none of them cannot notice. */
+  topicRecreated(): void {
+    if (this.membership.isLeader) return
+    this.#input(nowMs => this.membership.requestRejoin('a topic was re-created', nowMs))
   }
 
   commitRefused(
@@ -257,7 +268,10 @@ export class Group {
         throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
       }
       // A custom assignor may itself be waiting for the consumer to close.
-      const assigning = assignGroup(this.#core, assignor, members, signal)
+      const assigning = assignGroup(this.#core, assignor, members, signal, async topics => {
+        await this.#history.compare(topics, signal)
+        return this.#host.newPartitions.encode(topics)
+      })
       const assigned = await unlessAborted(assigning, signal)
       this.#overseer.oversee(assigned.partitionCounts)
       this.#input(() => this.membership.assigned(token, assigned.assignments))
@@ -298,7 +312,8 @@ export class Group {
   async #sync(effect: Effect<'sync'>, signal: AbortSignal): Promise<void> {
     const { token, identity, protocolName, assignments } = effect
     const answer = await this.#requests.sync(identity, protocolName, assignments, signal)
-    const { error, partitions, sentAtMs } = answer
+    const { error, partitions, userData, sentAtMs } = answer
+    this.#host.newPartitions.adopt(userData)
     this.#input(nowMs => this.membership.synced(token, error, partitions, sentAtMs, nowMs))
   }
 

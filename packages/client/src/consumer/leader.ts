@@ -26,6 +26,7 @@ import {
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { JoinedMember, MemberAssignment } from '../membership/effects.ts'
+import type { TopicInfo } from '../metadata/topic-info.ts'
 
 /** An assignor that may take its time: it has to ask somebody, or was written so. */
 export interface PatientAssignor extends Omit<Assignor, 'assign'> {
@@ -49,16 +50,20 @@ export async function assignGroup(
   assignor: PatientAssignor,
   joined: readonly JoinedMember[],
   signal: AbortSignal,
+  userDataOf?: (topics: readonly TopicInfo[]) => Promise<Uint8Array | null>,
 ): Promise<Assigned> {
   const members = joined.map(each => memberOf(core, each))
   const partitionCounts = await countPartitions(core, members, signal)
   const existing = new Map([...partitionCounts].filter(([, count]) => count > 0))
   const partitionRacks = racksOf(core, existing.keys())
   const input = { members, partitionCounts: existing, partitionRacks }
+  const topics = [...existing.keys()].flatMap(topic => core.metadata.cached(topic) ?? [])
+  const userData = (await userDataOf?.(topics)) ?? null
   const assignment = await assignor.assign(input)
   const assignments = joined.map(({ memberId }) => {
     const partitions = assignment.get(memberId) ?? noPartitions
-    return { memberId, assignment: encodePartitions(partitions) }
+    const assignedPartitions = topicsOf(partitions)
+    return { memberId, assignment: encodeAssignment({ assignedPartitions, userData }) }
   })
   const given = partitionsOf([...assignment.values()].flatMap(listOf))
   const isHalfway = members.some(({ owned }) => countOf(difference(owned, given)) > 0)
@@ -173,22 +178,26 @@ export function subscriptionFor(
   })
 }
 
+export interface OwnAssignment {
+  readonly partitions: Partitions
+  readonly userData: Uint8Array | null
+}
+
+export const noAssignment: OwnAssignment = { partitions: noPartitions, userData: null }
+
 /**
  * What the leader assigned. Nothing at all, from some leaders, when that is what there is. Throws
  * ERR_PROTOCOL.
  */
-export function assignedPartitions(bytes: Uint8Array): Partitions {
-  if (bytes.length === 0) return noPartitions
+export function readAssignment(bytes: Uint8Array): OwnAssignment {
+  if (bytes.length === 0) return noAssignment
   try {
-    return partitionsFrom(decodeAssignment(bytes).assignedPartitions)
+    const { assignedPartitions, userData } = decodeAssignment(bytes)
+    return { partitions: partitionsFrom(assignedPartitions), userData }
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause
     throw new KafkaError('ERR_PROTOCOL', 'the assignment cannot be read', { cause })
   }
-}
-
-function encodePartitions(partitions: Partitions): Uint8Array {
-  return encodeAssignment({ assignedPartitions: topicsOf(partitions), userData: null })
 }
 
 interface TopicWithPartitions {

@@ -1,6 +1,7 @@
 // Questions about offsets: by time (ListOffsets), where an epoch ended (OffsetForLeaderEpoch), what
 // was committed (OffsetFetch).
 
+import { type Uuid, zeroUuid } from '@klamm/base'
 import {
   type ErrorName,
   errorCodes,
@@ -144,35 +145,44 @@ export interface CommittedOffset {
   readonly leaderEpoch: number
 }
 
-/** Until OffsetFetch v10 topics are told by name. */
-const maxFetchVersion = 9
+export interface CommittedOffsets {
+  /** By `topic-partition`. */
+  readonly offsets: ReadonlyMap<string, CommittedOffset>
+  /** False: an offset may have been committed for an earlier topic of the same name. */
+  readonly isByTopicId: boolean
+}
+
+/** Later versions of OffsetFetch identify topics by id. */
+const lastVersionByName = 9
 
 /**
- * What a group committed for these partitions, by `topic-partition`. Rejects with KafkaError: with
- * the error of the whole answer when there is one, after which the coordinator is another or not.
+ * What a group committed for these partitions. Rejects with KafkaError: with the error of the whole
+ * answer when there is one, after which the coordinator is another or not.
  */
 export async function committedOffsets(
   core: ClientCore,
   groupId: string,
-  wanted: readonly TopicPartition[],
+  wanted: readonly (TopicPartition & { readonly topicId: Uuid })[],
   signal: AbortSignal,
-): Promise<Map<string, CommittedOffset>> {
+): Promise<CommittedOffsets> {
+  const ids = new Map(wanted.map(({ topic, topicId }) => [topic, topicId]))
+  const names = new Map(wanted.map(({ topic, topicId }) => [topicId, topic]))
   const topics = grouped(wanted).map(({ topic, partitions }) => {
-    return { name: topic, topicId: noTopicId, partitionIndexes: partitions }
+    return { name: topic, topicId: ids.get(topic) ?? zeroUuid, partitionIndexes: partitions }
   })
-  const body = {
-    groupId,
-    topics,
-    groups: [{ groupId, memberId: null, memberEpoch: -1, topics }],
+  let isByTopicId = false
+  const body = (version: number) => {
+    isByTopicId = version > lastVersionByName
+    const groups = [{ groupId, memberId: null, memberEpoch: -1, topics }]
     // An open transaction may yet commit an offset of the group, whoever reads what (KIP-447).
-    requireStable: true,
+    return { groupId, topics, groups, requireStable: true }
   }
   const brokerId = await core.coordinators.find('group', groupId, { signal })
   let response: OffsetFetchResponse
   try {
     response = await core.brokers.request(brokerId, OffsetFetch, body, {
       signal,
-      maxVersion: maxFetchVersion,
+      maxVersion: names.has(zeroUuid) ? lastVersionByName : undefined,
     })
   } catch (error) {
     core.coordinators.forget('group', groupId)
@@ -186,8 +196,9 @@ export async function committedOffsets(
     throw new KafkaError(error, `the committed offsets of ${groupId} were refused: ${error}`)
   }
   const found = new Map<string, CommittedOffset>()
-  for (const { name, partitions } of answer.topics) {
-    for (const each of partitions) {
+  for (const topic of answer.topics) {
+    const name = isByTopicId && 'topicId' in topic ? names.get(topic.topicId) : topic.name
+    for (const each of topic.partitions) {
       found.set(`${name}-${each.partitionIndex}`, {
         error: errorNameOf(each.errorCode),
         offset: each.committedOffset,
@@ -195,10 +206,8 @@ export async function committedOffsets(
       })
     }
   }
-  return found
+  return { offsets: found, isByTopicId }
 }
-
-const noTopicId = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 function grouped(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
   const byTopic = new Map<string, number[]>()

@@ -29,6 +29,8 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   /** The next offset to read as the coordinator has it; -1 when it has none. */
   committed = -1
   committedCourse = -1
+  /** The position when this consumer last had the partition; -1 when there is none. */
+  earlierPosition = -1
   /** In the queue of partitions that have something to hand out. */
   isQueued = false
   /** Not before this time, after its handler threw; monotonic ms. */

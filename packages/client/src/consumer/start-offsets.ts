@@ -1,8 +1,9 @@
-// Where a partition is begun that was just assigned: where a seek said, where the group was, or
-// where the policy says.
+// Where a partition is begun that was just assigned: where a seek said, where the group was, at
+// its beginning when it is new, or where the policy says.
 
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import type { ResetPolicy } from '../fetching/effects.ts'
 import {
   earliestTimestamp,
   type FetchPartition,
@@ -10,22 +11,35 @@ import {
 } from '../fetching/fetch-partition.ts'
 import type { Fetching } from '../fetching/fetching.ts'
 import { actionFor, type GroupError } from '../membership/actions.ts'
+import { isOtherTopic } from '../metadata/topic-info.ts'
+import type { Progress } from './auto-commit.ts'
 import { invalid } from './consumer-options.ts'
+import type { NewPartitions } from './new-partitions.ts'
 import { type CommittedOffset, committedOffsets, mayPass } from './offset-questions.ts'
+import type { OwnedPartition } from './owned-partition.ts'
+import type { PendingSeek } from './wishes.ts'
 
 /** A place in a partition: an offset, a time in ms since 1970, or one of its ends. */
 export type SeekTarget =
   | { readonly offset: number | 'beginning' | 'end' }
   | { readonly timestamp: number }
 
+/** What `StartOffsets` needs of an assigned partition. */
+type Starting = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> & Progress
+
 interface StartOffsetsOptions {
   readonly core: ClientCore
   readonly groupId: string | undefined
+  readonly isMember: boolean
+  readonly resetPolicy: (topic: string) => ResetPolicy
   /** By `topic-partition`: each is taken once. */
-  readonly seeks: Map<string, SeekTarget>
+  readonly seeks: Map<string, PendingSeek>
   readonly fetching: Fetching
-  /** The next offset to read as the coordinator has it; -1 when it has none. */
-  readonly onCommitted: (partition: FetchPartition, offset: number) => void
+  readonly newPartitions: NewPartitions
+  /** Undefined when the partition is no longer assigned. */
+  readonly ownedOf: (partition: FetchPartition) => Starting | undefined
+  /** Another consumer would not find this start offset unless it is committed. */
+  readonly onUncommitted: (partition: Starting) => void
   readonly onProgress: (partition: FetchPartition) => void
   readonly onDone: () => void
   readonly onFailed: (error: KafkaError) => void
@@ -40,19 +54,43 @@ export class StartOffsets {
 
   /** Finds out; asks the coordinator in the background where that is needed. */
   position(partitions: readonly FetchPartition[]): void {
-    const { groupId, seeks, fetching, core } = this.#options
+    const { groupId, isMember, seeks, core, onProgress } = this.#options
     const open: FetchPartition[] = []
     for (const fetch of partitions) {
       const seek = seeks.get(fetch.key)
-      if (seek !== undefined) {
-        seeks.delete(fetch.key)
-        applySeek(fetch, seek)
-      } else if (groupId === undefined) {
-        fetching.positions.committed(fetch, fetch.version, -1, -1)
-      } else open.push(fetch)
+      const isPlainSeek = seek !== undefined && seek.topicId === undefined
+      if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
+        // An offset means nothing without the id of its topic.
+        core.metadata.invalidate(fetch.topic)
+        this.#askAgain(fetch, fetch.version)
+        continue
+      }
+      seeks.delete(fetch.key)
+      const earlier = this.#earlierPosition(fetch)
+      if (seek !== undefined && !isOtherTopic(seek.topicId, fetch.topicId)) applySeek(fetch, seek)
+      else if (!isMember && earlier >= 0) fetch.seek(earlier)
+      else if (groupId === undefined) this.#startWithoutCommit(fetch)
+      else open.push(fetch)
+      if (fetch.isPlaced) onProgress(fetch)
     }
     if (open.length === 0 || groupId === undefined) return
     core.scope.spawn('committed offsets', signal => this.#ask(groupId, open, signal))
+  }
+
+  /** -1 unless this consumer has had the partition of the same topic before. */
+  #earlierPosition(fetch: FetchPartition): number {
+    return fetch.isRecreated ? -1 : (this.#options.ownedOf(fetch)?.earlierPosition ?? -1)
+  }
+
+  #startWithoutCommit(fetch: FetchPartition): void {
+    const { fetching, newPartitions, resetPolicy, ownedOf, onUncommitted } = this.#options
+    const policy = resetPolicy(fetch.topic)
+    const earlier = this.#earlierPosition(fetch)
+    if (policy === 'latest' && earlier >= 0) fetch.seek(earlier)
+    else if (newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
+    else fetching.positions.committed(fetch, fetch.version, -1, -1)
+    const owned = ownedOf(fetch)
+    if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
   }
 
   async #ask(
@@ -63,9 +101,9 @@ export class StartOffsets {
     const { core, onProgress, onDone } = this.#options
     const versions = partitions.map(({ version }) => version)
     try {
-      const found = await committedOffsets(core, groupId, partitions, signal)
+      const { offsets, isByTopicId } = await committedOffsets(core, groupId, partitions, signal)
       partitions.forEach((fetch, index) => {
-        this.#found(fetch, versions[index] ?? -1, found.get(fetch.key) ?? unanswered)
+        this.#found(fetch, versions[index] ?? -1, offsets.get(fetch.key) ?? unanswered, isByTopicId)
       })
     } catch (error) {
       if (signal.aborted) return
@@ -79,18 +117,30 @@ export class StartOffsets {
     onDone()
   }
 
-  #found(fetch: FetchPartition, version: number, committed: CommittedOffset): void {
-    const { fetching, onCommitted, onFailed } = this.#options
+  #found(
+    fetch: FetchPartition,
+    version: number,
+    committed: CommittedOffset,
+    isByTopicId: boolean,
+  ): void {
+    const { core, fetching, ownedOf, onFailed } = this.#options
     const { error, offset, leaderEpoch } = committed
     const action = actionFor('fetchOffsets', error)
     if (action === 'succeed') {
-      onCommitted(fetch, offset)
-      fetching.positions.committed(fetch, version, offset, leaderEpoch)
+      const owned = ownedOf(fetch)
+      if (owned !== undefined) owned.committed = offset
+      if (fetch.version !== version) return
+      // By name, the offset may be a late commit of this consumer for the deleted topic.
+      if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
+      else fetching.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {
       const where = { topic: fetch.topic, partition: fetch.partition, fatal: true }
       const message = `the committed offset of ${fetch.key} was refused: ${error}`
       onFailed(new KafkaError(error, message, where))
-    } else this.#askAgain(fetch, version)
+    } else {
+      if (error === 'UNKNOWN_TOPIC_ID') core.metadata.invalidate(fetch.topic)
+      this.#askAgain(fetch, version)
+    }
   }
 
   #askAgain(fetch: FetchPartition, version: number): void {

@@ -2,8 +2,10 @@
 
 import type { ClientCore } from '../core.ts'
 import type { MetadataChange, Watch } from '../metadata/watch.ts'
+import { NewPartitions } from './new-partitions.ts'
 
 export class TopicSubscription implements Disposable {
+  readonly newPartitions = new NewPartitions()
   readonly #core: ClientCore
   readonly #watch: Watch
   #wanted: readonly (string | RegExp)[]
@@ -34,10 +36,12 @@ export class TopicSubscription implements Disposable {
   /** Learns what there is. Rejects as `Metadata.topics` does. */
   async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
     const { metadata } = this.#core
-    const hasPattern = this.#wanted.some(each => typeof each !== 'string')
-    const names = this.#wanted.filter(each => typeof each === 'string')
+    const wanted = this.#wanted
+    const hasPattern = wanted.some(each => typeof each !== 'string')
+    const names = wanted.filter(each => typeof each === 'string')
     const options = { signal, allowAutoTopicCreation }
     const topics = await metadata.topics(hasPattern ? 'all' : names, options)
+    this.newPartitions.subscribed(wanted, topics)
     this.#matched.clear()
     for (const { name, isInternal } of topics) this.#consider(name, isInternal)
     this.#watch.update(hasPattern ? 'all' : names)

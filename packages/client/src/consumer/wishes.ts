@@ -1,6 +1,7 @@
 // What a program wants of partitions whether they are assigned or not. Outlives assignments, and
 // engines: a consumer that stops and runs again keeps it.
 
+import type { Uuid } from '@klamm/base'
 import type { TopicPartition } from '../assignors/partitions.ts'
 import type { SeekTarget } from './start-offsets.ts'
 
@@ -38,8 +39,11 @@ export class Pauses {
   }
 }
 
+/** `topicId`: the topic that an offset refers to, when that is known. */
+export type PendingSeek = SeekTarget & { readonly topicId?: Uuid | undefined }
+
 export interface Wishes {
   readonly pauses: Pauses
   /** By `topic-partition`: where to begin when it is assigned; each is taken once. */
-  readonly seeks: Map<string, SeekTarget>
+  readonly seeks: Map<string, PendingSeek>
 }

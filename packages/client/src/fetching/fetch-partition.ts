@@ -41,6 +41,11 @@ export class FetchPartition {
   resetTimestamp = latestTimestamp
   /** Of the topic that it is read from: one that is made anew has another. */
   topicId = zeroUuid
+  /**
+   * The topic was re-created and no record of the new one has been handed out yet: any offset that
+   * the application holds belongs to the deleted topic.
+   */
+  isRecreated = false
   /** -1 when there is none. */
   leaderId = -1
   leaderEpoch = -1
@@ -171,6 +176,7 @@ export class FetchPartition {
       this.#batches = this.#batches.slice(this.#head)
       this.#head = 0
     }
+    this.isRecreated = false
     this.takenOffset = batch.nextOffset
     this.#workBytes += batch.bytes?.length ?? 0
     return batch

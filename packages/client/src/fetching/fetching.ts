@@ -66,8 +66,15 @@ export class Fetching {
     return effects
   }
 
-  add(topic: string, partition: number): FetchPartition {
+  /** `earlier`: the state of the partition when it was last assigned. */
+  add(
+    topic: string,
+    partition: number,
+    earlier?: Pick<FetchPartition, 'topicId' | 'isRecreated'>,
+  ): FetchPartition {
     const added = new FetchPartition(topic, partition)
+    added.topicId = earlier?.topicId ?? zeroUuid
+    added.isRecreated = earlier?.isRecreated ?? false
     assert(!this.#partitions.has(added.key), 'a partition is added once', () => added.key)
     this.#partitions.set(added.key, added)
     this.#room.reckonShares()

@@ -49,7 +49,8 @@ export class Positions {
   committed(partition: FetchPartition, version: number, offset: number, leaderEpoch: number): void {
     if (partition.version !== version) return
     if (offset < 0) {
-      this.#reset(partition, 'NO_OFFSET', `${partition.key} has no committed offset`)
+      if (partition.isRecreated) partition.reset(earliestTimestamp)
+      else this.#reset(partition, 'NO_OFFSET', `${partition.key} has no committed offset`)
       return
     }
     partition.seek(offset, leaderEpoch)
@@ -64,15 +65,18 @@ export class Positions {
     this.#around.backOff(partition, nowMs)
   }
 
-  /** A topic that was deleted and made anew is another log, all of which is new. */
+  /** A re-created topic is another log: the start offset has to be looked up again. */
   topicKnown(partition: FetchPartition, topicId: Uuid): void {
     const before = partition.topicId
     partition.topicId = topicId
     if (before === topicId || before === zeroUuid || topicId === zeroUuid) return
     partition.leaderEpoch = -1
-    if (partition.phase === 'positioning') return
-    partition.reset(earliestTimestamp)
-    this.#note(`${partition.topic} was made anew; ${partition.key} goes on at its beginning`)
+    partition.highWatermark = -1
+    partition.isRecreated = true
+    partition.reposition()
+    this.#note(
+      `topic ${partition.topic} was re-created: resetting the position of ${partition.key}`,
+    )
   }
 
   /** What metadata says of the partition's leader; undefined when the partition is gone. */

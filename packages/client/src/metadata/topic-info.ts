@@ -1,6 +1,6 @@
 // What is known of a topic and its partitions: values, never changed.
 
-import type { Uuid } from '@klamm/base'
+import { type Uuid, zeroUuid } from '@klamm/base'
 
 export interface PartitionInfo {
   readonly partition: number
@@ -22,4 +22,9 @@ export interface TopicInfo {
   readonly isInternal: boolean
   /** Partition `n` at index `n`. */
   readonly partitions: readonly PartitionInfo[]
+}
+
+/** Whether both ids are known and differ: for one name, the topic was deleted and re-created. */
+export function isOtherTopic(a: Uuid = zeroUuid, b: Uuid = zeroUuid): boolean {
+  return a !== b && a !== zeroUuid && b !== zeroUuid
 }

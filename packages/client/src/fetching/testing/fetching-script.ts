@@ -101,6 +101,9 @@ export class FetchingScript {
       case 'remove':
         this.#machine.remove(partition)
         break
+      case 'uncommitted':
+        this.#machine.positions.committed(partition, partition.version, -1, -1)
+        break
       case 'seek':
         partition.seek(command.number('offset'))
         break

@@ -38,6 +38,7 @@ export class BatchAtWork {
     this.#seeks = deps.progress.seeks(batch.topic, batch.partition)
     this.#next = batch.firstOffset
     this.#pauses = deps.progress.pauses
+    deps.progress.batchStarted(batch.topic, batch.partition, batch.firstOffset)
   }
 
   /** Whether `seek` was called for the partition since. */

@@ -27,6 +27,12 @@ export class Progress {
     this.#resolved.set(`${topic}-${partition}`, { topic, partition, offset })
   }
 
+  /** An offset resolved beyond the start of the next batch belongs to a deleted topic. */
+  batchStarted(topic: string, partition: number, firstOffset: number): void {
+    const key = `${topic}-${partition}`
+    if ((this.#resolved.get(key)?.offset ?? 0) > firstOffset) this.#resolved.delete(key)
+  }
+
   committed(offsets: readonly Resolved[], nowMs: number): void {
     this.#messages = 0
     this.#committedAtMs = nowMs
