@@ -221,6 +221,9 @@ importers:
       dot-properties:
         specifier: 1.1.2
         version: 1.1.2
+      fastest-levenshtein:
+        specifier: 1.0.16
+        version: 1.0.16
 
   packages/client:
     dependencies:

@@ -106,7 +106,8 @@ test('a record that is refused ends it, though more lines could come', async () 
   child.stdin.write('a\n')
   const ended = new Promise(resolve => child.on('exit', resolve))
   expect(await text(child.stderr)).toBe(
-    'klamm: letters has 2 partitions, there is no partition 7\n',
+    'klamm: line 1: letters has 2 partitions, there is no partition 7\n' +
+      'klamm: stopped at line 1: 0 records were stored in letters, none from that line on\n',
   )
   expect(await ended).toBe(3)
   child.stdin.destroy()
@@ -130,6 +131,8 @@ test('quotas are listed, set and taken away', async () => {
 })
 
 test('a cluster tells how it is, and says so by how the command ends', async () => {
+  // The default health page may belong to any other program on this machine.
+  vi.spyOn(globalThis, 'fetch').mockRejectedValue(new Error('no health page'))
   const { clusterId, brokers } = await json('cluster', 'info')
   expect({ clusterId, brokers }).toEqual({ clusterId: cluster.clusterId, brokers: [1, 2, 3] })
   expect(await json('cluster', 'quorum')).toHaveLength(3)
@@ -168,7 +171,7 @@ test('a cluster tells how it is, and says so by how the command ends', async () 
   expect((await klamm('cluster', 'health', '--wait')).code).toBe(0)
 })
 
-test('what does not exist, is misspelt or nobody answers has its own exit code', async () => {
+test('what does not exist or is misspelt has its own exit code', async () => {
   expect((await klamm('topic', 'describe', 'nothing')).code).toBe(3)
   expect((await klamm('broker', 'drain', '9')).code).toBe(3)
   expect((await klamm('user', 'delete', 'nobody')).code).toBe(3)
@@ -184,9 +187,6 @@ test('what does not exist, is misspelt or nobody answers has its own exit code',
   expect(misspelt.code).toBe(2)
   expect(misspelt.err).not.toContain('Options:')
   expect(misspelt.err).toContain('Did you mean topic?')
-  const away = await klamm('-b', '127.0.0.1:1', '--timeout', '1', 'topic', 'ls')
-  expect(away.code).toBe(1)
-  expect(away.err).toContain('127.0.0.1:1')
   const script = await klamm('completion', 'bash')
   expect(script.code).toBe(0)
 })

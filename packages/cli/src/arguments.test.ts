@@ -1,7 +1,7 @@
 // What people write, and what is told of what cannot be read.
 
-import { expect, test } from 'vitest'
-import { pair, positive, time, whole, wholes } from './arguments.ts'
+import { expect, test, vi } from 'vitest'
+import { pair, place, positive, time, whole, wholes } from './arguments.ts'
 
 const nowMs = Date.UTC(2026, 0, 31, 12)
 
@@ -25,4 +25,20 @@ test('what is no time, number or pair is refused with what is wanted', () => {
 
 test('pairs are gathered; a value may have an equals sign, or be nothing', () => {
   expect(pair('c=', pair('b=x=y', pair('a=1')))).toEqual({ a: '1', b: 'x=y', c: '' })
+})
+
+test.each([
+  ['1769860800', 'if you meant seconds, write 1769860800000'],
+  ['1769860800000000', 'for microseconds'],
+  ['42', 'not as an offset'],
+  ['1769860800000', undefined],
+  ['0', undefined],
+])('%s is read as milliseconds, with the notice %j', (text, notice) => {
+  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  expect(time(text, nowMs)).toBe(Number(text))
+  expect(write.mock.calls).toEqual(notice === undefined ? [] : [[expect.stringContaining(notice)]])
+})
+
+test.each(['-5', 'offset 5', 'constructor'])('%s is not a place', text => {
+  expect(() => place(text, nowMs)).toThrow(`got '${text}'`)
 })

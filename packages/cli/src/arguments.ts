@@ -3,6 +3,7 @@
 
 import { durationMs } from '@klamm/base'
 import { InvalidArgumentError } from 'commander'
+import { say } from './output.ts'
 
 export function whole(text: string): number {
   const value = Number(text)
@@ -41,11 +42,54 @@ export function pair(
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
 }
 
+/** A parser like `pair` for `--property`, which accepts only these switches and texts. */
+export function properties(switches: readonly string[], texts: readonly string[]): typeof pair {
+  return (text, before) => {
+    const [name = '', value = ''] = Object.entries(pair(text))[0] ?? []
+    if (texts.includes(name)) return pair(text, before)
+    if (!switches.includes(name)) {
+      throw new InvalidArgumentError(
+        `the name must be one of ${[...switches, ...texts].join(', ')}`,
+      )
+    }
+    if (/^(?:true|false)$/i.test(value)) return { ...before, [name]: value.toLowerCase() }
+    throw new InvalidArgumentError(`${name} must be true or false`)
+  }
+}
+
+/** An end of a partition, or a time in ms since 1970. */
+export type Place = 'earliest' | 'latest' | number
+
+/** For help texts. */
+export const places = 'start (earliest), end (latest), or a time: 2026-01-31T12:00, 15m (ago)'
+
+export function place(text: string, nowMs: number): Place {
+  return namedPlace(text) ?? time(text, nowMs)
+}
+
+export function namedPlace(text: string): 'earliest' | 'latest' | undefined {
+  if (/^(?:start|earliest|beginning)$/i.test(text)) return 'earliest'
+  return /^(?:end|latest)$/i.test(text) ? 'latest' : undefined
+}
+
 /** A time as Date reads it, in ms since 1970, or so long ago: `90s`, `15m`, `2h`, `7d`. */
 export function time(text: string, nowMs: number): number {
   const agoMs = durationMs(text)
-  if (agoMs !== undefined) return nowMs - agoMs
-  const value = /^\d+$/.test(text) ? Number(text) : Date.parse(text)
+  if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return epochMs(Number(text))
+  // Without a year Date.parse assumes 2001, even for `-5`.
+  const value = /\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : Number.NaN
   if (Number.isFinite(value)) return value
-  throw new InvalidArgumentError('a time is wanted: 2026-01-31T12:00, 15m (ago), or ms since 1970')
+  throw new InvalidArgumentError(
+    `a time is wanted, such as 2026-01-31T12:00, 15m (ago) or ms since 1970; got '${text}'`,
+  )
+}
+
+/** Warns about a number that is probably in another unit: before 1973, or after the year 5000. */
+function epochMs(value: number): number {
+  const read = `${value} is read as milliseconds since 1970`
+  if (value >= 1e14) say(`${read}, which is in the far future; for microseconds drop three digits`)
+  else if (value >= 1e8 && value < 1e11) say(`${read}; if you meant seconds, write ${value}000`)
+  else if (value > 0 && value < 1e8) say(`${read}, not as an offset or a date`)
+  return value
 }

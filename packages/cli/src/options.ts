@@ -19,7 +19,7 @@ export const defaultBrokers = '127.0.0.1:9092'
 export function addGlobalOptions(program: Command): Command {
   return program
     .addOption(
-      new Option('-b, --brokers <list>', 'where to begin: host:port, separated by commas')
+      new Option('-b, --brokers <list>', 'bootstrap servers: host:port, separated by commas')
         .env('KLAMM_BROKERS')
         .default(defaultBrokers),
     )
@@ -34,7 +34,7 @@ export function addGlobalOptions(program: Command): Command {
         .env('KLAMM_FORMAT'),
     )
     .addOption(
-      new Option('--timeout <seconds>', 'how long a cluster may take to answer')
+      new Option('--timeout <seconds>', 'how long to wait for a response from the cluster')
         .argParser(seconds)
         .default(15),
     )
@@ -43,7 +43,7 @@ export function addGlobalOptions(program: Command): Command {
 function seconds(text: string): number {
   const value = Number(text)
   if (value > 0 && value <= 86_400) return value
-  throw new ConfigError(`--timeout: '${text}' is no number of seconds`)
+  throw new ConfigError(`--timeout must be a number of seconds up to 86400, got '${text}'`)
 }
 
 export interface ThrottleOption {
@@ -59,7 +59,7 @@ export function throttleOption(): Option {
 }
 
 /** Loads the client, which the start of a cluster does without. */
-export async function kafkaOf({
+async function kafkaOf({
   brokers,
   commandConfig,
   timeout,
@@ -76,14 +76,22 @@ export async function kafkaOf({
   })
 }
 
-/** Runs `use` with an admin of the cluster that the command was told of. */
+/** --timeout in ms when the user gave it: long-running commands otherwise outlast an outage. */
+export function explicitTimeoutMs(command: Command): number | undefined {
+  const isGiven = command.getOptionValueSourceWithGlobals('timeout') === 'cli'
+  return isGiven ? command.optsWithGlobals<GlobalOptions>().timeout * 1_000 : undefined
+}
+
+/** Connects to the cluster of the command line, then runs `use`. See connect.ts for `isWaiting`. */
 export async function withAdmin<T>(
   command: Command,
-  use: (admin: Admin, options: GlobalOptions) => Promise<T>,
+  use: (admin: Admin, options: GlobalOptions, kafka: Kafka) => Promise<T>,
+  { isWaiting }: { readonly isWaiting?: boolean | undefined } = {},
 ): Promise<T> {
   const options = command.optsWithGlobals<GlobalOptions>()
-  await using admin = (await kafkaOf(options)).admin()
-  // One that is not there is told at once, by where it was looked for.
-  await admin.connect({ timeoutMs: options.timeout * 1_000 })
-  return await use(admin, options)
+  const kafka = await kafkaOf(options)
+  const { connect } = await import('./connect.ts')
+  await using admin = kafka.admin()
+  await connect(admin, { ...options, isWaiting })
+  return await use(admin, options, kafka)
 }

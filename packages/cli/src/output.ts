@@ -60,9 +60,13 @@ export function printFacts(
 }
 
 export function printJson(value: unknown): void {
+  write(jsonText(value))
+}
+
+export function jsonText(value: unknown): string {
   const text = JSON.stringify(value, jsonValue, process.stdout.isTTY ? 2 : undefined)
   // Those below the blank are escaped already, and line ends are JSON's own.
-  write(text.replace(/[\u007f-\u009f]/g, escaped))
+  return text.replace(/[\u007f-\u009f]/g, escaped)
 }
 
 export function write(line: string): void {

@@ -3,6 +3,8 @@
 import { nodeClock } from '@klamm/base/node'
 import { Command } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
+import { addAliases } from './aliases.ts'
+import { kafkaFlags } from './kafka-flags.ts'
 import { addGlobalOptions } from './options.ts'
 import { stopSignal } from './stop-signal.ts'
 
@@ -33,8 +35,11 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
     .description('Kafka-compatible broker clusters in Node.js')
     .version(manifest.version)
   const load = commands.get(first)
-  if (load === undefined) await addAll(program)
-  else program.addCommand(await load())
+  for (const each of load === undefined ? commands.values() : [load]) {
+    program.addCommand(await each())
+  }
+  everyCommand(program, command => addAliases(command, kafkaFlags[nameOf(command)] ?? []))
+  if (load === undefined) await addCompletion(program)
   everyCommand(program, command => {
     // A long help would push the error out of sight.
     const isShort = command.commands.length === 0
@@ -43,8 +48,7 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
   return program
 }
 
-async function addAll(program: Command): Promise<void> {
-  for (const load of commands.values()) program.addCommand(await load())
+async function addCompletion(program: Command): Promise<void> {
   // `klamm completion bash` writes the script, which asks for completions as one types.
   const { default: completions } = await import('@bomb.sh/tab/commander')
   completions(program, { completionCommandName: 'completion' })

@@ -23,5 +23,6 @@ export {
 export { SocketStream } from './socket-stream.ts'
 export { tcpPlace } from './tcp-place.ts'
 export { decodeText, detectEncoding, readTextFile, readUserFile } from './text-file.ts'
+export { LineTooLongError, linesOf } from './text-lines.ts'
 export { type TrackedTask, trackedTask } from './tracked-task.ts'
 export { siblingUrl } from './worker-url.ts'

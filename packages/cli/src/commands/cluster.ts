@@ -2,15 +2,18 @@
 
 import { uuidFrom } from '@klamm/base'
 import { nodeClock, systemRandom } from '@klamm/base/node'
-import type { Admin } from '@klamm/client'
+import type { Admin, AdminCallOptions } from '@klamm/client'
 import type { HealthPage } from '@klamm/cluster'
 import { Command } from 'commander'
 import { Exit } from '../exit-codes.ts'
-import { withAdmin } from '../options.ts'
+import { type GlobalOptions, withAdmin } from '../options.ts'
 import { isForPeople, printFacts, printRows, say, write } from '../output.ts'
 
 /** Between two looks while a cluster is waited for, in ms. */
 const watchMs = 500
+
+/** A health check that starts at the deadline still gives each request this long, in ms. */
+const minCallMs = 2_000
 
 /** How long a page on this machine may take to answer, in ms. */
 const pageMs = 3_000
@@ -58,30 +61,41 @@ interface HealthOptions {
 function health(): Command {
   return new Command('health')
     .description('whether every partition is led and has all its replicas; exit code 10 if not')
-    .option('--wait', 'until it is well, or --timeout has passed')
+    .option('--wait', 'wait up to --timeout for the cluster to start and become healthy')
     .option(
       '--page <url>',
       'where klamm up tells why a broker ended',
       'http://127.0.0.1:9404/healthz',
     )
-    .action((options: HealthOptions, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const deadlineMs = nodeClock.monotonicMs() + globals.timeout * 1_000
-        let reasons = await problems(admin, options.page)
-        while (options.wait && reasons.length > 0 && nodeClock.monotonicMs() < deadlineMs) {
+    .action(({ wait, page }: HealthOptions, command: Command) => {
+      const startMs = nodeClock.monotonicMs()
+      const check = async (admin: Admin, globals: GlobalOptions): Promise<void> => {
+        const leftMs = (): number => startMs + globals.timeout * 1_000 - nodeClock.monotonicMs()
+        const look = () =>
+          problems(admin, page, () => ({ timeoutMs: Math.max(minCallMs, leftMs()) }))
+        let reasons = await look()
+        while (wait && reasons.length > 0 && leftMs() > 0) {
           await nodeClock.sleep(watchMs)
-          reasons = await problems(admin, options.page)
+          reasons = await look()
         }
         const status = reasons.length === 0 ? 'healthy' : 'unhealthy'
         printFacts(globals, { status, reasons })
         if (reasons.length > 0) throw new Exit('unhealthy')
-      }),
-    )
+      }
+      return withAdmin(command, check, { isWaiting: wait })
+    })
 }
 
-/** What is not as it should be, in words. */
-async function problems(admin: Admin, page: string): Promise<string[]> {
-  const { clusterId, controllerId, brokers } = await admin.describeCluster({ includeFenced: true })
+/** What is not as it should be, in words. `limit` gives each call the time that is left. */
+async function problems(
+  admin: Admin,
+  page: string,
+  limit: () => AdminCallOptions,
+): Promise<string[]> {
+  const { clusterId, controllerId, brokers } = await admin.describeCluster({
+    includeFenced: true,
+    ...limit(),
+  })
   const away = brokers.filter(({ isFenced }) => isFenced)
   const troubles = away.length === 0 ? undefined : await troublesOf(clusterId, page)
   const found = away.map(({ brokerId }) => {
@@ -89,7 +103,7 @@ async function problems(admin: Admin, page: string): Promise<string[]> {
     return `broker ${brokerId} is not there${trouble === undefined ? '' : `: ${trouble}`}`
   })
   if (controllerId === undefined) found.push('there is no controller')
-  for await (const { topic, partitions } of admin.topics({ includeInternal: true })) {
+  for await (const { topic, partitions } of admin.topics({ includeInternal: true, ...limit() })) {
     partitions.forEach(({ leaderId, replicas, isr }, partition) => {
       if (leaderId < 0) found.push(`${topic}-${partition} has no leader`)
       else if (isr.length < replicas.length) {
@@ -97,13 +111,13 @@ async function problems(admin: Admin, page: string): Promise<string[]> {
       }
     })
   }
-  found.push(...(await fullDisks(admin)))
+  found.push(...(await fullDisks(admin, limit())))
   return found
 }
 
 /** Brokers that are not there were told already. */
-async function fullDisks(admin: Admin): Promise<string[]> {
-  const answers = await admin.describeLogDirs({ partitions: [] }, { failures: 'return' })
+async function fullDisks(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
+  const answers = await admin.describeLogDirs({ partitions: [] }, { ...limit, failures: 'return' })
   return answers.flatMap(({ value }) =>
     (value?.logDirs ?? [])
       .filter(({ isCordoned }) => isCordoned)

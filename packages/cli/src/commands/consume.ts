@@ -1,95 +1,111 @@
-// klamm consume: the records of a topic, one a line.
+// klamm consume: the records of a topic, one per line.
 
-import type { Message } from '@klamm/client'
-import { Command, Option } from 'commander'
-import { time, whole } from '../arguments.ts'
-import { Exit } from '../exit-codes.ts'
-import { type GlobalOptions, kafkaOf, withAdmin } from '../options.ts'
-import { printable, printJson, say, write } from '../output.ts'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { place, places, properties, whole } from '../arguments.ts'
+import { clusterCheck } from '../consume/cluster-check.ts'
+import { Consuming } from '../consume/consuming.ts'
+import { openConsumer, type Source } from '../consume/open-consumer.ts'
+import { type FormatOptions, recordFormat } from '../consume/record-format.ts'
+import { offsetStart } from '../consume/start-position.ts'
+import { explicitTimeoutMs, withAdmin } from '../options.ts'
 
 interface ConsumeOptions {
-  readonly from: string
+  readonly from?: string
+  readonly offset?: string
+  readonly partition?: number
   readonly count?: number
   readonly exit?: true
+  readonly timeoutMs?: number
   readonly group?: string
-  readonly print: 'value' | 'key' | 'json'
+  readonly print?: FormatOptions['print']
+  readonly separator?: string
+  readonly property?: Readonly<Record<string, string>>
+  readonly isolationLevel?: Source['isolationLevel']
 }
 
+/** A write in progress gets one second when the command stops; the commit needs time after it. */
+const minCloseTimeoutMs = 2_000
+
 export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal): Command {
-  return new Command('consume')
+  return withOptions(new Command('consume'))
     .description('write the records of a topic to standard output, until Ctrl-C')
     .argument('<topic>')
-    .option('--from <place>', 'start, end, or a time: 2026-01-31T12:00, 15m (ago)', 'end')
-    .option('-n, --count <number>', 'stop after so many', whole)
-    .option('-e, --exit', 'stop at the end instead of waiting for more')
-    .option('-g, --group <group>', 'as a member of this group, which remembers where it was')
-    .addOption(
-      new Option('--print <what>', 'key: with the key and a tab before the value')
-        .choices(['value', 'key', 'json'])
-        .default('value'),
-    )
     .action(async (topic: string, options: ConsumeOptions, command: Command) => {
-      const { from, group: groupId, count = Number.POSITIVE_INFINITY } = options
-      const signal = stopped()
-      const timestamp = from === 'start' || from === 'end' ? undefined : time(from, nowMs())
-      const partitions = await partitionsOf(topic, command)
-      if (partitions === undefined) {
-        const isAwaited = options.exit !== true && timestamp === undefined
-        say(`there is no topic ${topic}${isAwaited ? ' yet: waiting for it' : ''}`)
-        if (!isAwaited) throw new Exit('notFound')
-      }
-      const kafka = await kafkaOf(command.optsWithGlobals<GlobalOptions>())
-      await using consumer = kafka.consumer({
-        topics: [topic],
-        ...(groupId === undefined ? { partitions: 'all' } : { groupId }),
-        fromBeginning: from !== 'end',
+      const source = sourceOf(topic, options, nowMs())
+      const format = recordFormat(formatOf(options))
+      const { count = Number.POSITIVE_INFINITY, timeoutMs: idleMs } = options
+      const { stopsAtEnd } = source
+      const keepsWaiting = !stopsAtEnd && explicitTimeoutMs(command) === undefined
+      await withAdmin(command, async (admin, globals, kafka) => {
+        const signal = stopped()
+        await using consumer = await openConsumer(kafka, admin, source)
+        if (count === 0) return
+        await new Consuming(consumer, {
+          format,
+          count,
+          stopsAtEnd,
+          idleMs,
+          closeTimeoutMs: Math.max(minCloseTimeoutMs, globals.timeout * 1_000),
+          checkCluster: clusterCheck(admin, source, globals, keepsWaiting),
+        }).run(signal)
       })
-      if (timestamp !== undefined) {
-        for (const partition of partitions ?? []) consumer.seek({ topic, partition, timestamp })
-      }
-      const atEnd = new AbortController()
-      if (options.exit) void consumer.caughtUp({ signal }).then(() => atEnd.abort(), ignore)
-      let left = count
-      const ended = AbortSignal.any([signal, atEnd.signal])
-      for await (const message of untilAborted(consumer.messages({ signal: ended }), ended)) {
-        print(message, options.print)
-        left -= 1
-        if (left <= 0) break
-      }
     })
 }
 
-/** Undefined when there is no such topic. */
-function partitionsOf(topic: string, command: Command): Promise<readonly number[] | undefined> {
-  return withAdmin(command, async admin => {
-    const [outcome] = await admin.describeTopics([topic], { failures: 'return' })
-    if (outcome?.error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined
-    if (outcome?.error !== undefined) throw outcome.error
-    return outcome?.value.partitions.map((_, partition) => partition)
-  })
+function withOptions(command: Command): Command {
+  return command
+    .option('--from <place>', `${places}; end by default`)
+    .addOption(
+      new Option(
+        '-o, --offset <offset>',
+        'start at this offset; -N for the last N records of each partition',
+      ).conflicts('from'),
+    )
+    .addOption(
+      new Option('-p, --partition <number>', 'read only this partition')
+        .argParser(whole)
+        .conflicts('group'),
+    )
+    .option('-n, --count <number>', 'stop after this many records', whole)
+    .option('-e, --exit', 'stop at the end instead of waiting for more')
+    .option('--timeout-ms <ms>', 'stop when no record has arrived for this long', whole)
+    .option('-g, --group <group>', 'join this consumer group and commit what was written')
+    .addOption(
+      new Option('--print <what>', 'value by default; key: the key, a tab and the value').choices([
+        'value',
+        'key',
+        'json',
+      ]),
+    )
+    .option('-K, --separator <text>', 'print the key, this text and the value')
+    .option(
+      '--property <name=value>',
+      "print.key or key.separator, as in Kafka's console consumer",
+      properties(['print.key'], ['key.separator']),
+    )
+    .addOption(
+      new Option('--isolation-level <level>').choices(['read_uncommitted', 'read_committed']),
+    )
 }
 
-/** To be told to stop is no failure. */
-async function* untilAborted<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
-  try {
-    yield* items
-  } catch (error) {
-    if (!signal.aborted) throw error
+function sourceOf(topic: string, options: ConsumeOptions, nowMs: number): Source {
+  const { from, offset, partition, group: groupId, isolationLevel } = options
+  const fromPlace = from === undefined ? undefined : place(from, nowMs)
+  const start = offset === undefined ? fromPlace : offsetStart(offset, nowMs)
+  if (typeof start === 'object' && groupId !== undefined) {
+    throw new InvalidArgumentError('a numeric --offset cannot be combined with --group')
   }
+  return { topic, partition, groupId, start, stopsAtEnd: options.exit === true, isolationLevel }
 }
 
-/** What keeps it from catching up ends the iteration too, which tells it. */
-function ignore(): void {}
-
-function print(message: Message, what: ConsumeOptions['print']): void {
-  const { topic, partition, offset, timestamp, key, value, headers } = message
-  const text = value === null ? '' : `${value}`
-  const shown = process.stdout.isTTY ? printable : String
-  if (what === 'value') write(shown(text))
-  else if (what === 'key') write(shown(`${key ?? ''}\t${text}`))
-  else {
-    const record = { topic, partition, offset, timestamp, key: key && `${key}` }
-    const named = [...headers].map(([name, header]) => [name, header && `${header}`])
-    printJson({ ...record, value: value && text, headers: named })
+function formatOf({ print, separator, property = {} }: ConsumeOptions): FormatOptions {
+  const isKeyed = separator !== undefined || property['print.key'] === 'true'
+  if (isKeyed && (print ?? 'key') !== 'key') {
+    throw new InvalidArgumentError(`-K and print.key cannot be combined with --print ${print}`)
+  }
+  return {
+    print: isKeyed ? 'key' : (print ?? 'value'),
+    separator: separator ?? property['key.separator'] ?? '\t',
+    isTerminal: process.stdout.isTTY === true,
   }
 }

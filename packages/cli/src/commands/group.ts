@@ -2,7 +2,7 @@
 
 import type { Admin, GroupDescription } from '@klamm/client'
 import { Command, Option } from 'commander'
-import { time, wholes } from '../arguments.ts'
+import { place, places, wholes } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
 import { isForPeople, printJson, printRows, say, sayEach } from '../output.ts'
@@ -109,16 +109,13 @@ function seek(nowMs: () => number): Command {
     .argument('<group>')
     .requiredOption('-t, --topic <topic>')
     .option('-p, --partitions <list>', 'all when left out', wholes)
-    .requiredOption('--to <place>', 'start, end, or a time: 2026-01-31T12:00, 15m (ago)')
+    .requiredOption('--to <place>', places)
     .option('--dry-run', 'tell the offsets, change nothing')
+    .addOption(new Option('--execute', 'the default').conflicts('dryRun'))
     .action((groupId: string, options: SeekOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const { topic, partitions, dryRun = false } = options
-        const places: Readonly<Record<string, 'earliest' | 'latest'>> = {
-          start: 'earliest',
-          end: 'latest',
-        }
-        const to = places[options.to] ?? time(options.to, nowMs())
+        const to = place(options.to, nowMs())
         const offsets = await admin.resetOffsets({ groupId, topic, partitions, to, dryRun })
         printRows(globals, offsets, [
           { title: 'PARTITION', cell: ({ partition }) => partition },

@@ -1,89 +1,71 @@
 // klamm produce: each line of standard input is a record.
 
-import { createInterface } from 'node:readline'
-import { nodeClock } from '@klamm/base/node'
-import type { SendSettings } from '@klamm/client'
-import { Command, Option } from 'commander'
-import { pair, whole } from '../arguments.ts'
-import { type GlobalOptions, kafkaOf } from '../options.ts'
-import { counted, say } from '../output.ts'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { pair, properties, whole } from '../arguments.ts'
+import { explicitTimeoutMs, withAdmin } from '../options.ts'
+import type { ProduceSettings } from '../produce/producing.ts'
 
 interface ProduceOptions {
   readonly key?: string
   readonly separator?: string
   readonly partition?: number
   readonly header?: Readonly<Record<string, string>>
-  readonly compression?: NonNullable<SendSettings['compression']>
-  readonly acks: 'all' | '1' | '0'
+  readonly compression?: ProduceSettings['compression']
+  readonly acks: 'all' | '-1' | '1' | '0'
+  readonly binary?: true
+  readonly property?: Readonly<Record<string, string>>
 }
-
-/** Lines that wait for their acknowledgement; then reading stops for a while. */
-const maxWaiting = 10_000
-
-/** Without an acknowledgement for so long somebody at a terminal wants to know why, in ms. */
-const patienceMs = 5_000
 
 export function produceCommand(): Command {
   return new Command('produce')
-    .description('write lines of standard input to a topic, a record each')
+    .description('write each line of standard input to a topic as one record')
     .argument('<topic>')
-    .option('-k, --key <key>', 'the key of all records')
-    .option('-K, --separator <text>', 'what stands between key and value in each line')
-    .option('-p, --partition <number>', 'by the key when left out', whole)
-    .option('-H, --header <name=value>', 'may be repeated', pair)
+    .option('-k, --key <key>', 'the key of all records; with -K, of lines without the separator')
+    .option('-K, --separator <text>', 'split each line into key and value at the first occurrence')
+    .option('-p, --partition <number>', 'the partition; by default chosen by the key', whole)
+    .option('-H, --header <name=value>', 'a header of all records; may be repeated', pair)
     .addOption(
       new Option('-z, --compression <codec>').choices(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
     )
-    .addOption(new Option('--acks <who>').choices(['all', '1', '0']).default('all'))
-    .action(produce)
+    .addOption(
+      new Option('--acks <acks>', 'wait for all in-sync replicas, or (1 and 0) for the leader')
+        .choices(['all', '-1', '1', '0'])
+        .default('all'),
+    )
+    .option('--binary', 'split at LF only: keep CR and a byte order mark, detect no encoding')
+    .option(
+      '--property <name=value>',
+      "parse.key, key.separator or ignore.error, as in Kafka's console producer",
+      properties(['parse.key', 'ignore.error'], ['key.separator']),
+    )
+    .action(async (topic: string, options: ProduceOptions, command: Command) => {
+      const settings = {
+        ...settingsOf(options),
+        topic,
+        deliveryTimeoutMs: explicitTimeoutMs(command),
+      }
+      const { Producing } = await import('../produce/producing.ts')
+      await withAdmin(command, (admin, _globals, kafka) => {
+        return new Producing(kafka, admin, settings).run()
+      })
+    })
 }
 
-async function produce(topic: string, options: ProduceOptions, command: Command): Promise<void> {
-  const { acks, compression, partition, header: headers } = options
-  const kafka = await kafkaOf(command.optsWithGlobals<GlobalOptions>())
-  await using producer = kafka.producer({
-    acks: acks === 'all' ? 'all' : acks === '1' ? 1 : 0,
-    ...(compression === undefined ? {} : { compression }),
-  })
-  const waiting = new Set<Promise<unknown>>()
-  let count = 0
-  using _watch = sayWhenNothingMoves(() => (waiting.size === 0 ? undefined : count - waiting.size))
-  const lines = createInterface({ input: process.stdin })
-  // The first that fails ends the command: what it was told to write is not there.
-  const failed = Promise.withResolvers<never>()
-  failed.promise.catch(() => lines.close())
-  for await (const line of lines) {
-    const sent = producer
-      .send({ topic, messages: [{ ...recordOf(line, options), partition, headers }] })
-      .catch(failed.reject)
-      .finally(() => waiting.delete(sent))
-    waiting.add(sent)
-    count += 1
-    const [oldest] = waiting
-    if (waiting.size >= maxWaiting) await oldest
+function settingsOf(options: ProduceOptions): Omit<ProduceSettings, 'topic' | 'deliveryTimeoutMs'> {
+  const { key, acks, property = {} } = options
+  if (options.separator !== undefined && (property['parse.key'] ?? property['key.separator'])) {
+    throw new InvalidArgumentError('-K cannot be combined with parse.key or key.separator')
   }
-  await Promise.race([failed.promise, Promise.all(waiting)])
-  say(`${topic} has ${counted(count, 'record')} more`)
-}
-
-/** `done` tells how many records are acknowledged; undefined: there is nothing to wait for. */
-function sayWhenNothingMoves(done: () => number | undefined): Disposable {
-  let [last, hasSaid] = [done(), false]
-  const look = (): void => {
-    const now = done()
-    if (now !== undefined && now === last && !hasSaid) {
-      say('nothing is acknowledged at the moment, `klamm cluster health` may say why; still trying')
-      hasSaid = true
-    }
-    last = now
-    timer = nodeClock.setTimer(patienceMs, look)
+  const isKeyed = property['parse.key'] === 'true'
+  return {
+    key,
+    separator: isKeyed ? (property['key.separator'] ?? '\t') : options.separator,
+    isSeparatorOptional: key !== undefined || property['ignore.error'] === 'true',
+    isBinary: options.binary === true,
+    partition: options.partition,
+    headers: options.header,
+    compression: options.compression ?? 'none',
+    // Without acknowledgements there is no backpressure, and no way to report what was stored.
+    acks: acks === '1' || acks === '0' ? 1 : 'all',
   }
-  let timer = nodeClock.setTimer(patienceMs, look)
-  return { [Symbol.dispose]: () => timer.cancel() }
-}
-
-function recordOf(line: string, { key, separator }: ProduceOptions) {
-  const at = separator === undefined ? -1 : line.indexOf(separator)
-  if (separator === undefined || at < 0) return { key: key ?? null, value: line }
-  return { key: line.slice(0, at), value: line.slice(at + separator.length) }
 }

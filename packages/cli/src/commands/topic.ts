@@ -1,8 +1,8 @@
 // klamm topic: what there is, and its making, changing and deleting.
 
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
-import { Command } from 'commander'
-import { pair, time, whole, wholes } from '../arguments.ts'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { pair, place, whole, wholes } from '../arguments.ts'
 import { withAdmin } from '../options.ts'
 import { type Column, counted, printRows, say, sayEach } from '../output.ts'
 
@@ -34,6 +34,7 @@ function list(): Command {
     .alias('list')
     .description('all topics')
     .option('--internal', 'those that brokers keep for themselves, too')
+    .addOption(new Option('--exclude-internal', 'the default').conflicts('internal'))
     .action((options: { readonly internal?: true }, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const found: TopicDescription[] = []
@@ -123,18 +124,24 @@ async function offsetsOf(
 
 function alter(): Command {
   return new Command('alter')
-    .description('change configs of a topic; name= puts one back to its default')
+    .description('change the configs or the partition count of a topic')
     .argument('<topic>')
-    .requiredOption('-c, --config <name=value>', 'may be repeated', pair)
-    .action((name: string, { config }: Required<CreateOptions>, command: Command) =>
-      withAdmin(command, async admin => {
+    .option('-c, --config <name=value>', 'name= restores the default; may be repeated', pair)
+    .option('-p, --partitions <count>', 'the new number of partitions', whole)
+    .action((name: string, { config, partitions: count }: CreateOptions, command: Command) => {
+      if (config === undefined && count === undefined) {
+        throw new InvalidArgumentError('--config or --partitions must be given')
+      }
+      return withAdmin(command, async admin => {
+        if (count !== undefined) await addPartitions(admin, name, count)
+        if (config === undefined) return
         const configs = Object.fromEntries(
           Object.entries(config).map(([key, value]) => [key, value === '' ? null : value]),
         )
         await admin.alterConfigs({ resources: [{ type: 'topic', name, configs }] })
         say(`${name} is changed`)
-      }),
-    )
+      })
+    })
 }
 
 function remove(): Command {
@@ -143,9 +150,14 @@ function remove(): Command {
     .description('delete topics with everything in them')
     .argument('<topics...>')
     .requiredOption('--yes', 'without it nothing is deleted: nobody can bring it back')
-    .action((topics: string[], _options: object, command: Command) =>
+    .option('--if-exists', 'a topic that does not exist is not an error')
+    .action((topics: string[], { ifExists }: { readonly ifExists?: true }, command: Command) =>
       withAdmin(command, async admin => {
-        sayEach(await admin.deleteTopics({ topics }, { failures: 'return' }), 'is deleted')
+        const outcomes = await admin.deleteTopics({ topics }, { failures: 'return' })
+        sayEach(
+          outcomes.filter(({ error }) => !ifExists || error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION'),
+          'is deleted',
+        )
       }),
     )
 }
@@ -164,10 +176,14 @@ function trim(nowMs: () => number): Command {
     .requiredOption('--yes', 'without it nothing is deleted: nobody can bring it back')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
+        const limit = place(before, nowMs())
+        if (limit === 'earliest') {
+          throw new InvalidArgumentError(`--before must be end or a time, got '${before}'`)
+        }
         const places =
-          before === 'end'
+          limit === 'latest'
             ? await admin.fetchTopicOffsets(topic)
-            : await admin.fetchTopicOffsetsByTimestamp(topic, time(before, nowMs()))
+            : await admin.fetchTopicOffsetsByTimestamp(topic, limit)
         const offsets = new Map(places.map(({ partition, offset }) => [partition, offset]))
         const trimmed = await admin.deleteTopicRecords({
           topic,
@@ -190,9 +206,11 @@ function partitions(): Command {
     .argument('<topic>')
     .argument('<count>', 'how many it is to have', whole)
     .action((topic: string, count: number, _options: object, command: Command) =>
-      withAdmin(command, async admin => {
-        await admin.createPartitions({ topicPartitions: [{ topic, count }] })
-        say(`${topic} has ${counted(count, 'partition')}`)
-      }),
+      withAdmin(command, admin => addPartitions(admin, topic, count)),
     )
+}
+
+async function addPartitions(admin: Admin, topic: string, count: number): Promise<void> {
+  await admin.createPartitions({ topicPartitions: [{ topic, count }] })
+  say(`${topic} has ${counted(count, 'partition')}`)
 }

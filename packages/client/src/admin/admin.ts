@@ -77,9 +77,13 @@ export class Admin implements AsyncDisposable {
     this.#close = once(async () => core[Symbol.asyncDispose]())
   }
 
-  /** Connects now rather than with the first call, to find out whether it can be done. */
-  async connect(options: AdminCallOptions = {}): Promise<void> {
-    await this.describeCluster(options)
+  /**
+   * Connects now rather than with the first call, to find out whether it can be done. Retries until
+   * the timeout; with `failFast` it tries each bootstrap server once.
+   */
+  async connect(options: AdminCallOptions & { readonly failFast?: boolean } = {}): Promise<void> {
+    if (options.failFast === true) await cluster.describeClusterOnce(this.#core, options)
+    else await this.describeCluster(options)
   }
 
   /** Ends what is under way with ERR_CLOSED. Waits for no broker. */

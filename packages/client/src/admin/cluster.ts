@@ -45,27 +45,35 @@ export interface DescribeClusterOptions extends AdminCallOptions {
   readonly includeFenced?: boolean | undefined
 }
 
+const describing = 'describing the cluster'
+
 export function describeCluster(
   core: ClientCore,
   options: DescribeClusterOptions = {},
 ): Promise<ClusterDescription> {
-  const name = 'describing the cluster'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const body = {
-      includeClusterAuthorizedOperations: false,
-      endpointType: 1,
-      includeFencedBrokers: options.includeFenced ?? false,
-    }
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', DescribeCluster, body, sent)
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
-    const { clusterId, controllerId } = response
-    const brokers = response.brokers
-      .map(({ rack, ...broker }) => ({ ...broker, rack: rack ?? undefined }))
-      .sort((a, b) => a.brokerId - b.brokerId)
-    return { clusterId, controllerId: controllerId === -1 ? undefined : controllerId, brokers }
-  })
+  return settleOne(core, describing, options, ({ signal, remainingMs }) =>
+    describeClusterOnce(core, { ...options, signal, timeoutMs: remainingMs() }),
+  )
+}
+
+/** One attempt, without retries. */
+export async function describeClusterOnce(
+  core: ClientCore,
+  { includeFenced = false, signal, timeoutMs }: DescribeClusterOptions,
+): Promise<ClusterDescription> {
+  const body = {
+    includeClusterAuthorizedOperations: false,
+    endpointType: 1,
+    includeFencedBrokers: includeFenced,
+  }
+  const response = await core.brokers.request('any', DescribeCluster, body, { signal, timeoutMs })
+  const error = errorOf(response.errorCode, response.errorMessage, describing)
+  if (error !== undefined) throw error
+  const { clusterId, controllerId } = response
+  const brokers = response.brokers
+    .map(({ rack, ...broker }) => ({ ...broker, rack: rack ?? undefined }))
+    .sort((a, b) => a.brokerId - b.brokerId)
+  return { clusterId, controllerId: controllerId === -1 ? undefined : controllerId, brokers }
 }
 
 export interface QuorumReplica {

@@ -1,0 +1,76 @@
+// Lines of a byte stream, wherever its chunks happen to end.
+
+import { Buffer } from 'node:buffer'
+import { expect, test } from 'vitest'
+import { type LineOptions, LineTooLongError, linesOf } from './text-lines.ts'
+
+const defaults: LineOptions = { name: 'the input', maxBytes: () => 100 }
+
+/** Bytes are written as Latin-1. */
+async function split(text: string, chunkBytes: number, options: Partial<LineOptions> = {}) {
+  const bytes = Buffer.from(text, 'latin1')
+  async function* chunks() {
+    for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
+  }
+  const found: string[] = []
+  for await (const lines of linesOf(chunks(), { ...defaults, ...options })) {
+    for (const line of lines) found.push(line.toString('latin1'))
+  }
+  return found
+}
+
+const chunkSizes = [1, 2, 3, 1_000]
+const bom = '\xef\xbb\xbf'
+
+test.each([
+  ['', []],
+  [bom, []],
+  ['a\nb\r\nc', ['a', 'b', 'c']],
+  ['\n\r\n\n', ['', '', '']],
+  ['a\rb\r\r\nc\r', ['a\rb\r', 'c\r']],
+  ['a\xe2\x80\xa8b\xc2\x85c\n', ['a\xe2\x80\xa8b\xc2\x85c']],
+  ['M\xfcller\n\x08\xff\xfe\x00\x80', ['M\xfcller', '\x08\xff\xfe\x00\x80']],
+  [`${bom}a\r\n${bom}b\n`, ['a', `${bom}b`]],
+  ['\xef\xbb\n', ['\xef\xbb']],
+])('%j is split into %j', async (text, expected) => {
+  for (const size of chunkSizes) expect(await split(text, size)).toEqual(expected)
+})
+
+test.each([
+  ['\xff\xfea\0\r\0\n\0', 'UTF-16LE; convert it to UTF-8 first: iconv -f UTF-16 -t'],
+  ['\xfe\xff\0a\0\n', 'UTF-16BE'],
+  ['a\0\n\0b\0\n\0', 'UTF-16LE; convert it to UTF-8 first: iconv -f UTF-16LE -t'],
+  ['\0a\0\n\0b\0\n', 'UTF-16BE'],
+  ['\xff\xfe\0\0a\0\0\0', 'UTF-32'],
+])('%j is rejected as %s', async (text, message) => {
+  for (const size of chunkSizes) await expect(split(text, size)).rejects.toThrow(message)
+})
+
+test('binary input loses nothing but its line feeds', async () => {
+  expect(await split('\xff\xfea\r\nb', 2, { isBinary: true })).toEqual(['\xff\xfea\r', 'b'])
+})
+
+test('the limit does not count the line end', async () => {
+  const options = { maxBytes: () => 3 }
+  for (const size of chunkSizes) {
+    expect(await split('\nabc\r\nabc', size, options)).toEqual(['', 'abc', 'abc'])
+    await expect(split('\nabcd\n', size, options)).rejects.toThrow(LineTooLongError)
+    await expect(split('\nabcd', size, options)).rejects.toThrow(LineTooLongError)
+  }
+})
+
+test('an endless line is rejected after the lines before it, without reading on', async () => {
+  let chunksRead = 0
+  async function* endless() {
+    yield Buffer.from('first\n')
+    for (; ; chunksRead++) yield Buffer.alloc(60, 'x')
+  }
+  const found: string[] = []
+  const reading = async () => {
+    for await (const lines of linesOf(endless(), defaults)) {
+      for (const line of lines) found.push(`${line}`)
+    }
+  }
+  await expect(reading()).rejects.toThrow(LineTooLongError)
+  expect({ found, chunksRead }).toEqual({ found: ['first'], chunksRead: 1 })
+})

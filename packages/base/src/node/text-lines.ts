@@ -1,0 +1,119 @@
+// Splits a stream of users' text into lines without decoding it, so that every byte of a line is
+// kept whatever its encoding. Lines end at LF or CRLF only. For whole files see text-file.ts.
+
+import { Buffer } from 'node:buffer'
+import { ConfigError } from '../env/errors.ts'
+import { detectEncoding } from './text-file.ts'
+
+export interface LineOptions {
+  /** The stream, for messages. */
+  readonly name: string
+  /** The longest line, without its line end. Read again for each line, so it may change. */
+  readonly maxBytes: () => number
+  /** The input is not text: only LF is removed, and its first bytes have no special meaning. */
+  readonly isBinary?: boolean | undefined
+}
+
+/** The line after the last one returned is longer than `maxBytes`. */
+export class LineTooLongError extends Error {
+  override readonly name = 'LineTooLongError'
+}
+
+const lineFeed = 0x0a
+const carriageReturn = 0x0d
+
+/** The encoding is detected at the first line feed, or after this many bytes. */
+const headBytes = 256
+
+/**
+ * Yields the lines that each chunk completes; they are views of the chunks. A leading UTF-8 byte
+ * order mark is dropped, and the last line needs no line end. Throws ConfigError for UTF-16 and
+ * UTF-32, and LineTooLongError as soon as a line passes the limit, without reading the rest of it.
+ */
+export async function* linesOf(
+  input: AsyncIterable<Buffer>,
+  options: LineOptions,
+): AsyncGenerator<Iterable<Buffer>> {
+  const splitter = new Splitter(options)
+  const chunks = options.isBinary === true ? input : withoutByteOrderMark(input, options.name)
+  for await (const chunk of chunks) yield splitter.push(chunk)
+  yield splitter.end()
+}
+
+class Splitter {
+  readonly #options: LineOptions
+  /** The start of a line whose end has not arrived yet. */
+  #parts: Buffer[] = []
+  #partBytes = 0
+
+  constructor(options: LineOptions) {
+    this.#options = options
+  }
+
+  *push(chunk: Buffer): Generator<Buffer> {
+    let start = 0
+    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, start)) {
+      const line = this.#joined(chunk.subarray(start, end))
+      start = end + 1
+      const isCrLf = line.at(-1) === carriageReturn && this.#options.isBinary !== true
+      yield this.#checked(isCrLf ? line.subarray(0, -1) : line)
+    }
+    if (start === chunk.length) return
+    this.#parts.push(chunk.subarray(start))
+    this.#partBytes += chunk.length - start
+    // One more byte may be the CR of a CRLF.
+    if (this.#partBytes > this.#options.maxBytes() + 1) throw this.#tooLong()
+  }
+
+  *end(): Generator<Buffer> {
+    if (this.#partBytes > 0) yield this.#checked(this.#joined(Buffer.alloc(0)))
+  }
+
+  #joined(last: Buffer): Buffer {
+    if (this.#partBytes === 0) return last
+    const line = Buffer.concat([...this.#parts, last])
+    this.#parts = []
+    this.#partBytes = 0
+    return line
+  }
+
+  #checked(line: Buffer): Buffer {
+    if (line.length > this.#options.maxBytes()) throw this.#tooLong()
+    return line
+  }
+
+  #tooLong(): LineTooLongError {
+    const { name, maxBytes } = this.#options
+    return new LineTooLongError(`a line of ${name} is longer than ${maxBytes()} bytes`)
+  }
+}
+
+async function* withoutByteOrderMark(
+  input: AsyncIterable<Buffer>,
+  name: string,
+): AsyncGenerator<Buffer> {
+  let head: Buffer | undefined = Buffer.alloc(0)
+  for await (const chunk of input) {
+    if (head === undefined) {
+      yield chunk
+      continue
+    }
+    head = Buffer.concat([head, chunk])
+    // A line that is typed must not wait for the next one, but in UTF-16LE a NUL follows the LF.
+    const isInsideUnit = head.length % 2 === 1 && head.at(-2) === 0 && head.at(-1) === lineFeed
+    if (head.length < headBytes && (!head.includes(lineFeed) || isInsideUnit)) continue
+    yield checkedHead(head, name)
+    head = undefined
+  }
+  if (head !== undefined) yield checkedHead(head, name)
+}
+
+function checkedHead(head: Buffer, name: string): Buffer {
+  const { encoding, bomBytes } = detectEncoding(head)
+  if (encoding === 'utf-8') return head.subarray(bomBytes)
+  const found = encoding.toUpperCase()
+  const source = bomBytes === 0 ? found : found.replace(/[LB]E$/, '')
+  throw new ConfigError(
+    `${name} is encoded as ${found}; convert it to UTF-8 first: iconv -f ${source} -t UTF-8`,
+  )
+}

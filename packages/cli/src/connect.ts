@@ -1,0 +1,60 @@
+// The first contact with a cluster. When nothing listens at its address the command fails
+// immediately; anything that may pass is retried until --timeout.
+
+import { NetworkError } from '@klamm/base/env'
+import { nodeClock, systemCode } from '@klamm/base/node'
+import { type Admin, KafkaError } from '@klamm/client'
+
+interface ConnectOptions {
+  readonly brokers: string
+  /** In seconds. */
+  readonly timeout: number
+  /** Also retry while connections are refused: the cluster may be starting. */
+  readonly isWaiting?: boolean | undefined
+}
+
+/** Rejects with a KafkaError that names the address and what to do. */
+export async function connect(admin: Admin, options: ConnectOptions): Promise<void> {
+  const deadlineMs = nodeClock.monotonicMs() + options.timeout * 1_000
+  let lastFailure: KafkaError | undefined
+  for (let timeoutMs = options.timeout * 1_000; timeoutMs > 0; ) {
+    try {
+      // The client backs off between attempts.
+      return await admin.connect({ timeoutMs, failFast: true })
+    } catch (error) {
+      if (!KafkaError.is(error) || !error.retriable) throw error
+      if (error.code !== 'ERR_REQUEST_TIMEOUT') lastFailure = error
+      if (options.isWaiting !== true && absenceOf(error, options) !== undefined) break
+    }
+    timeoutMs = Math.floor(deadlineMs - nodeClock.monotonicMs())
+  }
+  const message = absenceOf(lastFailure, options) ?? noResponse(options, lastFailure)
+  throw new KafkaError('ERR_CONNECTION', message, { cause: lastFailure })
+}
+
+/** The message for a cluster that stayed silent or unreachable for all of --timeout. */
+export function noResponse({ brokers, timeout }: ConnectOptions, last: Error | undefined): string {
+  const detail = last === undefined ? '' : `; last error: ${last.message}`
+  return `no response from the cluster at ${brokers} within ${timeout} s (--timeout)${detail}`
+}
+
+/** Undefined unless every address refused the connection or has a name that does not resolve. */
+function absenceOf(error: unknown, { brokers }: ConnectOptions): string | undefined {
+  const reasons = new Set(reasonsOf(error))
+  if (reasons.has(undefined)) return undefined
+  const advice = reasons.has('connection refused')
+    ? 'Start a local cluster with `klamm up`, or give the address of yours with -b or KLAMM_BROKERS'
+    : 'Check the address in -b or KLAMM_BROKERS; `klamm up` starts a local cluster'
+  return `cannot connect to ${brokers}: ${[...reasons].join(', ')}. ${advice}`
+}
+
+/** One for each address that was tried. */
+function reasonsOf(error: unknown): ('connection refused' | 'host not found' | undefined)[] {
+  if (error instanceof AggregateError) return error.errors.flatMap(reasonsOf)
+  if (!(error instanceof NetworkError)) {
+    return error instanceof Error ? reasonsOf(error.cause) : [undefined]
+  }
+  if (error.code === 'refused') return ['connection refused']
+  const code = systemCode(error.cause)
+  return [code === 'ENOTFOUND' || code === 'EAI_AGAIN' ? 'host not found' : undefined]
+}

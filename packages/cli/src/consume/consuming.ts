@@ -1,0 +1,156 @@
+// One run of `klamm consume`: writes records in chunks and marks them as processed only once they
+// are written, so a group commits no record that the output did not take. A slow reader holds up
+// the handler, which bounds memory; heartbeats continue meanwhile.
+
+import { Buffer } from 'node:buffer'
+import { ConfigError } from '@klamm/base/env'
+import { nodeClock, systemCode } from '@klamm/base/node'
+import type { Batch, BatchContext, Consumer, Message } from '@klamm/client'
+import { chunkBytes, RecordOutput } from './record-output.ts'
+
+export interface ConsumeSettings {
+  readonly format: (message: Message) => Buffer
+  /** Stop after this many records. */
+  readonly count: number
+  readonly stopsAtEnd: boolean
+  /** Stop when no record has arrived for this long. */
+  readonly idleMs: number | undefined
+  /** How long the last commit and leaving the group may take. */
+  readonly closeTimeoutMs: number
+  /** Called while no records arrive; rejects when the command must give up on the cluster. */
+  readonly checkCluster: () => Promise<void>
+}
+
+const lineFeed = Buffer.from('\n')
+
+/** How long without a record before the cluster is checked, and between checks, in ms. */
+const checkIntervalMs = 1_000
+
+export class Consuming {
+  readonly #consumer: Consumer
+  readonly #settings: ConsumeSettings
+  readonly #output = new RecordOutput()
+  readonly #stopping = new AbortController()
+  /** By partition: the offset after the last written record, until it is committed. */
+  readonly #uncommitted = new Map<number, number>()
+  /** Monotonic; infinite while a batch is being written. */
+  #idleSinceMs = nodeClock.monotonicMs()
+  #written = 0
+  #failure: unknown
+
+  constructor(consumer: Consumer, settings: ConsumeSettings) {
+    this.#consumer = consumer
+    this.#settings = settings
+  }
+
+  /** Resolves after the consumer has committed and closed. */
+  async run(stopped: AbortSignal): Promise<void> {
+    const consumer = this.#consumer
+    const signal = AbortSignal.any([stopped, this.#stopping.signal])
+    const fail = (error: unknown): void => {
+      if (!signal.aborted) this.#failure = error
+      this.#stop()
+    }
+    this.#trackCommits()
+    const eachBatch = (batch: Batch, context: BatchContext) => this.#write(batch, context, signal)
+    const running = consumer.run({ eachBatch, eachBatchAutoResolve: false }).catch(fail)
+    if (this.#settings.stopsAtEnd) consumer.caughtUp({ signal }).then(() => this.#stop(), fail)
+    this.#watchCluster(signal).catch(fail)
+    this.#watchIdleness(signal).catch(fail)
+    if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
+    // The cluster has had all of its time when it is the reason to stop.
+    const timeoutMs = this.#failure === undefined ? this.#settings.closeTimeoutMs : checkIntervalMs
+    await consumer.close({ timeoutMs })
+    await running
+    this.#throwIfFailed()
+  }
+
+  #stop(): void {
+    this.#stopping.abort()
+  }
+
+  async #write(batch: Batch, context: BatchContext, stopping: AbortSignal): Promise<void> {
+    const { format, count } = this.#settings
+    this.#idleSinceMs = Number.POSITIVE_INFINITY
+    for (let next = 0; next < batch.length && !stopping.aborted && !context.signal.aborted; ) {
+      const last = Math.min(batch.length, next + count - this.#written)
+      const { chunk, end } = chunkOf(batch.messages, next, last, format)
+      if (!(await this.#output.write(chunk, context.signal))) break
+      const offset = batch.messages[end - 1]?.offset ?? -1
+      context.resolveOffset(offset)
+      this.#uncommitted.set(batch.partition, offset + 1)
+      this.#written += end - next
+      next = end
+      if (this.#written >= count) this.#stop()
+    }
+    if (this.#output.error !== undefined) this.#stop()
+    this.#idleSinceMs = nodeClock.monotonicMs()
+  }
+
+  #trackCommits(): void {
+    this.#consumer.on('commit', ({ offsets, error }) => {
+      if (error !== undefined) return
+      for (const { partition, offset } of offsets) {
+        if (offset >= (this.#uncommitted.get(partition) ?? 0)) this.#uncommitted.delete(partition)
+      }
+    })
+    this.#consumer.on('rebalance', ({ revoked, lost }) => {
+      for (const { partition } of [...revoked, ...lost]) this.#uncommitted.delete(partition)
+    })
+  }
+
+  async #watchCluster(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await nodeClock.sleep(checkIntervalMs, signal)
+      const sinceMs = this.#idleSinceMs
+      if (nodeClock.monotonicMs() - sinceMs < checkIntervalMs / 2) continue
+      await this.#settings.checkCluster().catch((error: unknown) => {
+        // Records that arrived meanwhile show that the command still makes progress.
+        if (this.#idleSinceMs === sinceMs) throw error
+      })
+    }
+  }
+
+  async #watchIdleness(signal: AbortSignal): Promise<void> {
+    const { idleMs } = this.#settings
+    if (idleMs === undefined) return
+    for (let leftMs = idleMs; leftMs > 0; ) {
+      await nodeClock.sleep(Math.min(leftMs, checkIntervalMs), signal)
+      leftMs = this.#idleSinceMs + idleMs - nodeClock.monotonicMs()
+    }
+    this.#stop()
+  }
+
+  #throwIfFailed(): void {
+    if (this.#failure !== undefined) throw this.#failure
+    const { error } = this.#output
+    // A reader that has seen enough, such as `head`, is not an error. A socket reports a reset.
+    if (error !== undefined && !['EPIPE', 'ECONNRESET'].includes(systemCode(error) ?? '')) {
+      throw new ConfigError(`cannot write to standard output: ${error.message}`)
+    }
+    const { groupId } = this.#consumer
+    if (groupId === undefined || this.#uncommitted.size === 0) return
+    throw new ConfigError(
+      `could not commit the offsets of group ${groupId}: it will receive the last records again`,
+    )
+  }
+}
+
+/** As many lines from `start` on as fit one chunk, at least one; `end` is exclusive. */
+function chunkOf(
+  messages: readonly Message[],
+  start: number,
+  last: number,
+  format: ConsumeSettings['format'],
+): { readonly chunk: Buffer; readonly end: number } {
+  const parts: Buffer[] = []
+  let bytes = 0
+  let end = start
+  for (; end < last; end++) {
+    const line = format(messages[end] as Message)
+    if (end > start && bytes + line.length >= chunkBytes) break
+    parts.push(line, lineFeed)
+    bytes += line.length + 1
+  }
+  return { chunk: Buffer.concat(parts, bytes), end }
+}

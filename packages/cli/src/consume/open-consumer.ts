@@ -1,0 +1,75 @@
+// Prepares `klamm consume`: checks the topic, positions the consumer, and tells the user what the
+// command is waiting for.
+
+import { type Admin, type Consumer, type Kafka, KafkaError } from '@klamm/client'
+import { Exit } from '../exit-codes.ts'
+import { counted, say } from '../output.ts'
+import { suggestion } from '../similar-name.ts'
+import { noticeCommittedOffsets, type Start, seeksOf } from './start-position.ts'
+
+export interface Source {
+  readonly topic: string
+  readonly partition: number | undefined
+  readonly groupId: string | undefined
+  /** Undefined when the user gave none: the end. */
+  readonly start: Start | undefined
+  readonly stopsAtEnd: boolean
+  readonly isolationLevel: 'read_uncommitted' | 'read_committed' | undefined
+}
+
+export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): Promise<Consumer> {
+  const { topic, partition, groupId, start = 'latest', isolationLevel } = source
+  const count = await partitionCountOf(admin, topic)
+  if (count === undefined) await noticeMissing(admin, source)
+  else if (partition !== undefined && partition >= count) {
+    const message = `${topic} has ${counted(count, 'partition')}, there is no partition ${partition}`
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
+  } else if (groupId !== undefined && typeof source.start === 'string') {
+    await noticeCommittedOffsets(admin, groupId, topic, source.start)
+  }
+  const numbers = partition === undefined ? [...Array(count ?? 0).keys()] : [partition]
+  const partitions = numbers.map(each => ({ topic, partition: each }))
+  const seeks = await seeksOf(admin, start, partitions)
+  const consumer = kafka.consumer({
+    ...(partition === undefined ? { topics: [topic] } : { partitions }),
+    ...(groupId === undefined && partition === undefined ? { partitions: 'all' } : { groupId }),
+    // Every record of a topic that does not exist yet is new.
+    fromBeginning: start !== 'latest' || count === undefined,
+    isolationLevel,
+  })
+  for (const seek of seeks) consumer.seek(seek)
+  const isWatched = process.stdout.isTTY || process.stderr.isTTY
+  if (isWatched && count !== undefined && !source.stopsAtEnd) noticeWaiting(consumer, source)
+  return consumer
+}
+
+/** Undefined when the topic does not exist. */
+async function partitionCountOf(admin: Admin, topic: string): Promise<number | undefined> {
+  const [outcome] = await admin.describeTopics([topic], { failures: 'return' })
+  if (outcome?.error?.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined
+  if (outcome?.error !== undefined) throw outcome.error
+  return outcome?.value.partitions.length
+}
+
+async function noticeMissing(admin: Admin, source: Source): Promise<void> {
+  const { topic, start = 'latest', stopsAtEnd } = source
+  const missing = `there is no topic ${topic}${suggestion(topic, await admin.listTopics())}`
+  const isAwaited = !stopsAtEnd && typeof start === 'string'
+  say(isAwaited ? `${missing}; waiting for it to be created (Ctrl-C stops)` : missing)
+  if (!isAwaited) throw new Exit('notFound')
+}
+
+/** A blank terminal looks like a hang. */
+function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }: Source): void {
+  const waiting =
+    start === 'latest' && groupId === undefined
+      ? `waiting for new records in ${topic} (--from start reads the earlier ones; Ctrl-C stops)`
+      : `waiting for records in ${topic} (Ctrl-C stops)`
+  // Joining a group can take a while. Otherwise, a record produced after the notice is not missed.
+  if (groupId !== undefined) say(`joining group ${groupId} and ${waiting}`)
+  else if (start !== 'latest') say(waiting)
+  else consumer.joined().then(() => say(waiting), ignore)
+}
+
+/** The run of the consumer reports the same error. */
+function ignore(): void {}

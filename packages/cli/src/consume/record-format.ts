@@ -1,0 +1,57 @@
+// One record as one line of output. Pipes and files get the bytes unchanged; a terminal gets text
+// that cannot control it.
+
+import { Buffer, isUtf8 } from 'node:buffer'
+import type { Message } from '@klamm/client'
+import { jsonText, printable } from '../output.ts'
+
+export interface FormatOptions {
+  readonly print: 'value' | 'key' | 'json'
+  /** Between key and value. */
+  readonly separator: string
+  readonly isTerminal: boolean
+}
+
+type Printed = Pick<Message, 'topic' | 'partition' | 'offset' | 'timestamp' | 'key' | 'value'> & {
+  readonly headers: Iterable<readonly [string, Buffer | null]>
+}
+
+const empty = Buffer.alloc(0)
+
+/** The function returns the line without its line end. */
+export function recordFormat(options: FormatOptions): (message: Printed) => Buffer {
+  if (options.print === 'json') return message => Buffer.from(jsonText(jsonOf(message)))
+  const separator = Buffer.from(options.separator)
+  const shown = options.isTerminal ? forTerminal : (bytes: Buffer) => bytes
+  if (options.print === 'value') return ({ value }) => shown(value ?? empty)
+  return ({ key, value }) => Buffer.concat([shown(key ?? empty), separator, shown(value ?? empty)])
+}
+
+function forTerminal(bytes: Buffer): Buffer {
+  const text = isUtf8(bytes)
+    ? bytes.toString()
+    : bytes.toString('latin1').replace(/[\x80-\xff]/g, c => `\\x${c.charCodeAt(0).toString(16)}`)
+  return Buffer.from(printable(text))
+}
+
+/** JSON strings cannot hold bytes that are not UTF-8: those are in base64, and marked. */
+function jsonOf({ topic, partition, offset, timestamp, key, value, headers }: Printed): object {
+  const [keyText, keyEncoding] = encoded(key)
+  const [valueText, valueEncoding] = encoded(value)
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: keyText,
+    keyEncoding,
+    value: valueText,
+    valueEncoding,
+    headers: [...headers].map(([name, header]) => [name, ...encoded(header)]),
+  }
+}
+
+function encoded(bytes: Buffer | null): readonly [text: string | null, encoding?: 'base64'] {
+  if (bytes === null) return [null]
+  return isUtf8(bytes) ? [bytes.toString()] : [bytes.toString('base64'), 'base64']
+}

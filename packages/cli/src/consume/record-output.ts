@@ -1,0 +1,81 @@
+// Standard output for records: one chunk at a time, and the caller learns whether the operating
+// system took all of it, so that only records that were written get committed.
+
+import type { Buffer } from 'node:buffer'
+import { fstatSync, writeSync } from 'node:fs'
+import { nodeClock } from '@klamm/base/node'
+
+/**
+ * PIPE_BUF of Linux: a pipe takes a chunk up to this size whole or not at all, so a reader never
+ * gets part of a line that short, even when the command is stopped.
+ */
+export const chunkBytes = 4096
+
+/** How long a write in progress may still take once the caller has to stop, in ms. */
+const graceMs = 1_000
+
+export class RecordOutput {
+  /** Why nothing more can be written. */
+  error: Error | undefined
+  readonly #isFile = isFile(process.stdout.fd)
+  /** A write that the reader has not made room for yet. */
+  #blocked: Promise<void> | undefined
+
+  /** Takes over the errors of standard output from main.ts. */
+  constructor() {
+    process.stdout.off('error', ignore).on('error', ignore)
+  }
+
+  /** Resolves with whether all of the chunk was written. */
+  async write(chunk: Buffer, signal: AbortSignal): Promise<boolean> {
+    // One that was given up, for a partition that was revoked.
+    if (!(await this.#unblocked(signal))) return false
+    if (this.#isFile) this.#writeFile(chunk)
+    else this.#writeStream(chunk)
+    return this.#unblocked(signal)
+  }
+
+  /** Node's stream for files ignores a short write, which is how a disk fills up. */
+  #writeFile(chunk: Buffer): void {
+    try {
+      for (let at = 0; at < chunk.length; ) at += writeSync(process.stdout.fd, chunk, at)
+    } catch (error) {
+      this.error = error as Error
+    }
+  }
+
+  #writeStream(chunk: Buffer): void {
+    const { stdout } = process
+    const { promise, resolve } = Promise.withResolvers<void>()
+    stdout.write(chunk, error => {
+      this.error ??= error ?? undefined
+      if (this.#blocked === promise) this.#blocked = undefined
+      resolve()
+    })
+    if (stdout.writableLength > 0 || stdout.errored !== null) this.#blocked = promise
+  }
+
+  async #unblocked(signal: AbortSignal): Promise<boolean> {
+    const blocked = this.#blocked
+    if (blocked !== undefined) {
+      const { promise: late, resolve } = Promise.withResolvers<void>()
+      let timer: { cancel(): void } | undefined
+      const onAbort = (): void => {
+        timer = nodeClock.setTimer(graceMs, resolve)
+      }
+      if (signal.aborted) onAbort()
+      else signal.addEventListener('abort', onAbort)
+      await Promise.race([blocked, late])
+      signal.removeEventListener('abort', onAbort)
+      timer?.cancel()
+    }
+    return this.#blocked === undefined && this.error === undefined
+  }
+}
+
+/** The callback of the write receives the same error. */
+function ignore(): void {}
+
+function isFile(fd: number | undefined): boolean {
+  return fd !== undefined && fstatSync(fd).isFile()
+}

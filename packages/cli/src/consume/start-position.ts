@@ -1,0 +1,61 @@
+// Where `klamm consume` starts to read, and the notices for when that is not where the user asked.
+
+import type { Admin, SeekTarget, TopicPartition } from '@klamm/client'
+import { InvalidArgumentError } from 'commander'
+import { namedPlace, type Place, time } from '../arguments.ts'
+import { say } from '../output.ts'
+
+/** A negative offset counts back from the end. */
+export type Start = Place | { readonly offset: number }
+
+/** The value of --offset, as Kafka's console consumer and kcat write it. */
+export function offsetStart(text: string, nowMs: number): Start {
+  if (/^-?\d{1,15}$/.test(text)) return { offset: Number(text) }
+  const start = /^s@\d+$/.test(text) ? time(text.slice(2), nowMs) : namedPlace(text)
+  if (start !== undefined) return start
+  throw new InvalidArgumentError(
+    `--offset must be a number, -N (the last N records), earliest, latest or s@MS, got '${text}'`,
+  )
+}
+
+/** None for the two ends, which are the consumer's reset policy. */
+export async function seeksOf(
+  admin: Admin,
+  start: Start,
+  partitions: readonly TopicPartition[],
+): Promise<(TopicPartition & SeekTarget)[]> {
+  if (typeof start === 'string') return []
+  if (typeof start === 'number') return partitions.map(each => ({ ...each, timestamp: start }))
+  const offsetsAt = (at: 'earliest' | 'latest') =>
+    admin.listOffsets(partitions.map(each => ({ ...each, at })))
+  const [lows, highs] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')])
+  return partitions.map(({ topic, partition }, i) => {
+    const [low, high] = [lows[i]?.offset ?? 0, highs[i]?.offset ?? 0]
+    const wanted = start.offset < 0 ? high + start.offset : start.offset
+    const offset = Math.min(Math.max(wanted, low), high)
+    if (start.offset >= 0 && offset !== wanted) {
+      say(`offset ${wanted} is out of range for ${topic}-${partition}: starting at ${offset}`)
+    }
+    return { topic, partition, offset }
+  })
+}
+
+/** Committed offsets take precedence over --from start and --from end. */
+export async function noticeCommittedOffsets(
+  admin: Admin,
+  groupId: string,
+  topic: string,
+  start: 'earliest' | 'latest',
+): Promise<void> {
+  const [found] = await admin.fetchOffsets({ groupId, topics: [topic] })
+  const partitions = found?.partitions ?? []
+  const committed = partitions.filter(({ offset }) => offset >= 0).length
+  if (committed === 0) return
+  const to = start === 'earliest' ? 'start' : 'end'
+  const where =
+    committed === partitions.length ? '' : ` for ${committed} of ${partitions.length} partitions`
+  say(
+    `--from ${to} is ignored${where}: group ${groupId} resumes at its committed offsets; ` +
+      `\`klamm group seek ${groupId} -t ${topic} --to ${to}\` resets them`,
+  )
+}

@@ -1,0 +1,58 @@
+// What is sent when, and what is reported, with a producer whose responses the test gives.
+
+import { KafkaError, type ProducerRecord } from '@klamm/client'
+import { expect, test } from 'vitest'
+import { LineSender } from './line-sender.ts'
+
+async function afterFirstLine() {
+  const sends: PromiseWithResolvers<never[]>[] = []
+  const producer = {
+    send(_record: ProducerRecord) {
+      const response = Promise.withResolvers<never[]>()
+      sends.push(response)
+      return response.promise
+    },
+  }
+  const options = { safeBytes: 2 ** 21, maxSafeBytes: 0, onFailure() {} }
+  const sender = new LineSender(producer, options)
+  const send = (line: number, bytes = 1) => sender.send(line, { topic: 't', value: '' }, bytes)
+  const first = send(1)
+  await expect.poll(() => sends.length).toBe(1)
+  sends[0]?.resolve([])
+  await first
+  return { sender, sends, send }
+}
+
+test('the summary counts later lines that were stored, and those in doubt', async () => {
+  const { sender, sends, send } = await afterFirstLine()
+  for (const line of [2, 3, 4, 5]) expect(send(line)).toBeUndefined()
+  sends[4]?.reject(new KafkaError('ERR_DELIVERY_TIMEOUT', 'late'))
+  sends[3]?.resolve([])
+  sends[2]?.reject(new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'denied'))
+  sends[1]?.resolve([])
+  await expect.poll(() => sender.pending).toBe(0)
+  expect(sender.failure).toMatchObject({ line: 3, error: { message: 'denied' } })
+  expect(sender.summary('t', 3)).toBe(
+    'stopped at line 3: 3 records were stored in t, including later lines that were already ' +
+      'sent, up to line 4, and 1 more may have been stored',
+  )
+})
+
+test('a large line is not sent when an earlier one fails', async () => {
+  const { sends, send } = await afterFirstLine()
+  void send(2)
+  const large = send(3, 2 ** 22)
+  sends[1]?.reject(new KafkaError('INVALID_RECORD', 'invalid'))
+  await large
+  expect(sends).toHaveLength(2)
+})
+
+test.each([
+  [1, 10_000],
+  [2 ** 20, 8],
+])('with records of %i bytes reading pauses when %i are pending', async (bytes, expected) => {
+  const { sender, send } = await afterFirstLine()
+  let line = 2
+  while (line < 20_000 && send(line, bytes) === undefined) line += 1
+  expect(sender.pending).toBe(expected)
+})

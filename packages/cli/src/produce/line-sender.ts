@@ -1,0 +1,123 @@
+// Sends the lines of `klamm produce` in order, and accounts for each of them.
+//
+// Records are pipelined, so the ones behind a rejected record would still be stored. A record that
+// the broker is likely to reject is therefore sent alone, after all earlier ones are acknowledged:
+// the first one, and any that may exceed the topic's size limit.
+
+import type { KafkaError, Producer, SingleRecord } from '@klamm/client'
+import { counted } from '../output.ts'
+
+export interface SenderOptions {
+  /** Records up to this size are known to fit the topic. */
+  readonly safeBytes: number
+  /** An acknowledged record raises `safeBytes` to its own size, but not beyond this. */
+  readonly maxSafeBytes: number
+  readonly onFailure: () => void
+}
+
+export interface LineFailure {
+  readonly line: number
+  readonly error: KafkaError
+}
+
+/** Reading pauses while this many records, or bytes, wait for their acknowledgement. */
+const maxPendingRecords = 10_000
+const maxPendingBytes = 8 * 1024 * 1024
+
+export class LineSender {
+  /** Of the earliest line that failed. */
+  failure: LineFailure | undefined
+  /** Acknowledged records. */
+  stored = 0
+  pending = 0
+  readonly #producer: Pick<Producer, 'send'>
+  readonly #options: SenderOptions
+  #safeBytes = -1
+  #pendingBytes = 0
+  /** Sent without a response that tells whether they were stored. */
+  #inDoubt = 0
+  #lastStoredLine = 0
+  #wake: (() => void) | undefined
+
+  constructor(producer: Pick<Producer, 'send'>, options: SenderOptions) {
+    this.#producer = producer
+    this.#options = options
+  }
+
+  /** When this returns a promise, the caller must await it before sending the next line. */
+  send(line: number, record: SingleRecord, bytes: number): Promise<void> | undefined {
+    if (bytes > this.#safeBytes) return this.#sendAlone(line, record, bytes)
+    this.#start(line, record, bytes)
+    return this.#isBelow(1) ? undefined : this.#until(() => this.#isBelow(0.5))
+  }
+
+  /** Resolves when no record is pending, or at the first failure. */
+  drained(): Promise<void> {
+    return this.#until(() => this.pending === 0)
+  }
+
+  /** What is in the topic after a failure at `line`. Call it when no record is pending. */
+  summary(topic: string, line: number): string {
+    const parts = [
+      `${counted(this.stored, 'record')} ${this.stored === 1 ? 'was' : 'were'} stored in ${topic}`,
+    ]
+    if (this.#lastStoredLine > line) {
+      parts.push(`including later lines that were already sent, up to line ${this.#lastStoredLine}`)
+    } else if (this.#inDoubt === 0) parts.push('none from that line on')
+    if (this.#inDoubt > 0) parts.push(`and ${this.#inDoubt} more may have been stored`)
+    return `stopped at line ${line}: ${parts.join(', ')}`
+  }
+
+  async #sendAlone(line: number, record: SingleRecord, bytes: number): Promise<void> {
+    const { safeBytes, maxSafeBytes } = this.#options
+    await this.drained()
+    if (this.failure !== undefined) return
+    this.#start(line, record, bytes)
+    await this.drained()
+    this.#safeBytes = Math.max(this.#safeBytes, safeBytes, Math.min(bytes, maxSafeBytes))
+  }
+
+  #start(line: number, record: SingleRecord, bytes: number): void {
+    this.pending += 1
+    this.#pendingBytes += bytes
+    this.#producer.send({ topic: record.topic, messages: [record] }).then(
+      () => {
+        this.stored += 1
+        this.#lastStoredLine = Math.max(this.#lastStoredLine, line)
+        this.#settled(bytes)
+      },
+      (error: KafkaError) => {
+        if (mayBeStored(error)) this.#inDoubt += 1
+        if (this.failure === undefined) this.#options.onFailure()
+        if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
+        this.#settled(bytes)
+      },
+    )
+  }
+
+  #settled(bytes: number): void {
+    this.pending -= 1
+    this.#pendingBytes -= bytes
+    this.#wake?.()
+  }
+
+  #isBelow(share: number): boolean {
+    return this.pending < share * maxPendingRecords && this.#pendingBytes < share * maxPendingBytes
+  }
+
+  #until(isReady: () => boolean): Promise<void> {
+    return new Promise(resolve => {
+      this.#wake = () => {
+        if (this.failure === undefined && !isReady()) return
+        this.#wake = undefined
+        resolve()
+      }
+      this.#wake()
+    })
+  }
+}
+
+/** An error from a broker is definite, unless an earlier attempt got no response. */
+function mayBeStored({ errno, message }: KafkaError): boolean {
+  return errno === undefined || message.includes('unknown whether')
+}

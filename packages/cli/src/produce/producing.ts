@@ -1,0 +1,178 @@
+// One run of `klamm produce`: turns the lines of standard input into records, stops at the first
+// line that fails, and reports what was stored.
+
+import { Buffer } from 'node:buffer'
+import { fstatSync } from 'node:fs'
+import { addAbortSignal } from 'node:stream'
+import { ConfigError } from '@klamm/base/env'
+import { LineTooLongError, linesOf, nodeClock } from '@klamm/base/node'
+import type { Admin, Kafka, Producer, SendSettings } from '@klamm/client'
+import { Exit, exitOf } from '../exit-codes.ts'
+import { counted, say } from '../output.ts'
+import { LineSender } from './line-sender.ts'
+import {
+  autoCreate,
+  maxMessageBytesOf,
+  type SizeLimits,
+  sizeLimits,
+  topicExists,
+} from './target-topic.ts'
+
+export interface ProduceSettings {
+  readonly topic: string
+  readonly key: string | undefined
+  readonly separator: string | undefined
+  /** A line without the separator is a record with `key`, instead of an error. */
+  readonly isSeparatorOptional: boolean
+  readonly isBinary: boolean
+  readonly partition: number | undefined
+  readonly headers: Readonly<Record<string, string>> | undefined
+  readonly compression: NonNullable<SendSettings['compression']>
+  readonly acks: 'all' | 1
+  readonly deliveryTimeoutMs: number | undefined
+}
+
+/** After this long without an acknowledgement the user gets a notice, in ms. */
+const stallMs = 5_000
+
+export class Producing {
+  readonly #kafka: Kafka
+  readonly #admin: Admin
+  readonly #settings: ProduceSettings
+  readonly #key: Buffer | null
+  readonly #separator: Buffer | undefined
+  readonly #headerBytes: number
+  readonly #failed = new AbortController()
+  #limits: SizeLimits
+  #exists = false
+  /** Both are created for the first record: empty input creates no topic. */
+  #producer: Producer | undefined
+  #sender: LineSender | undefined
+  #line = 0
+  #skipped = 0
+
+  constructor(kafka: Kafka, admin: Admin, settings: ProduceSettings) {
+    const { key, separator, headers = {} } = settings
+    this.#kafka = kafka
+    this.#admin = admin
+    this.#settings = settings
+    this.#key = key === undefined ? null : Buffer.from(key)
+    this.#separator = separator === undefined ? undefined : Buffer.from(separator)
+    this.#headerBytes = Buffer.byteLength(JSON.stringify(headers))
+    this.#limits = sizeLimits(undefined, false)
+  }
+
+  async run(): Promise<void> {
+    const { topic } = this.#settings
+    // Node presents a directory as empty input.
+    if (fstatSync(0).isDirectory()) throw new ConfigError('standard input is a directory')
+    this.#exists = await topicExists(this.#kafka, topic)
+    if (this.#exists) await this.#learnLimits()
+    if (process.stdin.isTTY) say(`each line you type is a record for ${topic}; Ctrl-D ends`)
+    using _watch = noticeStalls(() => this.#sender)
+    let problem: string | undefined
+    try {
+      problem = await this.#read()
+      await this.#sender?.drained()
+    } finally {
+      // Settles every record that is still pending. After a timeout more waiting is pointless.
+      const isTimedOut = this.#sender?.failure?.error.code === 'ERR_DELIVERY_TIMEOUT'
+      await this.#producer?.close({
+        timeoutMs: isTimedOut ? 0 : this.#settings.deliveryTimeoutMs,
+      })
+    }
+    this.#report(problem)
+  }
+
+  /** Resolves with what is wrong with the current line, if that ended the input. */
+  async #read(): Promise<string | undefined> {
+    const { isBinary, isSeparatorOptional, separator } = this.#settings
+    const { signal } = this.#failed
+    const maxBytes = (): number => this.#limits.maxLineBytes + (this.#separator?.length ?? 0)
+    const input = addAbortSignal(signal, process.stdin)
+    try {
+      for await (const lines of linesOf(input, { name: 'standard input', maxBytes, isBinary })) {
+        for (const line of lines) {
+          if (signal.aborted) return undefined
+          this.#line += 1
+          const at = this.#separator === undefined ? -1 : line.indexOf(this.#separator)
+          if (at >= 0 || separator === undefined || isSeparatorOptional) {
+            const waiting = this.#send(this.#sender ?? (await this.#open()), line, at)
+            if (waiting !== undefined) await waiting
+          } else if (line.length === 0) this.#skipped += 1
+          else return `no key separator ${JSON.stringify(separator)}; ${separatorAdvice}`
+        }
+      }
+    } catch (error) {
+      if (signal.aborted) return undefined
+      if (error instanceof ConfigError) {
+        throw new ConfigError(`${error.message} (or use --binary if it is not text)`)
+      }
+      if (!(error instanceof LineTooLongError)) throw error
+      this.#line += 1
+      return `longer than ${this.#limits.maxLineBytes} bytes, ${this.#limits.reason}`
+    }
+    return undefined
+  }
+
+  #send(sender: LineSender, line: Buffer, at: number): Promise<void> | undefined {
+    const { topic, partition, headers } = this.#settings
+    const key = at < 0 ? this.#key : line.subarray(0, at)
+    const value = at < 0 ? line : line.subarray(at + (this.#separator?.length ?? 0))
+    const bytes = (key?.length ?? 0) + value.length + this.#headerBytes
+    return sender.send(this.#line, { topic, key, value, partition, headers }, bytes)
+  }
+
+  async #open(): Promise<LineSender> {
+    const { topic, acks, compression, deliveryTimeoutMs } = this.#settings
+    if (!this.#exists) {
+      await autoCreate(this.#kafka, this.#admin, topic)
+      await this.#learnLimits()
+    }
+    const { batchBytes, safeBytes, maxSafeBytes } = this.#limits
+    this.#producer = this.#kafka.producer({ acks, compression, batchBytes, deliveryTimeoutMs })
+    this.#sender = new LineSender(this.#producer, {
+      safeBytes,
+      maxSafeBytes,
+      onFailure: () => this.#failed.abort(),
+    })
+    return this.#sender
+  }
+
+  async #learnLimits(): Promise<void> {
+    const { topic, compression } = this.#settings
+    this.#limits = sizeLimits(await maxMessageBytesOf(this.#admin, topic), compression !== 'none')
+  }
+
+  #report(problem: string | undefined): void {
+    const { topic } = this.#settings
+    const { failure, stored = 0 } = this.#sender ?? {}
+    if (failure === undefined && problem === undefined) {
+      const skipped = this.#skipped === 0 ? '' : `, skipped ${counted(this.#skipped, 'empty line')}`
+      say(`stored ${counted(stored, 'record')} in ${topic}${skipped}`)
+      return
+    }
+    const line = failure?.line ?? this.#line
+    const summary = this.#sender?.summary(topic, line)
+    say(`klamm: line ${line}: ${failure?.error.message ?? problem}`)
+    say(`klamm: ${summary ?? `stopped at line ${line}: 0 records were stored in ${topic}`}`)
+    throw new Exit(failure === undefined ? 'failed' : exitOf(failure.error.code))
+  }
+}
+
+const separatorAdvice = 'fix the line, or give a key for such lines with -k'
+
+function noticeStalls(sender: () => LineSender | undefined): Disposable {
+  let before: number | undefined
+  const check = (): void => {
+    const { pending = 0, stored = 0 } = sender() ?? {}
+    if (pending > 0 && stored === before) {
+      say('records are not being acknowledged, still retrying; `klamm cluster health` may show why')
+      return
+    }
+    before = pending > 0 ? stored : undefined
+    timer = nodeClock.setTimer(stallMs, check)
+  }
+  let timer = nodeClock.setTimer(stallMs, check)
+  return { [Symbol.dispose]: () => timer.cancel() }
+}

@@ -1,0 +1,66 @@
+// The topic that `klamm produce` writes to: has it created when it is missing, and finds out how
+// large its records may be.
+
+import { type Admin, type Kafka, KafkaError } from '@klamm/client'
+import { say } from '../output.ts'
+import { suggestion } from '../similar-name.ts'
+
+/** Kafka's default max.message.bytes, rounded down. */
+const usualLimitBytes = 1024 * 1024
+
+/** Just under the 100 MiB that brokers accept in one request. */
+const maxRequestLineBytes = 99 * 1024 * 1024
+
+export interface SizeLimits {
+  /** A longer line is rejected without being read to its end. */
+  readonly maxLineBytes: number
+  /** Where that limit comes from, for the message. */
+  readonly reason: string
+  readonly batchBytes: number
+  /** See `SenderOptions`. */
+  readonly safeBytes: number
+  readonly maxSafeBytes: number
+}
+
+/** `limitBytes` is the topic's max.message.bytes, which applies to a batch after compression. */
+export function sizeLimits(limitBytes: number | undefined, isCompressed: boolean): SizeLimits {
+  // Leaves a margin for the batch header, and for codecs that expand incompressible data.
+  const fittingBytes = Math.max(1, Math.floor(0.8 * (limitBytes ?? usualLimitBytes)) - 128)
+  const isBinding = limitBytes !== undefined && !isCompressed && limitBytes < maxRequestLineBytes
+  return {
+    maxLineBytes: isBinding ? limitBytes : maxRequestLineBytes,
+    reason: isBinding ? "the topic's max.message.bytes" : 'the most that fits one request',
+    batchBytes: Math.min(fittingBytes, usualLimitBytes),
+    safeBytes: limitBytes === undefined ? 0 : fittingBytes,
+    maxSafeBytes: isCompressed ? fittingBytes : Number.POSITIVE_INFINITY,
+  }
+}
+
+/** Undefined when the broker does not disclose it: a producer needs no DescribeConfigs ACL. */
+export async function maxMessageBytesOf(admin: Admin, topic: string): Promise<number | undefined> {
+  const resources = [{ type: 'topic', name: topic } as const]
+  const [outcome] = await admin.describeConfigs({ resources }, { failures: 'return' })
+  if (outcome?.error?.retriable === true && outcome.error.errno === undefined) throw outcome.error
+  const value = Number(outcome?.value?.configs.get('max.message.bytes')?.value)
+  return value > 0 ? value : undefined
+}
+
+/** The admin client would wait two seconds for a missing topic to appear. */
+export async function topicExists(kafka: Kafka, topic: string): Promise<boolean> {
+  await using core = kafka.core()
+  return (await core.metadata.topics([topic])).length > 0
+}
+
+/** Relies on the brokers' auto.create.topics.enable, as any producer does. */
+export async function autoCreate(kafka: Kafka, admin: Admin, topic: string): Promise<void> {
+  const hint = suggestion(topic, await admin.listTopics())
+  await using core = kafka.core()
+  try {
+    await core.metadata.topic(topic, { allowAutoTopicCreation: true })
+  } catch (error) {
+    if (!KafkaError.is(error) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
+    const problem = `topic ${topic} does not exist${hint} and the brokers did not create it`
+    throw new KafkaError(error.code, `${problem}; use \`klamm topic create\``, { cause: error })
+  }
+  say(`created topic ${topic}, which did not exist${hint}`)
+}
