@@ -98,8 +98,8 @@ const nodeImporters: readonly Permission[] = [
     why: 'hashing is deterministic; what is not comes with the options of a broker',
   },
   {
-    files: ['packages/cluster/src/{listeners,certificates,bearer-tokens}.ts'],
-    why: 'what an address is, and the files of certificates',
+    files: ['packages/cluster/src/{listeners,jwks,tls/*}.ts'],
+    why: 'addresses, file URLs, and parsing keys and certificates',
   },
   { files: ['packages/client/src/diagnostics.ts'], why: 'channels for whoever observes' },
   { files: ['packages/broker/src/compaction/key-offsets.ts'], why: 'hashing is deterministic' },

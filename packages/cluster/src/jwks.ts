@@ -1,0 +1,197 @@
+// The signing keys of an OAuth issuer (a JSON Web Key Set), from a file or an HTTPS endpoint. Keys
+// that the issuer adds or removes take effect without a restart.
+
+import { fileURLToPath } from 'node:url'
+import { ConfigError, type Logger } from '@klamm/base/env'
+import { decodeText, nodeClock, readTextFile } from '@klamm/base/node'
+import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose'
+
+export interface Jwks {
+  /** Calls `verify` with the current keys, and again if newer keys might fit the token. */
+  use<T>(nowMs: number, verify: (keys: JWTVerifyGetKey) => Promise<T>): Promise<T>
+}
+
+export interface RemoteJwksOptions {
+  /** Keys older than this are fetched again before they are used. */
+  readonly refreshMs: number
+  /** The first pause after a fetch that failed or lacked a token's key. It doubles each time. */
+  readonly backoffMs: number
+  readonly maxBackoffMs: number
+}
+
+const fetchTimeoutMs = 5_000
+/** Far more than any issuer publishes. */
+const maxJwksBytes = 1024 * 1024
+/** Protects the issuer when a backoff is configured as 0. */
+const minBackoffMs = 100
+
+/** Reads the file for each token, which costs less than the signature check. Throws ConfigError. */
+export function fileJwks(url: URL, log: Logger): Jwks {
+  const path = fileURLToPath(url)
+  let text = readTextFile(path, { maxBytes: maxJwksBytes })
+  let keys = parseJwks(text, path)
+  let reported: string | undefined
+  const reload = (): void => {
+    try {
+      const current = readTextFile(path, { maxBytes: maxJwksBytes })
+      if (current !== text) {
+        keys = parseJwks(current, path)
+        text = current
+        log.info('reloaded the JWKS file', { path })
+      }
+      reported = undefined
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      const reason = error.message
+      if (reason !== reported) {
+        log.warn('reloading the JWKS file failed; the previous keys stay in use', { reason })
+      }
+      reported = reason
+    }
+  }
+  return {
+    use(_nowMs, verify) {
+      reload()
+      return verify(keys)
+    },
+  }
+}
+
+/** While the issuer is unreachable, the keys fetched last stay valid, as in Kafka. */
+export class RemoteJwks implements Jwks {
+  readonly #url: URL
+  readonly #refreshMs: number
+  readonly #log: Logger
+  readonly #failures: Backoff
+  /** Any client can send unknown key ids, so the fetches that they cause back off too. */
+  readonly #unknownKeys: Backoff
+  #keys: JWTVerifyGetKey | undefined
+  #fetchedMs = Number.NEGATIVE_INFINITY
+  #isFailing = false
+  #fetching: Promise<void> | undefined
+
+  constructor(url: URL, options: RemoteJwksOptions, log: Logger) {
+    this.#url = url
+    this.#refreshMs = options.refreshMs
+    this.#log = log
+    this.#failures = new Backoff(options)
+    this.#unknownKeys = new Backoff(options)
+  }
+
+  async use<T>(nowMs: number, verify: (keys: JWTVerifyGetKey) => Promise<T>): Promise<T> {
+    const before = this.#keys
+    // The wall clock may also be set back.
+    if (Math.abs(nowMs - this.#fetchedMs) >= this.#refreshMs) {
+      const fetching = this.#fetch(nowMs)
+      // Logins do not wait for an issuer that is known to be down.
+      if (!this.#isFailing || before === undefined) await fetching
+    }
+    const keys = this.#keys
+    if (keys === undefined) throw new errors.JWKSInvalid('the JWKS endpoint has not been reached')
+    try {
+      return await verify(keys)
+    } catch (error) {
+      if (!needsOtherKey(error) || keys !== before) throw error
+      await (this.#fetching ?? (this.#unknownKeys.take(nowMs) && this.#fetch(nowMs)))
+      if (this.#keys === undefined || this.#keys === keys) throw error
+      const verified = await verify(this.#keys)
+      this.#unknownKeys.reset()
+      return verified
+    }
+  }
+
+  /** One request at a time, and none during the pause after a failure. Never rejects. */
+  async #fetch(nowMs: number): Promise<void> {
+    if (this.#fetching === undefined && this.#failures.take(nowMs)) {
+      this.#fetching = this.#download(nowMs).finally(() => {
+        this.#fetching = undefined
+      })
+    }
+    await this.#fetching
+  }
+
+  async #download(nowMs: number): Promise<void> {
+    // Without credentials or a query, which may be secret.
+    const name = `${this.#url.origin}${this.#url.pathname}`
+    try {
+      this.#keys = parseJwks(decodeText(await download(this.#url), { name }), name)
+      this.#fetchedMs = nowMs
+      this.#isFailing = false
+      this.#failures.reset()
+    } catch (error) {
+      this.#isFailing = true
+      this.#log.warn('fetching the JWKS failed; any previous keys stay in use', {
+        url: name,
+        error,
+      })
+    }
+  }
+}
+
+/** Permits attempts with pauses that double, and starts over after a quiet period. */
+class Backoff {
+  readonly #firstMs: number
+  readonly #maxMs: number
+  #pauseMs = 0
+  #lastMs = 0
+
+  constructor({ backoffMs, maxBackoffMs }: RemoteJwksOptions) {
+    this.#firstMs = Math.max(backoffMs, minBackoffMs)
+    this.#maxMs = Math.max(maxBackoffMs, this.#firstMs)
+  }
+
+  /** Whether an attempt is permitted; if so, it is counted. */
+  take(nowMs: number): boolean {
+    const elapsedMs = Math.abs(nowMs - this.#lastMs)
+    if (elapsedMs < this.#pauseMs) return false
+    if (elapsedMs > 6 * this.#maxMs) this.reset()
+    this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, this.#firstMs), this.#maxMs)
+    this.#lastMs = nowMs
+    return true
+  }
+
+  reset(): void {
+    this.#pauseMs = 0
+  }
+}
+
+/** An issuer that uses no key ids, or reuses one, shows a new key as a bad signature. */
+function needsOtherKey(error: unknown): boolean {
+  return (
+    error instanceof errors.JWKSNoMatchingKey ||
+    error instanceof errors.JWSSignatureVerificationFailed
+  )
+}
+
+function parseJwks(text: string, name: string): JWTVerifyGetKey {
+  try {
+    return createLocalJWKSet(JSON.parse(text))
+  } catch {
+    // The parser's message quotes the text, which may be a private key given by mistake.
+    throw new ConfigError(`${name} is not a JSON Web Key Set: expected {"keys": [...]}`)
+  }
+}
+
+/** Follows no redirects: they could lead away from HTTPS. */
+async function download(url: URL): Promise<Uint8Array> {
+  const abort = new AbortController()
+  const timer = nodeClock.setTimer(fetchTimeoutMs, () => {
+    abort.abort(new Error(`no response within ${fetchTimeoutMs} ms`))
+  })
+  try {
+    const headers = { accept: 'application/json, application/jwk-set+json' }
+    const { status, body } = await fetch(url, { headers, redirect: 'manual', signal: abort.signal })
+    if (status !== 200) throw new Error(`the response has HTTP status ${status}`)
+    const chunks: Uint8Array[] = []
+    let bytes = 0
+    for await (const chunk of body ?? []) {
+      bytes += chunk.byteLength
+      if (bytes > maxJwksBytes) throw new Error(`the response exceeds ${maxJwksBytes} bytes`)
+      chunks.push(chunk)
+    }
+    return Buffer.concat(chunks)
+  } finally {
+    timer.cancel()
+    abort.abort()
+  }
+}
