@@ -1,6 +1,7 @@
 // A client that sends just what a test says, in the version it says: for what no library sends.
 
 import { connect, type Socket } from 'node:net'
+import { type ConnectionOptions, connect as tlsConnect } from 'node:tls'
 import {
   type ApiSchema,
   decodeResponse,
@@ -18,9 +19,9 @@ export class RawClient implements Disposable {
   readonly #waiting: Waiting[] = []
   #isClosed = false
 
-  constructor(server: string) {
+  constructor(server: string, tls?: ConnectionOptions) {
     const [host, port] = server.split(':')
-    this.#socket = connect(Number(port), host)
+    this.#socket = tls ? tlsConnect(Number(port), host, tls) : connect(Number(port), host)
     this.#socket.on('data', chunk => {
       this.#frames.push(chunk)
       for (let frame = this.#frames.next(); frame; frame = this.#frames.next()) {

@@ -3,11 +3,12 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync, readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { storePath } from '../../packages/cluster/src/tls/testing/stores.ts'
 import { installRelease } from '../../scripts/release.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
@@ -55,6 +56,34 @@ test.each(['worker', 'process', 'inline'])('a cluster in mode %s', async mode =>
     await producer
     const consume = ['consume', mode, '--from', 'start', '--exit']
     expect(await klamm(...brokers, ...consume)).toBe('first\nsecond\n')
+  } finally {
+    expect(await end(cluster)).toBe(0)
+  }
+})
+
+test('the bundle reads JKS and PKCS12 stores, in the broker and in the client', async () => {
+  const port = await freePorts(4)
+  const configs = [
+    `listeners=SSL://127.0.0.1:${port}`,
+    `ssl.keystore.location=${storePath('server.jks')}`,
+    'ssl.keystore.password=store-secret',
+    'ssl.key.password=key-secret',
+  ]
+  const place = ['--data', join(directory, 'tls'), '--metrics-port', `${port + 3}`]
+  const args = ['up', ...place, ...configs.flatMap(each => ['-c', each])]
+  const cluster = spawn(process.execPath, [command, ...args], { stdio: 'ignore' })
+  try {
+    const properties = join(directory, 'client.properties')
+    const trust = `ssl.truststore.location=${storePath('server-legacy.p12')}`
+    await writeFile(
+      properties,
+      `security.protocol=SSL\n${trust}\nssl.truststore.password=store-secret`,
+    )
+    const list = ['--brokers', `127.0.0.1:${port}`, '--command-config', properties, 'topic', 'ls']
+    await eventually(async () => {
+      if (cluster.exitCode !== null) throw new Error(`ended with ${cluster.exitCode}`)
+      return await klamm(...list).catch(() => undefined)
+    }, 'a list of topics')
   } finally {
     expect(await end(cluster)).toBe(0)
   }

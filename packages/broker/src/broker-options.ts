@@ -11,6 +11,7 @@ import { peerListener, type UserCredential } from './metadata/index.ts'
 import type { Intercept } from './network/interception.ts'
 import type { RecordWorker } from './records/record-worker.ts'
 import type { CheckToken } from './security/exchanges.ts'
+import type { UserNames } from './security/principal.ts'
 
 /** One place where clients connect. */
 export interface ListenerOptions {
@@ -22,10 +23,8 @@ export interface ListenerOptions {
   readonly advertised: { readonly host: string; readonly port?: number | undefined }
   /** Has to speak TLS where the protocol does; that of the Env when left out. */
   readonly network?: Network
-  /**
-   * Whose certificate has this name; undefined: nobody's. The name itself when left out.
-   */
-  readonly userOf?: (certificateName: string) => string | undefined
+  /** Maps the subject of a certificate to a user; undefined rejects it. By default the subject. */
+  readonly userOf?: (subject: UserNames) => UserNames | undefined
   /** Left out, nobody logs in with a token. */
   readonly checkToken?: CheckToken | undefined
 }

@@ -383,7 +383,7 @@ export class BrokerParts implements AsyncDisposable {
       isController: () => this.quorum.controller.isActive,
       clock: this.#env.clock,
       log: this.#env.log,
-      accountOf: (user, clientId) => this.listeners.quotas.accountOf(user, clientId),
+      accountOf: ({ name, alias }, id) => this.listeners.quotas.accountOf(name, id, alias),
       accessOf: sender => this.#accessControl.of(sender),
       onChange: ({ name: api }, context, items) => {
         const about = { time: this.#env.clock.wallMs(), broker: this.#options.brokerId, api, items }

@@ -1,93 +1,103 @@
-// How a command logs in: the file that Kafka's own tools take by --command-config, so that there is
-// one for all of them. The keys of librdkafka are understood as well.
+// The TLS and SASL options of a command, from the file that Kafka's own tools take with
+// --command-config. The keys of librdkafka are understood as well.
 
-import { readFileSync } from 'node:fs'
 import { ConfigError } from '@klamm/base/env'
+import { readTextFile, type TlsConnectOptions } from '@klamm/base/node'
 import type { KafkaOptions } from '@klamm/client'
-import { parse } from 'dot-properties'
+import { identityOptions, negotiationOptions, trustOptions } from '@klamm/cluster/tls'
+import { type Properties, readClientProperties } from './client-properties.ts'
+import { jaasOptions } from './jaas-config.ts'
 
 type Login = Pick<KafkaOptions, 'ssl' | 'sasl'>
-type Settings = ReadonlyMap<string, string>
 
-/** Throws ConfigError that names the key, never its value. */
+const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
+const mechanisms = 'PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER'
+
+/** The keys that can supply each of Kafka's configs, in order of precedence. */
+const sources: Readonly<Record<string, readonly string[]>> = {
+  'ssl.truststore.certificates': ['ssl.truststore.certificates', 'ssl.ca.pem'],
+  'ssl.truststore.location': ['ssl.truststore.location', 'ssl.ca.location'],
+  'ssl.keystore.key': ['ssl.keystore.key', 'ssl.key.pem', 'ssl.key.location'],
+  'ssl.keystore.certificate.chain': [
+    'ssl.keystore.certificate.chain',
+    'ssl.certificate.pem',
+    'ssl.certificate.location',
+  ],
+}
+
+/** Throws ConfigError that names the key, never a secret. */
 export function readCommandConfig(path: string): Login {
-  const settings = new Map(
-    Object.entries(parse(textOf(path))).map(([key, value]) => [key, `${value}`]),
-  )
-  const protocol = settings.get('security.protocol') ?? 'PLAINTEXT'
-  if (!/^(?:PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$/i.test(protocol)) {
-    throw new ConfigError(`${path}: security.protocol: there is no such protocol`)
-  }
-  return {
-    ...(/SSL$/i.test(protocol) ? { ssl: sslOf(settings) } : {}),
-    ...(/^SASL/i.test(protocol) ? { sasl: saslOf(settings, path) } : {}),
-  }
-}
-
-/** Throws ConfigError when the file cannot be read. */
-function textOf(path: string): string {
+  const properties = readClientProperties(path)
   try {
-    return readFileSync(path, 'utf8')
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new ConfigError(reason, { cause: error })
-  }
-}
-
-function sslOf(settings: Settings): NonNullable<KafkaOptions['ssl']> {
-  const file = (...keys: readonly string[]): string | undefined => {
-    const path = keys.map(key => settings.get(key)).find(value => value !== undefined)
-    return path === undefined ? undefined : textOf(path)
-  }
-  const ca =
-    settings.get('ssl.truststore.certificates') ??
-    file('ssl.truststore.location', 'ssl.ca.location')
-  const cert =
-    settings.get('ssl.keystore.certificate.chain') ??
-    file('ssl.keystore.location', 'ssl.certificate.location')
-  const key = settings.get('ssl.keystore.key') ?? file('ssl.keystore.location', 'ssl.key.location')
-  const passphrase = settings.get('ssl.key.password')
-  // Kafka's empty value means that any name will do.
-  const isAnyName = settings.get('ssl.endpoint.identification.algorithm') === ''
-  return {
-    ...(ca && { ca }),
-    ...(cert && { cert }),
-    ...(key && { key }),
-    ...(passphrase && { passphrase }),
-    ...(isAnyName && { checkServerIdentity: () => undefined }),
-  }
-}
-
-function saslOf(settings: Settings, path: string): NonNullable<KafkaOptions['sasl']> {
-  const mechanism = settings.get('sasl.mechanism') ?? settings.get('sasl.mechanisms') ?? ''
-  const jaas = settings.get('sasl.jaas.config') ?? ''
-  const wanted = (key: string): string => {
-    const value = settings.get(`sasl.${key}`) ?? jaasValue(jaas, key)
-    if (value !== undefined) return value
-    throw new ConfigError(`${path}: sasl.${key} is missing`)
-  }
-  switch (mechanism.toUpperCase()) {
-    case 'PLAIN':
-    case 'SCRAM-SHA-256':
-    case 'SCRAM-SHA-512':
-      return {
-        mechanism: mechanism.toLowerCase() as 'plain' | 'scram-sha-256' | 'scram-sha-512',
-        username: wanted('username'),
-        password: wanted('password'),
-      }
-    case 'OAUTHBEARER': {
-      const value = wanted('token')
-      return { mechanism: 'oauthbearer', oauthBearerProvider: () => ({ value }) }
+    const given = properties.get('security.protocol') ?? 'PLAINTEXT'
+    const protocol = given.toUpperCase()
+    if (!protocols.includes(protocol)) {
+      const expected = `one of ${protocols.join(', ')}`
+      throw new ConfigError(`security.protocol must be ${expected}, got ${shown(given)}`)
     }
-    default:
-      throw new ConfigError(
-        `${path}: sasl.mechanism is PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER`,
-      )
+    return {
+      ...(protocol.endsWith('SSL') ? { ssl: sslOf(properties) } : {}),
+      ...(protocol.startsWith('SASL') ? { sasl: saslOf(properties) } : {}),
+    }
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ConfigError(`${path}: ${error.message}`, { cause: error })
   }
 }
 
-/** Of `… required username="alice" password="…";`. */
-function jaasValue(jaas: string, key: string): string | undefined {
-  const match = new RegExp(`\\b${key}="((?:\\\\.|[^"\\\\])*)"`).exec(jaas)
-  return match?.[1]?.replace(/\\(.)/g, '$1')
+/** The first word only: a stray backslash may have joined the next line, with its password. */
+function shown(value: string): string {
+  const [word = ''] = /^[\w-]{0,40}/.exec(value) ?? []
+  return word === value ? `'${word}'` : `'${word}' followed by other text`
+}
+
+function sslOf(properties: Properties): TlsConnectOptions {
+  const nameOf = (name: string): string => sources[name]?.find(key => properties.get(key)) ?? name
+  const value = (name: string): string | undefined => {
+    const key = nameOf(name)
+    const given = properties.get(key) || undefined
+    // With `probe`, librdkafka looks for the CAs of the system.
+    if (given === undefined || (key === 'ssl.ca.location' && given === 'probe')) return undefined
+    return key.endsWith('.location') && !name.endsWith('.location')
+      ? readTextFile(given, { fallback: 'latin1' })
+      : given
+  }
+  const config = Object.assign(value, { nameOf, prefersText: true })
+  // Kafka turns the check off with an empty value, librdkafka with `none`.
+  const identification = properties.get('ssl.endpoint.identification.algorithm') ?? 'https'
+  const isAnyHost = ['', 'none'].includes(identification.toLowerCase())
+  return {
+    ...trustOptions(config),
+    ...identityOptions(config),
+    ...negotiationOptions(config, () => {}),
+    ...(isAnyHost && { checkServerIdentity: () => undefined }),
+  }
+}
+
+function saslOf(properties: Properties): NonNullable<KafkaOptions['sasl']> {
+  const mechanism = properties.get('sasl.mechanism') ?? properties.get('sasl.mechanisms')
+  const required = (option: string): string => {
+    const value =
+      properties.get(`sasl.${option}`) ??
+      jaasOptions(properties.get('sasl.jaas.config') ?? '').get(option)
+    if (value !== undefined) return value
+    throw new ConfigError(`${mechanism} needs sasl.${option}, or ${option} in sasl.jaas.config`)
+  }
+  const name = mechanism?.toLowerCase()
+  switch (name) {
+    case 'plain':
+    case 'scram-sha-256':
+    case 'scram-sha-512':
+      return { mechanism: name, username: required('username'), password: required('password') }
+    case 'oauthbearer': {
+      const value = required('token')
+      return { mechanism: name, oauthBearerProvider: () => ({ value }) }
+    }
+    case undefined:
+      throw new ConfigError(
+        `sasl.mechanism must be set to ${mechanisms}; Kafka's default, GSSAPI, is not supported`,
+      )
+    default:
+      throw new ConfigError(`sasl.mechanism must be ${mechanisms}, got ${shown(mechanism ?? '')}`)
+  }
 }

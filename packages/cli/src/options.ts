@@ -5,7 +5,6 @@ import { ConfigError } from '@klamm/base/env'
 import type { Admin, Kafka } from '@klamm/client'
 import { type Command, Option } from 'commander'
 import { positive } from './arguments.ts'
-import { readCommandConfig } from './command-config.ts'
 
 export interface GlobalOptions {
   readonly brokers: string
@@ -66,7 +65,10 @@ async function kafkaOf({
 }: Pick<GlobalOptions, 'brokers' | 'commandConfig' | 'timeout'>): Promise<Kafka> {
   const { Kafka } = await import('@klamm/client')
   collectByAllMemory()
-  const login = commandConfig === undefined ? {} : readCommandConfig(commandConfig)
+  const login =
+    commandConfig === undefined
+      ? {}
+      : (await import('./command-config.ts')).readCommandConfig(commandConfig)
   return new Kafka({
     ...login,
     brokers,

@@ -1,29 +1,48 @@
-// What a listener shows and demands over TLS, of Kafka's ssl configs. Files are read again when
-// they change, so that a certificate is renewed without a restart.
+// The TLS options of a listener, from Kafka's ssl configs. Key and trust stores are reloaded when
+// their files change, so that a certificate is renewed without a restart.
 
-import { readFileSync } from 'node:fs'
 import { ConfigError, type Logger, type Timer } from '@klamm/base/env'
-import { nodeClock, nodeModule, type TlsListenOptions, type TlsSource } from '@klamm/base/node'
+import {
+  nodeClock,
+  nodeModule,
+  readUserFile,
+  type TlsListenOptions,
+  type TlsSource,
+} from '@klamm/base/node'
 import { listenerValue } from '@klamm/broker/config'
+import {
+  identityOptions,
+  maxStoreBytes,
+  negotiationOptions,
+  type SslConfig,
+  trustOptions,
+} from './tls/index.ts'
 
-type SslConfig = (name: `ssl.${string}`) => string | undefined
-
-/**
- * Files are looked at every `lookMs`. What they say is compared, not their times: a change in the
- * moment between the first reading and the first look is one as well. Throws ConfigError when it
- * cannot be like that.
- */
+/** Throws ConfigError. The files are checked for changes every `checkMs`. */
 export function certificatesOf(
   config: ReadonlyMap<string, string>,
   listener: string,
   log: Logger,
-  lookMs = 5_000,
+  checkMs?: number,
 ): TlsSource {
-  const value: SslConfig = name => listenerValue(config, listener, name) || undefined
-  const files = [value('ssl.keystore.location'), value('ssl.truststore.location')]
-  const read = (): TlsListenOptions => {
+  const ssl: SslConfig = name => listenerValue(config, listener, name) || undefined
+  return tlsSourceOf(ssl, listener, log, checkMs)
+}
+
+/**
+ * Contents are compared, not modification times, so a change between the first read and the first
+ * check is noticed too. Throws ConfigError.
+ */
+export function tlsSourceOf(
+  ssl: SslConfig,
+  listener: string,
+  log: Logger,
+  checkMs = 5_000,
+): TlsSource {
+  const files = [ssl('ssl.keystore.location'), ssl('ssl.truststore.location')]
+  const load = (): TlsListenOptions => {
     try {
-      const options = optionsOf(value)
+      const options = optionsOf(ssl, message => log.warn(message, { listener }))
       nodeModule('tls').createSecureContext(options)
       return options
     } catch (error) {
@@ -31,27 +50,31 @@ export function certificatesOf(
       throw new ConfigError(`TLS of listener ${listener}: ${reason}`, { cause: error })
     }
   }
-  const first = textOf(files)
+  let seen = contentsOf(files)
+  let options = load()
+  const reloadIfChanged = (onChange: (options: TlsListenOptions) => void): void => {
+    const contents = contentsOf(files)
+    if (contents === seen) return
+    seen = contents
+    try {
+      options = load()
+      onChange(options)
+      log.info('reloaded the key store and trust store', { listener })
+    } catch (error) {
+      // A file may be half written: its next change is another attempt.
+      const reason = error instanceof ConfigError ? error.message : error
+      log.warn('reloading certificates failed; the previous ones stay in use', { reason })
+    }
+  }
   return {
-    options: read(),
+    get options() {
+      return options
+    },
     watch(onChange) {
-      let seen = first
-      const look = (): void => {
-        try {
-          onChange(read())
-          log.info('certificates were read again', { listener })
-        } catch (error) {
-          // Perhaps one file has changed and the other not yet: then that one is heard of too.
-          const reason = error instanceof ConfigError ? error.message : error
-          log.warn('certificates stay as they were', { reason })
-        }
-      }
       let timer: Timer
       const wait = (): void => {
-        timer = nodeClock.setTimer(lookMs, () => {
-          const text = textOf(files)
-          if (text !== seen) look()
-          seen = text
+        timer = nodeClock.setTimer(checkMs, () => {
+          reloadIfChanged(onChange)
           wait()
         })
       }
@@ -61,11 +84,11 @@ export function certificatesOf(
   }
 }
 
-/** One that is not there has none. */
-function textOf(files: readonly (string | undefined)[]): string {
+/** A file that cannot be read counts as empty; loading it reports the reason. */
+function contentsOf(files: readonly (string | undefined)[]): string {
   const texts = files.map(file => {
     try {
-      return file === undefined ? '' : readFileSync(file, 'latin1')
+      return file === undefined ? '' : readUserFile(file, maxStoreBytes).toString('latin1')
     } catch {
       return ''
     }
@@ -73,39 +96,37 @@ function textOf(files: readonly (string | undefined)[]): string {
   return texts.join('\n')
 }
 
-function optionsOf(value: SslConfig): TlsListenOptions {
-  const protocols = (value('ssl.enabled.protocols') ?? '').split(',').map(text => text.trim())
-  const clientAuth = value('ssl.client.auth')
-  return {
-    ...keysOf(value),
-    ...trustOf(value),
-    ...(protocols.includes('TLSv1.2') ? {} : { minVersion: 'TLSv1.3' }),
-    ...(protocols.includes('TLSv1.3') ? {} : { maxVersion: 'TLSv1.2' }),
-    ciphers: value('ssl.cipher.suites')?.replaceAll(',', ':'),
-    requestCert: clientAuth === 'required' || clientAuth === 'requested',
-    rejectUnauthorized: clientAuth === 'required',
+function optionsOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOptions {
+  const identity = identityOptions(ssl)
+  if (identity === undefined) {
+    throw new ConfigError(
+      'a certificate is needed: set ssl.keystore.location, or ssl.keystore.key and ' +
+        'ssl.keystore.certificate.chain',
+    )
   }
+  return { ...identity, ...clientAuthOf(ssl, warn), ...negotiationOptions(ssl, warn) }
 }
 
-function keysOf(value: SslConfig): TlsListenOptions {
-  const location = value('ssl.keystore.location')
-  const passphrase = value('ssl.key.password') ?? value('ssl.keystore.password')
-  if (location !== undefined && value('ssl.keystore.type') === 'PKCS12') {
-    return { pfx: readFileSync(location), passphrase }
+/** `ca` is always set: without it Node would trust every public CA to name Kafka users. */
+function clientAuthOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOptions {
+  const clientAuth = ssl('ssl.client.auth')?.trim().toLowerCase()
+  const isRequired = clientAuth === 'required'
+  if (!isRequired && clientAuth !== 'requested') {
+    try {
+      trustOptions(ssl)
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      warn(`${error.message} (the trust store is unused while ssl.client.auth is none)`)
+    }
+    return { ca: [], requestCert: false, rejectUnauthorized: false }
   }
-  // One file has both; in each the other is passed over.
-  const both = location === undefined ? undefined : readFileSync(location)
-  const cert = both ?? value('ssl.keystore.certificate.chain')
-  const key = both ?? value('ssl.keystore.key')
-  if (cert === undefined || key === undefined) {
-    throw new Error('a certificate is needed: ssl.keystore.location, or the two in text')
+  const trust = trustOptions(ssl)
+  if (trust === undefined) {
+    const problem =
+      `ssl.client.auth is ${clientAuth}, but no client certificate can be verified: ` +
+      'set ssl.truststore.location to a file with the CAs that sign client certificates'
+    if (isRequired) throw new ConfigError(problem)
+    warn(problem)
   }
-  return { cert, key, passphrase }
-}
-
-/** Whose certificates of clients are believed; left out, those of the authorities Node knows. */
-function trustOf(value: SslConfig): TlsListenOptions {
-  const location = value('ssl.truststore.location')
-  const ca = location === undefined ? value('ssl.truststore.certificates') : readFileSync(location)
-  return ca === undefined ? {} : { ca }
+  return { ca: [], ...trust, requestCert: true, rejectUnauthorized: isRequired }
 }

@@ -1,4 +1,4 @@
-// An issuer that rotates its keys, in a file and at an endpoint. Time is the argument of each check.
+// An issuer that rotates its keys, in a file and at an endpoint. Each check is given the time.
 
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

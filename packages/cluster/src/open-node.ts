@@ -27,7 +27,6 @@ import {
   PooledRecordWorker,
 } from '@klamm/broker'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
-import { certificatesOf } from './certificates.ts'
 import { hasStarted, isFirstStart } from './first-start.ts'
 import type { StopKind } from './launcher.ts'
 import { listenError } from './listen-error.ts'
@@ -145,6 +144,7 @@ async function listenerOf(
     checkToken: await checkTokenOf(name, protocol, config, log),
   }
   if (!protocol.endsWith('SSL')) return options
+  const { certificatesOf } = await import('./certificates.ts')
   const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
   if (protocol !== 'SSL') return { ...options, network }
   // Most clusters do without.
@@ -153,7 +153,7 @@ async function listenerOf(
     listenerValue(config, name, 'ssl.principal.mapping.rules') ?? '',
   )
   if (typeof rules === 'string') throw new ConfigError(`ssl.principal.mapping.rules: ${rules}`)
-  return { ...options, network, userOf: certificateName => rules.nameOf(certificateName) }
+  return { ...options, network, userOf: subject => rules.userOf(subject) }
 }
 
 async function checkTokenOf(

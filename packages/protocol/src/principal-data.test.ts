@@ -13,6 +13,14 @@ test('a principal is its version, two compact strings, a flag and no tags', () =
   expect(() => decodePrincipal(bytes.subarray(0, 6))).toThrow(DecodeError)
 })
 
+test('an alias is in the field that every release reads, and the name in a tagged field', () => {
+  const principal = { ...alice, name: 'CN=a', alias: 'alice' }
+  const bytes = encodePrincipal(principal)
+  const untagged = encodePrincipal(alice).subarray(0, -1)
+  expect([...bytes.subarray(0, untagged.length)]).toEqual([...untagged])
+  expect(decodePrincipal(bytes)).toEqual(principal)
+})
+
 function ascii(text: string): Uint8Array {
   return new TextEncoder().encode(text)
 }

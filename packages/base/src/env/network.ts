@@ -31,10 +31,12 @@ export interface ByteStream {
   /** Who is at the other end, for logs and quotas: `127.0.0.1:51234`, `peer:2`. */
   readonly remoteAddress: string
   /**
-   * Of the certificate by which the other end has proved who it is, as RFC 2253 writes names:
+   * Of the certificate by which the other end has proved who it is, in Kafka's RFC 2253 form:
    * `CN=alice,O=Example`. Undefined: it has shown none, or there is no TLS.
    */
   readonly certificateName?: string | undefined
+  /** The same subject in OpenSSL's form, when that differs: `emailAddress=a@b,CN=alice`. */
+  readonly certificateAlias?: string | undefined
   /** Bytes accepted by `write` that the other side has not been handed yet. */
   readonly queuedBytes: number
   /**

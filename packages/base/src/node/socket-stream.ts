@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 import type { ByteStream, StreamHandlers } from '../env/index.ts'
 import { networkError } from './socket-errors.ts'
 import type { SocketReads } from './socket-reads.ts'
-import { provenName } from './tls-listener.ts'
+import { provenSubject } from './tls-listener.ts'
 
 /** Bytes queued above which `write` returns false; the socket's own mark, see `socketOptions`. */
 export const highMarkBytes = 256 * 1024
@@ -16,6 +16,7 @@ const lingerMs = 10_000
 export class SocketStream implements ByteStream {
   readonly remoteAddress: string
   readonly certificateName: string | undefined
+  readonly certificateAlias: string | undefined
   readonly #socket: Socket
   readonly #reads: SocketReads | undefined
   /** Whichever hands on what comes. */
@@ -38,7 +39,9 @@ export class SocketStream implements ByteStream {
     this.#socket = socket
     this.#reads = reads
     this.remoteAddress = remoteAddress
-    this.certificateName = provenName(socket)
+    const subject = provenSubject(socket)
+    this.certificateName = subject?.name
+    this.certificateAlias = subject?.alias
     reads?.attach(socket)
     this.#source = reads ?? socket
     // What a program makes its connections of need not be a socket of Node's in everything.

@@ -3,8 +3,9 @@
 
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import type { Server, TLSSocket, TlsOptions } from 'node:tls'
+import type { SecureContext, Server, TLSSocket, TlsOptions } from 'node:tls'
 import { tlsMismatchAlert } from '../env/index.ts'
+import { type SubjectNames, subjectNames } from './certificate-subject.ts'
 import { nodeModule } from './node-module.ts'
 import { systemCode } from './socket-errors.ts'
 
@@ -38,9 +39,14 @@ export function createTlsListener(
     ...socketOptions,
     ...withDefaults(source.options),
   })
+  applyPartialTrust(server, source.options)
   // One that cannot listen watches nothing.
   server.once('listening', () => {
-    const stop = source.watch(options => server.setSecureContext(withDefaults(options)))
+    const stop = source.watch(options => {
+      // The new context has new ticket keys: no session of the old trust store is resumed.
+      server.setSecureContext(withDefaults(options))
+      applyPartialTrust(server, options)
+    })
     const renewal = setInterval(() => server.setTicketKeys(randomBytes(48)), ticketKeysMs)
     renewal.unref()
     server.once('close', () => {
@@ -72,6 +78,16 @@ export function createTlsListener(
   return server
 }
 
+/**
+ * `tls.Server` does not pass `allowPartialTrustChain` on to its secure context and has no public
+ * access to it. Should Node's internals change, chains must end in a root CA: stricter, not weaker.
+ */
+function applyPartialTrust(server: Server, { allowPartialTrustChain }: TlsOptions): void {
+  if (allowPartialTrustChain !== true) return
+  const internals = server as { _sharedCreds?: SecureContext }
+  internals._sharedCreds?.context?.setAllowPartialTrustChain?.()
+}
+
 function peerOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
@@ -87,9 +103,9 @@ function withDefaults(options: TlsOptions): TlsOptions {
   return { minVersion: 'TLSv1.2', ...options }
 }
 
-/** `CN=alice,O=Example`, as RFC 2253 has it; undefined without a certificate that was checked. */
-export function provenName(socket: Socket): string | undefined {
+/** The subject of the peer's certificate; undefined without a certificate that was verified. */
+export function provenSubject(socket: Socket): SubjectNames | undefined {
   if (!('authorized' in socket) || socket.authorized !== true) return undefined
-  const { subject } = (socket as TLSSocket).getPeerX509Certificate() ?? {}
-  return subject?.split('\n').reverse().join(',')
+  const certificate = (socket as TLSSocket).getPeerX509Certificate()
+  return certificate && subjectNames(certificate)
 }

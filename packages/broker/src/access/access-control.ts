@@ -33,14 +33,17 @@ export class AccessControl implements AccessSource {
     this.#options = options
   }
 
-  of({ principal: { type, name }, remoteAddress }: Sender): Access {
+  of({ principal: { type, name, alias: otherName }, remoteAddress }: Sender): Access {
     const host = hostOf(remoteAddress)
     const principal = `${type}:${name}`
-    const key = `${host} ${principal}`
+    const alias = otherName === undefined ? undefined : `${type}:${otherName}`
+    // No host starts with a brace, so the two kinds of keys cannot be equal.
+    const key =
+      alias === undefined ? `${host} ${principal}` : JSON.stringify({ host, principal, alias })
     let access = this.#byAsker.get(key)
     if (access === undefined) {
       if (this.#byAsker.size >= maxAskers) this.#forget()
-      access = new Access({ principal, host }, this)
+      access = new Access({ principal, alias, host }, this)
       this.#byAsker.set(key, access)
     }
     return access

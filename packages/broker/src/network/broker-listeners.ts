@@ -168,10 +168,10 @@ export class BrokerListeners implements AsyncDisposable {
 
 /** Whoever his certificate says; anybody without one. */
 function certified(
-  { certificateName }: ByteStream,
+  { certificateName, certificateAlias }: ByteStream,
   { userOf = own => own }: ListenerOptions,
 ): Identity | undefined {
   if (certificateName === undefined) return { principal: anonymous }
-  const name = userOf(certificateName)
-  return name === undefined ? undefined : { principal: { type: 'User', name } }
+  const user = userOf({ name: certificateName, alias: certificateAlias })
+  return user && { principal: { type: 'User', ...user } }
 }

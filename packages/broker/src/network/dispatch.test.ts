@@ -418,7 +418,7 @@ test('who has used too much is told at once for how long it is not read', async 
     body: { ...heartbeatAnswer, throttleTimeMs: 2_000 },
   })
   expect(mute).toHaveBeenCalledExactlyOnceWith(2_000)
-  expect(accountOf).toHaveBeenCalledExactlyOnceWith('ANONYMOUS', 'test')
+  expect(accountOf).toHaveBeenCalledExactlyOnceWith({ type: 'User', name: 'ANONYMOUS' }, 'test')
   await dispatch.answer(peer, beat)
   expect(accountOf).toHaveBeenCalledOnce()
 })

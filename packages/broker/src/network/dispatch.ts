@@ -26,7 +26,7 @@ import { advertised, apiVersionsAnswer } from '../apis/api-versions.ts'
 import { CloseConnection, type Handler, noResponse, type RequestContext } from '../apis/handler.ts'
 import { type AuditEvent, isAudited, itemsOf } from '../audit/audit-events.ts'
 import type { ClientAccount } from '../quota/client-account.ts'
-import { brokerPrincipal } from '../security/principal.ts'
+import { brokerPrincipal, type Principal } from '../security/principal.ts'
 import type { Connection, ResponseChunks } from './connection.ts'
 import type { Sender } from './envelope-sender.ts'
 import { classify, type Failure, toldName } from './failures.ts'
@@ -49,7 +49,7 @@ export interface DispatchOptions<Services> {
   /** What a client may do, by who it is and where it is. */
   readonly accessOf: (sender: Sender) => Access
   /** What a client may use of this broker; undefined: it has no quota. */
-  readonly accountOf: (user: string, clientId: string | null) => ClientAccount | undefined
+  readonly accountOf: (user: Principal, clientId: string | null) => ClientAccount | undefined
   /** A client has changed something, or tried to, where ACLs hold. */
   readonly onChange: (
     schema: ApiSchema,
@@ -152,7 +152,7 @@ export class Dispatch<Services> {
       apiVersion: header.apiVersion,
       clientId: header.clientId,
       access: this.#options.accessOf(context),
-      account: this.#options.accountOf(context.principal.name, header.clientId),
+      account: this.#options.accountOf(context.principal, header.clientId),
     }
     const response = await this.#ownAnswer(handler, inner, request)
     const chunks = this.#encode(schema, { ...inner, correlationId: header.correlationId }, response)
@@ -224,8 +224,7 @@ export class Dispatch<Services> {
       remoteAddress,
       requestBytes: frame.byteLength,
       access: listener === 'client' ? this.#options.accessOf(connection) : unrestricted,
-      account:
-        listener === 'client' ? this.#options.accountOf(principal.name, clientId) : undefined,
+      account: listener === 'client' ? this.#options.accountOf(principal, clientId) : undefined,
       signal,
     }
   }

@@ -43,9 +43,9 @@ function principalIn(bytes: Uint8Array | null) {
   // Brokers of releases without users send none.
   if (bytes === null) return anonymous
   try {
-    const { type, name } = decodePrincipal(bytes)
+    const { type, name, alias } = decodePrincipal(bytes)
     // Brokers ask the controller themselves; they forward what clients ask.
-    if (type !== brokerPrincipal.type) return { type, name }
+    if (type !== brokerPrincipal.type) return { type, name, alias }
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
   }

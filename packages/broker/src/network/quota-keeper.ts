@@ -66,10 +66,10 @@ export class QuotaKeeper implements MetadataPublisher {
   }
 
   /** Undefined: nobody has a quota. Clients with ids that are too long share that of no id. */
-  accountOf(user: string, clientId: string | null): ClientAccount | undefined {
+  accountOf(user: string, clientId: string | null, alias?: string): ClientAccount | undefined {
     if (!this.#clients.isNeeded) return undefined
     const name = clientId === null || clientId.length > maxClientIdLength ? '' : clientId
-    return this.#clients.accountOf(user, name, this.#clock.monotonicMs())
+    return this.#clients.accountOf(user, name, this.#clock.monotonicMs(), alias)
   }
 
   /** Whether one more connection may be opened now; `maxRate` is for all addresses together. */

@@ -27,6 +27,18 @@ test('where nobody has a quota nothing is accounted for', () => {
   expect(held.accountOf('u', 'c', 0)).toBeUndefined()
 })
 
+test('a quota of the alias applies, unless the name has one that is as specific', () => {
+  const throttleMs = (limits: Readonly<Record<string, number>>) => {
+    const held = new ClientQuotas(windowSeconds)
+    held.update(quotas(limits))
+    held.accountOf('u', 'c', 0)
+    return held.accountOf('u', 'c', 0, 'alias')?.answered('produce', windowSeconds + 2, 0)
+  }
+  expect(throttleMs({ 'alias/': 1, '*/': 100 })).toBe(2_000)
+  expect(throttleMs({ 'alias/c': 1, 'u/': 100 })).toBe(2_000)
+  expect(throttleMs({ 'alias/': 1, 'u/': 100 })).toBe(0)
+})
+
 test('the quota closest to the client holds, users before clients', () => {
   const byPrecedence = ['u/c', 'u/*', 'u/', '*/c', '*/*', '*/', '/c', '/*']
   for (let first = 0; first < byPrecedence.length; first++) {

@@ -16,6 +16,11 @@ export interface TotalRates {
   readonly fetched: number | undefined
 }
 
+interface User {
+  readonly name: string
+  readonly alias: string | undefined
+}
+
 /** Clients and quotas that are remembered; beyond that, those not in use are forgotten. */
 export const maxRemembered = 10_000
 
@@ -76,14 +81,19 @@ export class ClientQuotas {
     return Math.max(this.#accountCount, this.#buckets.size)
   }
 
-  /** Undefined when there is nothing to hold clients to. */
-  accountOf(user: string, clientId: string, nowMs: number): ClientAccount | undefined {
+  /** Undefined when there is nothing to hold clients to. `alias` is a second name of the user. */
+  accountOf(
+    name: string,
+    clientId: string,
+    nowMs: number,
+    alias?: string,
+  ): ClientAccount | undefined {
     if (!this.isNeeded) return undefined
-    const known = this.#accounts.get(user)?.get(clientId)
-    return known ?? this.#open(this.#limitsOf ?? noLimits, user, clientId, nowMs)
+    const known = this.#accounts.get(keyOf(name, alias))?.get(clientId)
+    return known ?? this.#open(this.#limitsOf ?? noLimits, { name, alias }, clientId, nowMs)
   }
 
-  #open(limitsOf: LimitsOf, user: string, clientId: string, nowMs: number): ClientAccount {
+  #open(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientAccount {
     if (this.#accountCount >= maxRemembered) this.#makeRoom(nowMs)
     const bucket = (key: string, unitsPerSecond = 1) =>
       this.#bucket(limitsOf, key, unitsPerSecond, user, clientId, nowMs)
@@ -96,10 +106,11 @@ export class ClientQuotas {
       // Responses carry it as an int32.
       maxThrottleMs: Math.min(this.#windowSeconds * 1_000, 2 ** 31 - 1),
     })
-    let ofUser = this.#accounts.get(user)
+    const userKey = keyOf(user.name, user.alias)
+    let ofUser = this.#accounts.get(userKey)
     if (ofUser === undefined) {
       ofUser = new Map()
-      this.#accounts.set(user, ofUser)
+      this.#accounts.set(userKey, ofUser)
     }
     ofUser.set(clientId, account)
     this.#accountCount += 1
@@ -110,7 +121,7 @@ export class ClientQuotas {
     limitsOf: LimitsOf,
     key: string,
     unitsPerSecond: number,
-    user: string,
+    user: User,
     clientId: string,
     nowMs: number,
   ): TokenBucket | undefined {
@@ -119,7 +130,7 @@ export class ClientQuotas {
       if (limit === undefined) continue
       // A quota for users is one for all clients of a user, be it the default of all users.
       const sharers = [
-        ofUser === undefined ? undefined : user,
+        ofUser === null ? user.name : ofUser,
         ofClient === undefined ? undefined : clientId,
       ]
       const id = JSON.stringify([key, ...sharers.map(name => name ?? null)])
@@ -148,19 +159,22 @@ export class ClientQuotas {
   }
 }
 
+function keyOf(name: string, alias: string | undefined): string {
+  return alias === undefined ? name : `${name}\0${alias}`
+}
+
 function present(buckets: readonly (TokenBucket | undefined)[]): readonly TokenBucket[] {
   return buckets.filter(bucket => bucket !== undefined)
 }
 
 /** Whose quota may hold for a client; the first that has one wins (KIP-55). */
 function entitiesFor(
-  user: string,
+  { name, alias }: User,
   clientId: string,
 ): readonly (readonly [EntityName, EntityName])[] {
+  const names = alias === undefined ? [name] : [name, alias]
   return [
-    [user, clientId],
-    [user, null],
-    [user, undefined],
+    ...[clientId, null, undefined].flatMap(client => names.map(user => [user, client] as const)),
     [null, clientId],
     [null, null],
     [null, undefined],

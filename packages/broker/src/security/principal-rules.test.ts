@@ -6,7 +6,7 @@ import { PrincipalRules } from './principal-rules.ts'
 function nameOf(rules: string, certificateName: string): string | undefined {
   const parsed = PrincipalRules.parse(rules)
   if (typeof parsed === 'string') throw new Error(parsed)
-  return parsed.nameOf(certificateName)
+  return parsed.userOf({ name: certificateName })?.name
 }
 
 const documented = [
@@ -29,6 +29,22 @@ test('a pattern has to fit the whole name: nobody is somebody else for a part of
   expect(nameOf('RULE:CN=(admin)/$1/', 'CN=admin')).toBe('admin')
   expect(nameOf('RULE:CN=(admin)/$1/', 'CN=admin2')).toBeUndefined()
   expect(nameOf('RULE:CN=(admin)/$1/', 'O=CN=admin')).toBeUndefined()
+})
+
+const bothForms = {
+  name: '1.2.840.113549.1.9.1=#1603614062,CN=al',
+  alias: 'emailAddress=a@b,CN=al',
+}
+
+test.each([
+  ['DEFAULT', bothForms],
+  ['RULE:.*CN=(.*)/$1/', { name: 'al' }],
+  ['RULE:1.2.840.*,CN=(.*)/$1/', { name: 'al' }],
+  ['RULE:1.2.840.*,CN=(.*)/$1/,DEFAULT', { name: 'al', alias: bothForms.alias }],
+  ['RULE:emailAddress=(.*),.*/$1/,RULE:.*/guest/', { name: 'a@b' }],
+  ['RULE:O=(.*)/$1/', undefined],
+])('`%s` maps a subject with two forms', (rules, user) => {
+  expect((PrincipalRules.parse(rules) as PrincipalRules).userOf(bothForms)).toEqual(user)
 })
 
 test('a name made to be slow is as fast as any', () => {

@@ -2,6 +2,7 @@
 // have to fit the whole name, and run in linear time: names come from outside.
 
 import { RE2JS, RE2JSException } from 're2js'
+import type { UserNames } from './principal.ts'
 
 interface Rule {
   readonly pattern: RE2JS
@@ -41,17 +42,29 @@ export class PrincipalRules {
     return new PrincipalRules(rules)
   }
 
-  /** Undefined: no rule fits, and so it is nobody. */
-  nameOf(certificateName: string): string | undefined {
+  /**
+   * The user for a subject; undefined when no rule matches. Rules may be written for either form of
+   * the subject. Kafka's form does not fall through to a rule after the one that matches the other:
+   * that would give the client the rights of a catch-all rule as well.
+   */
+  userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
+    let name: string | undefined
     for (const rule of this.#rules) {
-      if (rule === undefined) return certificateName
-      const { pattern, replacement, letters } = rule
-      const matcher = pattern.matcher(certificateName)
-      if (!matcher.matches()) continue
-      const name = matcher.replaceFirst(replacement)
-      if (letters === 'L') return name.toLowerCase()
-      return letters === 'U' ? name.toUpperCase() : name
+      name ??= mapped(rule, subject)
+      const alias = otherForm === undefined ? name : mapped(rule, otherForm)
+      if (alias === undefined) continue
+      return name === undefined || name === alias ? { name: alias } : { name, alias }
     }
-    return undefined
+    return name === undefined ? undefined : { name }
   }
+}
+
+function mapped(rule: Rule | undefined, subject: string): string | undefined {
+  if (rule === undefined) return subject
+  const { pattern, replacement, letters } = rule
+  const matcher = pattern.matcher(subject)
+  if (!matcher.matches()) return undefined
+  const name = matcher.replaceFirst(replacement)
+  if (letters === 'L') return name.toLowerCase()
+  return letters === 'U' ? name.toUpperCase() : name
 }

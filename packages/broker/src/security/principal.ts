@@ -1,10 +1,18 @@
 // Who somebody is, as far as the broker has made sure of it. It comes from the connection alone,
 // never from what a request says.
 
-export interface Principal {
+export interface UserNames {
+  readonly name: string
+  /**
+   * A second name that ACLs, `super.users` and quotas also match: the one derived from OpenSSL's
+   * form of a certificate's subject, when it differs from the one derived from Kafka's.
+   */
+  readonly alias?: string | undefined
+}
+
+export interface Principal extends UserNames {
   /** `User` for clients, whichever way they were authenticated. */
   readonly type: string
-  readonly name: string
 }
 
 /** Whoever comes by a listener that asks nobody who he is. Kafka's name. */

@@ -33,10 +33,14 @@ const listener = z.strictObject({
 
 /** Who is a broker: whoever shows a certificate that this authority has signed, and nobody else. */
 const peerTls = z.strictObject({
-  /** A file with the private key and the certificate of this broker, in PEM. */
+  /** A file with the private key and the certificate of this broker: PEM, PKCS12 or JKS. */
   keystore: z.string().min(1),
+  keystorePassword: z.string().min(1).optional(),
+  /** The password of the private key, when it is not that of the key store. */
+  keyPassword: z.string().min(1).optional(),
   /** A file with the authority, which signs for the brokers of this cluster alone. */
   truststore: z.string().min(1),
+  truststorePassword: z.string().min(1).optional(),
   /**
    * The whole name in the certificate of each broker, such as `CN=broker-{id},O=Example`. Left out:
    * any certificate of the authority may claim any id.

@@ -4,17 +4,8 @@
 import { createHash } from 'node:crypto'
 import type { Uuid } from '@klamm/base'
 import type { Address, Logger } from '@klamm/base/env'
-import {
-  createLogger,
-  nodeClock,
-  SocketNetwork,
-  systemSecrets,
-  type TlsConnectOptions,
-  type TlsListenOptions,
-  type TlsSource,
-} from '@klamm/base/node'
+import { createLogger, nodeClock, SocketNetwork, systemSecrets } from '@klamm/base/node'
 import { type Broker, newUsers, peerListener } from '@klamm/broker'
-import { certificatesOf } from '../certificates.ts'
 import { isFirstStart, isUnused, markFirstStart } from '../first-start.ts'
 import { warnOfIgnoredConfigs } from '../ignored-configs.ts'
 import { listenError } from '../listen-error.ts'
@@ -75,7 +66,7 @@ export async function startHostBroker(
     advertised: peers.advertised,
     contacts: voters,
     registered: id => (broker === undefined ? undefined : registeredAddress(broker, id)),
-    sockets: peerSockets(peers, log),
+    sockets: await peerSockets(peers, log),
     certificateName: peers.tls?.name,
     clock: nodeClock,
     log,
@@ -89,33 +80,10 @@ export async function startHostBroker(
   return new HostBroker(broker, stack.move())
 }
 
-/**
- * What brokers say to each other passes between those alone whom the authority of the cluster has
- * signed: no certificate of a client is of any use here (SEC-3). Who is who, the greeting tells,
- * and the name in the certificate where the operator has said which.
- */
-function peerSockets({ tls }: BrokerSettings['peers'], log: Logger): SocketNetwork {
+async function peerSockets({ tls }: BrokerSettings['peers'], log: Logger): Promise<SocketNetwork> {
   if (tls === undefined) return new SocketNetwork()
-  const config = new Map([
-    ['ssl.keystore.location', tls.keystore],
-    ['ssl.truststore.location', tls.truststore],
-    ['ssl.client.auth', 'required'],
-  ])
-  const source = certificatesOf(config, peerListener, log)
-  const tlsConnect: TlsConnectOptions = {}
-  const renew = ({ cert, key, ca }: TlsListenOptions): void => {
-    Object.assign(tlsConnect, { cert, key, ca, checkServerIdentity: () => undefined })
-  }
-  renew(source.options)
-  const tlsListen: TlsSource = {
-    options: source.options,
-    watch: onChange =>
-      source.watch(options => {
-        renew(options)
-        onChange(options)
-      }),
-  }
-  return new SocketNetwork({ tlsListen, tlsConnect })
+  const { peerTlsNetwork } = await import('./peer-tls.ts')
+  return peerTlsNetwork(tls, log)
 }
 
 /** Several brokers may be on one host: then the first one has the port that is taken by default. */

@@ -102,8 +102,9 @@ test('who does not greet like a broker is disconnected', async () => {
 })
 
 /** Sockets at whose other end a certificate of this name was shown. */
-function showing(name: string): Network {
-  const named = (stream: ByteStream) => Object.assign(stream, { certificateName: name })
+function showing(name: string, certificateAlias?: string): Network {
+  const named = (stream: ByteStream) =>
+    Object.assign(stream, { certificateName: name, certificateAlias })
   return {
     listen: (address, onStream) => sockets.listen(address, stream => onStream(named(stream))),
     connect: async (address, signal) => named(await sockets.connect(address, signal)),
@@ -121,6 +122,15 @@ test('a broker says no other id than its certificate, whoever calls', async () =
   const four = await broker(4, { contacts, certificateName, sockets: showing('CN=broker-3') })
   const call = four.network.connect({ kind: 'peer', brokerId: 1 })
   await expect(call).rejects.toThrow('is CN=broker-3, and says he is broker 1')
+})
+
+test("peers.tls.name may be in Kafka's form or in OpenSSL's", async () => {
+  const shown = showing('STREET=x,CN=broker-2', 'street=x,CN=broker-2')
+  for (const certificateName of ['STREET=x,CN=broker-{id}', 'street=x,CN=broker-{id}']) {
+    const one = await broker(1, { certificateName, sockets: shown })
+    const two = await broker(2, { contacts: new Map([[1, one.address]]) })
+    expect(await echo(two.network, 1, 'hello')).toBe('hello')
+  }
 })
 
 test('voters that have just met are called again for a while, others only once', async () => {

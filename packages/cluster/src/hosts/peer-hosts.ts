@@ -163,7 +163,7 @@ export class PeerHosts implements Network {
 
   #foreign(
     { clusterId, brokerId }: Greeting,
-    { remoteAddress: from, certificateName }: ByteStream,
+    { remoteAddress: from, certificateName, certificateAlias }: ByteStream,
   ): NetworkError | undefined {
     const { clusterId: own, certificateName: pattern } = this.#options
     if (clusterId !== own) {
@@ -171,7 +171,8 @@ export class PeerHosts implements Network {
       return new NetworkError('unreachable', message)
     }
     const expected = pattern?.replaceAll('{id}', `${brokerId}`)
-    if (expected === undefined || expected === certificateName) return undefined
+    if (expected === undefined || [certificateName, certificateAlias].includes(expected))
+      return undefined
     const message = `at ${from} is ${certificateName ?? 'nobody'}, and says he is broker ${brokerId}`
     return new NetworkError('unreachable', message)
   }

@@ -5,14 +5,15 @@ import { request } from 'node:http'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, silentLogger } from '@klamm/base/env'
 import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
+import { checkedConfig } from '../config-names.ts'
 import type { AskedPlan, ZoneCut } from './control-server.ts'
 import { interrupt, type Operation, readJournal } from './journal.ts'
 import { logName, type SupervisorProgram, spawnSupervisor } from './next-supervisor.ts'
 import { newCluster, planSteps, textOfStep } from './plan-steps.ts'
 import type { ProvisionStatus } from './provisioner.ts'
-import { wantedCluster } from './settings.ts'
+import { startSpec, wantedCluster } from './settings.ts'
 import {
   type CheckedProvision,
   checkChange,
@@ -175,7 +176,8 @@ export class ProvisionedCluster {
 }
 
 /** Each broker would say so when it starts, and nobody looks there first. Throws ConfigError. */
-async function checkFiles({ access: { tls } }: CheckedProvision): Promise<void> {
+async function checkFiles(spec: CheckedProvision): Promise<void> {
+  const { tls, listeners } = spec.access
   for (const [name, path] of Object.entries(tls ?? {})) {
     if (path === undefined) continue
     try {
@@ -184,5 +186,9 @@ async function checkFiles({ access: { tls } }: CheckedProvision): Promise<void> 
       const message = `access.tls.${name}: ${path} cannot be read: ${systemCode(error)}`
       throw new ConfigError(message, { cause: error })
     }
+  }
+  for (const { protocol } of listeners.filter(each => each.protocol.endsWith('SSL'))) {
+    const { certificatesOf } = await import('../certificates.ts')
+    certificatesOf(checkedConfig(startSpec(spec, '').config ?? {}), protocol, silentLogger)
   }
 }

@@ -1,7 +1,10 @@
 // What may be said of a cluster, and how mistakes are told.
 
-import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { storePath } from '../tls/testing/stores.ts'
 import { ProvisionedCluster } from './control.ts'
 import { checkProvision, type ProvisionSpec, parseProvision, provisionJsonSchema } from './spec.ts'
 
@@ -120,6 +123,17 @@ test('a certificate that is not there is told before anything is made', async ()
   const reason = 'access.tls.keystore: /none.pem cannot be read: ENOENT'
   await expect(cluster.plan(spec)).rejects.toThrow(reason)
   await expect(cluster.apply(spec)).rejects.toThrow(reason)
+})
+
+test('key stores are opened with the passwords in config before anything is created', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'klamm-'))
+  onTestFinished(() => rmSync(home, { recursive: true }))
+  const tls = { keystore: storePath('server.p12') }
+  const spec = { ...least, access: { listeners: [{ protocol: 'SSL' as const, port: 9092 }], tls } }
+  const cluster = new ProvisionedCluster(home, 'lab')
+  await expect(cluster.plan(spec)).rejects.toThrow('ssl.keystore.password must be set')
+  const config = { 'ssl.keystore.password': 'store-secret' }
+  expect(await cluster.plan({ ...spec, config })).not.toEqual([])
 })
 
 test('what editors are told of is what is checked', () => {

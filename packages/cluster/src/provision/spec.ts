@@ -105,7 +105,7 @@ const schema = z.strictObject({
       listeners: z.array(listener).min(1),
       /** By which users log in, where the protocol is one with SASL. */
       sasl: z.array(z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])).default(['SCRAM-SHA-512']),
-      /** Files of PEM: the certificate with its key, and whom to believe. */
+      /** Files in PEM, PKCS12 or JKS. Their passwords are Kafka's `ssl.*` keys in `config`. */
       tls: z
         .strictObject({ keystore: z.string().min(1), truststore: z.string().min(1).optional() })
         .optional(),

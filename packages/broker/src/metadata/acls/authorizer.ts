@@ -9,6 +9,8 @@ import { isHostMatching } from './hosts.ts'
 export interface Asker {
   /** `User:alice`. */
   readonly principal: string
+  /** A second principal of the same client: the rules for either one apply, DENY included. */
+  readonly alias?: string | undefined
   /** An address without a port. */
   readonly host: string
 }
@@ -40,6 +42,7 @@ export function isAllowed(
   name: string,
 ): boolean {
   if (policy.superUsers.has(asker.principal)) return true
+  if (asker.alias !== undefined && policy.superUsers.has(asker.alias)) return true
   let isAnyFound = false
   let isAnyAllowing = false
   for (const acl of acls.about(resourceType, name)) {
@@ -76,7 +79,6 @@ export function isAnyAllowed(
 }
 
 function isFor({ principal, host }: Acl, asker: Asker): boolean {
-  return (
-    (principal === asker.principal || principal === everybody) && isHostMatching(host, asker.host)
-  )
+  const isNamed = principal === asker.principal || principal === asker.alias
+  return (isNamed || principal === everybody) && isHostMatching(host, asker.host)
 }

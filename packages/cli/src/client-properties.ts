@@ -1,0 +1,83 @@
+// Reads a `client.properties` as Kafka's tools do: Java's properties syntax, values trimmed, and
+// references to Kafka's built-in config providers (KIP-297) resolved.
+
+import { join } from 'node:path'
+import { ConfigError } from '@klamm/base/env'
+import { readTextFile } from '@klamm/base/node'
+import { type Pair, parseLines } from 'dot-properties'
+
+export type Properties = ReadonlyMap<string, string>
+
+type Provider = (path: string, key: string) => string | undefined
+
+const providers: ReadonlyMap<string, Provider> = new Map<string, Provider>([
+  ['FileConfigProvider', (path, key) => readPairs(path).get(key)],
+  ['DirectoryConfigProvider', (path, key) => readTextFile(join(path, key))],
+  ['EnvVarConfigProvider', (_path, key) => process.env[key]],
+])
+
+/** `${provider:path:key}` or `${provider:key}`. */
+const reference = /\$\{([^}:$]*):(?:([^}:$]*):)?([^}$]*)\}/g
+
+/** Keys of Klamm and librdkafka, in which an escaped space at either end is part of the value. */
+const verbatimKeys = ['sasl.username', 'sasl.password']
+
+/** Keys are in lower case. Throws ConfigError, which never quotes a value. */
+export function readClientProperties(path: string): Properties {
+  const pairs = [...readPairs(path)]
+  // Kafka reads only the key in lower case, so that one wins over another spelling.
+  const exact = pairs.filter(([key]) => key === key.toLowerCase())
+  const raw = new Map([...pairs, ...exact].map(([key, value]) => [key.toLowerCase(), value]))
+  const names = (raw.get('config.providers') ?? '').split(',').map(name => name.trim())
+  const resolve = (key: string, value: string): string =>
+    value.replaceAll(reference, (whole, name: string, from: string | undefined, item: string) => {
+      if (name === '' || !names.includes(name)) return whole
+      const classKey = `config.providers.${name.toLowerCase()}.class`
+      const provider = providers.get(raw.get(classKey)?.trim().split('.').at(-1) ?? '')
+      if (provider === undefined) {
+        throw new ConfigError(
+          `${path}: ${classKey} must be one of ${[...providers.keys()].join(', ')}`,
+        )
+      }
+      const found = provider(from ?? '', item)
+      if (found === undefined) throw new ConfigError(`${path}: ${key}: ${whole} is not defined`)
+      return found
+    })
+  const used = [...raw].filter(([key]) => /^(?:security|ssl|sasl)\./.test(key))
+  return new Map(
+    used.map(([key, value]) => {
+      const resolved = resolve(key, value)
+      const isVerbatim = verbatimKeys.includes(key) && resolved === value
+      return [key, isVerbatim ? value : trimmed(resolved)]
+    }),
+  )
+}
+
+/** Java reads these files as Latin-1. Lines that are valid UTF-8 are read as that. */
+function readPairs(path: string): Properties {
+  const text = readTextFile(path, { fallback: 'latin1' })
+  const pairs = parseLines(text, true).filter(line => line.type === 'PAIR') as Required<Pair>[]
+  return new Map(
+    pairs.map(({ key, value, range: [, , start, end] }) => {
+      const source = text.slice(start, end)
+      const kept = source.slice(0, endOfText(source))
+      const isEscaped = (kept.length - endOf(kept, char => char !== '\\')) % 2 === 1
+      const blanks = source.slice(kept.length + (isEscaped ? 1 : 0))
+      return [key, value.endsWith(blanks) ? value.slice(0, value.length - blanks.length) : value]
+    }),
+  )
+}
+
+/** Like Java's `String.trim`, which leaves Unicode spaces alone. */
+function trimmed(text: string): string {
+  return text.slice(Math.max(0, text.search(/[^\0- ]/)), endOfText(text))
+}
+
+function endOfText(text: string): number {
+  return endOf(text, char => char > ' ')
+}
+
+/** The index after the last character that passes the test. */
+function endOf(text: string, test: (char: string) => boolean): number {
+  return text.split('').findLastIndex(test) + 1
+}

@@ -1,0 +1,123 @@
+// Files for --command-config as Kafka's tools, librdkafka and Windows editors have them.
+
+import { X509Certificate } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { ConfigError } from '@klamm/base/env'
+import type { TlsConnectOptions } from '@klamm/base/node'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { readCommandConfig } from './command-config.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const stores = join(import.meta.dirname, '../../cluster/src/tls/testing/stores')
+const scram = 'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n'
+const jaas = `${scram}sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required `
+const plainKeys = `${scram}sasl.username=alice\nsasl.password=`
+
+function read(content: string | Uint8Array) {
+  const path = join(directory, 'client.properties')
+  writeFileSync(path, content)
+  return readCommandConfig(path)
+}
+
+test.each<[string, string | Uint8Array, string]>([
+  ['single quotes', `${jaas}username='alice' password='a "b" c';`, 'a "b" c'],
+  ['bare values', `${jaas}username=alice password=s3cret-x_y.z$;`, 's3cret-x_y.z$'],
+  ['spaces around =', `${jaas}username = "alice"\tpassword\t= "a;b=c//d" ;`, 'a;b=c//d'],
+  ['escapes', String.raw`${jaas}username="alice" password="\\"\\\\\\t\\101\\q";`, '"\\\tAq'],
+  ['comments', `${jaas}/* password="x" */ username="alice" password="y"; // password="z"`, 'y'],
+  ['an option in a value', `${jaas}password='username="bob"' username="alice";`, 'username="bob"'],
+  ['continued lines', `${jaas}\\\r\n  username="alice" \\\r\n\tpassword="x";\r\n`, 'x'],
+  ['no semicolon', `${jaas}username="alice" password="x"`, 'x'],
+  ['a BOM', `\ufeff${plainKeys}x`, 'x'],
+  ['trailing blanks', `${plainKeys}x y\n`.replaceAll('\n', ' \t\n'), 'x y'],
+  ['an escaped trailing space', `${plainKeys}x\\  \n`, 'x '],
+  ['a trailing backslash', `${plainKeys}x\\\\ \n`, 'x\\'],
+  ['lower case', `${plainKeys}x`.toLowerCase(), 'x'],
+  ['capitals in keys', `${plainKeys}x`.replace('security.protocol', 'Security.Protocol'), 'x'],
+  ['UTF-8', `${plainKeys}gehéim€`, 'gehéim€'],
+  ['Latin-1', Buffer.from(`${jaas}username=alice password=gehéim;`, 'latin1'), 'gehéim'],
+  ['Unicode escapes', `${plainKeys}geh\\u00e9im`, 'gehéim'],
+  ['UTF-16', Buffer.from(`\ufeff${plainKeys}gehéim\r\n`, 'utf16le'), 'gehéim'],
+  ["librdkafka's plural", `${plainKeys}x`.replace('mechanism', 'mechanisms'), 'x'],
+  ['a reference without its provider', `${plainKeys}\${env:X}`, `\${env:X}`],
+])('a login with %s', (_what, content, password) => {
+  expect(read(content)).toEqual({
+    sasl: { mechanism: 'scram-sha-512', username: 'alice', password },
+  })
+})
+
+test("Kafka's config providers supply values", () => {
+  vi.stubEnv('KLAMM_TEST_USER', 'alice')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const secrets = join(directory, 'secrets')
+  writeFileSync(secrets, 'pw=from a file\n')
+  const provider = 'org.apache.kafka.common.config.provider'
+  const { sasl } = read(
+    `${jaas}username="\${env:KLAMM_TEST_USER}" password="\${file:${secrets}:pw}";
+    config.providers=env, file
+    config.providers.env.class=${provider}.EnvVarConfigProvider
+    config.providers.file.class=${provider}.FileConfigProvider`,
+  )
+  expect(sasl).toMatchObject({ username: 'alice', password: 'from a file' })
+})
+
+test.each([
+  ['security.protocol=TLS', "got 'TLS'"],
+  ['security.protocol=SASL_SSL\\\nsasl.password=secret', 'followed by other text'],
+  ['security.protocol=SASL_PLAINTEXT', "Kafka's default, GSSAPI, is not supported"],
+  [`${jaas}username="alice";`, 'needs sasl.password, or password in sasl.jaas.config'],
+  [`${jaas}username="alice" password="secret;`, 'sasl.jaas.config'],
+  [`${jaas}username=alice password=secret/x;`, 'put each value in quotes'],
+  [`${jaas}username=alice password=secret x;`, 'put each value in quotes'],
+  ['security.protocol=SSL\nssl.ca.location=/nowhere', 'ssl.ca.location: cannot read /nowhere'],
+  [`security.protocol=SSL\nssl.truststore.location=${stores}/server.key`, 'no certificate'],
+])('%j is rejected without showing a secret', (content, reason) => {
+  expect(() => read(content)).toThrow(ConfigError)
+  expect(() => read(content)).toThrow(reason)
+  expect(() => read(content)).not.toThrow('secret')
+})
+
+const continued = (name: string): string =>
+  readFileSync(join(stores, name), 'utf8').trim().replaceAll('\n', ' \\\n  ')
+
+test.each([
+  [
+    'PKCS12',
+    `ssl.truststore.location=${stores}/trust-legacy.p12\nssl.truststore.password=trust-secret \n` +
+      `ssl.keystore.location=${stores}/server.p12\nssl.keystore.password=store-secret`,
+  ],
+  [
+    'JKS at relative paths',
+    `ssl.truststore.location=${relative('.', stores)}/trust.jks \n` +
+      `ssl.keystore.location=${relative('.', stores)}/server.jks\n` +
+      'ssl.keystore.password=store-secret\nssl.key.password=key-secret',
+  ],
+  [
+    'PEM on continued lines',
+    `ssl.truststore.certificates=${continued('team-ca.crt')}\n` +
+      `ssl.keystore.certificate.chain=${continued('server.crt')}\n` +
+      `ssl.keystore.key=${continued('server.key')}`,
+  ],
+  [
+    "librdkafka's keys",
+    `ssl.ca.location=${stores}/team-ca.crt\nssl.certificate.location=${stores}/server.crt\n` +
+      `ssl.key.location=${stores}/server-encrypted.key\nssl.key.password=key-secret`,
+  ],
+])('stores in %s give one identity, and trust only the trust store', (_format, lines) => {
+  const ssl = read(`security.protocol=ssl\n${lines}`).ssl as TlsConnectOptions
+  const subjectOf = (pem: unknown): string => new X509Certificate(`${pem}`).subject
+  expect([ssl.ca].flat().map(subjectOf)).toEqual(['CN=team-ca'])
+  expect(subjectOf(ssl.cert)).toBe('CN=localhost')
+  expect(ssl.key).toBe(readFileSync(join(stores, 'server.key'), 'utf8'))
+  expect(ssl.pfx).toBeUndefined()
+  expect(ssl.checkServerIdentity).toBeUndefined()
+})
+
+test.each(['', ' ', 'none'])('endpoint identification %j accepts any host name', value => {
+  const { ssl } = read(`security.protocol=SSL\nssl.endpoint.identification.algorithm=${value}`)
+  expect(ssl).toHaveProperty('checkServerIdentity')
+})

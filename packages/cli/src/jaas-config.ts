@@ -1,0 +1,76 @@
+// Reads the options in `sasl.jaas.config` with the tokens of Kafka's JaasConfig, which are those of
+// Java's StreamTokenizer: words, strings in either kind of quotes, and comments.
+
+import { ConfigError } from '@klamm/base/env'
+
+interface Token {
+  readonly kind: 'word' | 'string' | 'symbol'
+  readonly text: string
+}
+
+const tokenPattern = new RegExp(
+  [
+    String.raw`[\x00- ]+|/\*[^]*?(?:\*/|$)|/[^\n]*`,
+    String.raw`"(?<double>(?:\\[^]|[^"\\\n])*)"|'(?<single>(?:\\[^]|[^'\\\n])*)'`,
+    String.raw`(?<word>[\w$.\-\xa0-\uffff]+)`,
+    '(?<symbol>[^])',
+  ].join('|'),
+  'g',
+)
+
+const escapes: Readonly<Record<string, string>> = {
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+}
+
+/**
+ * The options of `Module required name=value ...;` by their names in lower case. Throws
+ * ConfigError, which never quotes the text.
+ */
+export function jaasOptions(text: string): ReadonlyMap<string, string> {
+  const tokens = tokensOf(text)
+  const options = new Map<string, string>()
+  for (const [i, token] of tokens.entries()) {
+    if (isSymbol(token, '"') || isSymbol(token, "'")) {
+      throw new ConfigError('sasl.jaas.config has a quote that is not closed')
+    }
+    if (!isSymbol(token, '=')) continue
+    const [value, next, afterNext] = tokens.slice(i + 1, i + 4)
+    // A bare value that ends at a `/` or `!` would be cut short without notice.
+    const isWhole = isSymbol(next, ';') || (next?.kind === 'word' && isSymbol(afterNext, '='))
+    if (value?.kind === 'string' || (value?.kind === 'word' && isWhole)) {
+      options.set(tokens[i - 1]?.text.toLowerCase() ?? '', value.text)
+    } else {
+      throw new ConfigError(
+        `sasl.jaas.config: option ${options.size + 1} is malformed; put each value in quotes and ` +
+          'end the entry with a semicolon: ... required username="alice" password="...";',
+      )
+    }
+  }
+  return options
+}
+
+function isSymbol(token: Token | undefined, text: string): boolean {
+  return token?.kind === 'symbol' && token.text === text
+}
+
+function tokensOf(text: string): Token[] {
+  return [...text.matchAll(tokenPattern)].flatMap(({ groups = {} }): Token[] => {
+    const { double, single, word, symbol } = groups
+    const quoted = double ?? single
+    if (quoted !== undefined) return [{ kind: 'string', text: unescaped(quoted) }]
+    if (word !== undefined) return [{ kind: 'word', text: word }]
+    return symbol === undefined ? [] : [{ kind: 'symbol', text: symbol }]
+  })
+}
+
+function unescaped(text: string): string {
+  return text.replaceAll(/\\(?:([0-3][0-7]{2}|[0-7]{1,2})|(.))/gs, (_, octal, char) =>
+    octal === undefined ? (escapes[char] ?? char) : String.fromCharCode(Number.parseInt(octal, 8)),
+  )
+}

@@ -1,0 +1,126 @@
+// Reads PKCS12 stores (RFC 7292). Node's `pfx` option is no substitute: it trusts the CAs in the
+// store, needs a private key, and lacks RC2, which keytool used up to Java 11. node-forge supplies
+// ASN.1 and the ciphers; its own PKCS12 reader has one password and re-encodes certificates.
+
+import { createHmac, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import forge from 'node-forge'
+import { type StoreContents, StorePasswordError, stored } from './store-contents.ts'
+
+type Asn1 = forge.asn1.Asn1
+
+/** The part of node-forge that its type declarations omit. */
+interface PasswordBasedCiphers {
+  getCipher(oid: string, parameters: Asn1, password: string): forge.cipher.BlockCipher
+}
+
+const { pbe } = forge as typeof forge & { readonly pbe: PasswordBasedCiphers }
+
+const oids = {
+  data: '1.2.840.113549.1.7.1',
+  keyBag: '1.2.840.113549.1.12.10.1.1',
+  shroudedKeyBag: '1.2.840.113549.1.12.10.1.2',
+  certBag: '1.2.840.113549.1.12.10.1.3',
+  localKeyId: '1.2.840.113549.1.9.21',
+  pbes2: '1.2.840.113549.1.5.13',
+  /** keytool sets it on the entries that `-importcert` adds. */
+  trustedKeyUsage: '2.16.840.1.113894.746875.1.1',
+}
+
+const macDigests: ReadonlyMap<string, 'sha1' | 'sha256' | 'sha384' | 'sha512'> = new Map([
+  ['1.3.14.3.2.26', 'sha1'],
+  ['2.16.840.1.101.3.4.2.1', 'sha256'],
+  ['2.16.840.1.101.3.4.2.2', 'sha384'],
+  ['2.16.840.1.101.3.4.2.3', 'sha512'],
+])
+
+/** node-forge has the same limit for ciphers. keytool uses 10,000 to 100,000. */
+const maxMacIterations = 1_000_000
+
+/** Without a password the MAC is not verified, as in Java. */
+export function readPkcs12(bytes: Buffer, password: string | undefined): StoreContents {
+  const [, authSafe, macData] = childrenOf(parse(bytes.toString('latin1')))
+  const content = octetsOf(at(authSafe, 1, 0))
+  if (macData !== undefined && password !== undefined) verifyMac(macData, content, password)
+  const bags = childrenOf(parse(content)).flatMap(info => bagsOf(info, password ?? ''))
+  const key = bags.find(bag => [oids.keyBag, oids.shroudedKeyBag].includes(oidOf(at(bag, 0))))
+  const certificates = bags
+    .filter(bag => oidOf(at(bag, 0)) === oids.certBag)
+    .map(bag => {
+      const certificate = new X509Certificate(bufferOf(octetsOf(at(bag, 1, 0, 1, 0))))
+      const attributes = childrenOf(childrenOf(bag)[2]).map(attribute => oidOf(at(attribute, 0)))
+      const isEntry = [oids.trustedKeyUsage, oids.localKeyId].some(oid => attributes.includes(oid))
+      // OpenSSL does not mark the certificates of a store without keys.
+      return stored(certificate, isEntry || key === undefined)
+    })
+  return { certificates, privateKey: key && (keyPassword => keyOf(key, keyPassword)) }
+}
+
+function verifyMac(macData: Asn1, content: string, password: string): void {
+  const digest = macDigests.get(oidOf(at(macData, 0, 0, 0)))
+  // With another MAC, such as PBMAC1, decryption alone detects a wrong password.
+  if (digest === undefined) return
+  const [, salt, count] = childrenOf(macData)
+  const iterations = count === undefined ? 1 : forge.asn1.derToInteger(octetsOf(count))
+  if (iterations > maxMacIterations) {
+    throw new Error(`its MAC has ${iterations} iterations; the limit is ${maxMacIterations}`)
+  }
+  const md = forge.md[digest].create()
+  const saltBytes = forge.util.createBuffer(octetsOf(salt))
+  const key = forge.pkcs12.generateKey(password, saltBytes, 3, iterations, md.digestLength, md)
+  const mac = createHmac(digest, bufferOf(key.getBytes())).update(bufferOf(content)).digest()
+  if (!mac.equals(bufferOf(octetsOf(at(macData, 0, 1))))) throw new StorePasswordError()
+}
+
+/** The SafeBags of one ContentInfo, which is plain or encrypted. */
+function bagsOf(info: Asn1, password: string): readonly Asn1[] {
+  if (oidOf(at(info, 0)) === oids.data) return childrenOf(parse(octetsOf(at(info, 1, 0))))
+  const encrypted = at(info, 1, 0, 1)
+  const scheme = oidOf(at(encrypted, 1, 0))
+  // PBES2 derives its key from UTF-8, the older schemes from UTF-16.
+  const secret = scheme === oids.pbes2 ? forge.util.encodeUtf8(password) : password
+  const cipher = pbe.getCipher(scheme, at(encrypted, 1, 1), secret)
+  cipher.update(forge.util.createBuffer(octetsOf(at(encrypted, 2))))
+  try {
+    if (!cipher.finish()) throw new Error('bad padding')
+    const bags = parse(cipher.output.getBytes())
+    if (bags.type !== forge.asn1.Type.SEQUENCE) throw new Error('not a sequence')
+    return childrenOf(bags)
+  } catch (error) {
+    throw new StorePasswordError(undefined, { cause: error })
+  }
+}
+
+function keyOf(bag: Asn1, passphrase = ''): KeyObject {
+  const key = bufferOf(forge.asn1.toDer(at(bag, 1, 0)).getBytes())
+  return createPrivateKey({ key, format: 'der', type: 'pkcs8', passphrase })
+}
+
+/** node-forge represents bytes as Latin-1 strings. */
+function bufferOf(bytes: string): Buffer {
+  return Buffer.from(bytes, 'latin1')
+}
+
+function parse(bytes: string): Asn1 {
+  return forge.asn1.fromDer(bytes)
+}
+
+function childrenOf(node: Asn1 | undefined): readonly Asn1[] {
+  return Array.isArray(node?.value) ? node.value : []
+}
+
+/** The descendant at a path of child indexes. */
+function at(node: Asn1 | undefined, ...path: readonly number[]): Asn1 {
+  const found = path.reduce((parent, index) => childrenOf(parent)[index], node)
+  if (found === undefined) throw new Error('a required field is missing')
+  return found
+}
+
+/** BER may split an octet string into pieces. */
+function octetsOf(node: Asn1 | undefined): string {
+  const { value } = at(node)
+  return typeof value === 'string' ? value : value.map(octetsOf).join('')
+}
+
+function oidOf(node: Asn1): string {
+  return forge.asn1.derToOid(forge.util.createBuffer(octetsOf(node)))
+}

@@ -1,0 +1,176 @@
+// Turns Kafka's key store and trust store configs into options of Node's TLS. The format of a file
+// is detected from its content. Everything is converted to PEM, so that only `ca` confers trust.
+
+import { type KeyObject, X509Certificate } from 'node:crypto'
+import { ConfigError } from '@klamm/base/env'
+import { decodeText, readUserFile } from '@klamm/base/node'
+import { readJks } from './jks.ts'
+import { readPem } from './pem.ts'
+import { readPkcs12 } from './pkcs12.ts'
+import { type StoreContents, StorePasswordError, stored } from './store-contents.ts'
+
+/** The value of a config; undefined when it is unset or empty. */
+export interface SslConfig {
+  (name: `ssl.${string}`): string | undefined
+  /** For messages: the user's name of a config, when it is not Kafka's. */
+  readonly nameOf?: (name: `ssl.${string}`) => string
+  /** Whether PEM text wins when a file is configured too. Kafka rejects that combination. */
+  readonly prefersText?: boolean
+}
+
+interface Store extends StoreContents {
+  /** For messages: the config, and the path if there is one. */
+  readonly name: string
+  /** Java's formats protect a key with the store password unless it has its own. */
+  readonly password?: string | undefined
+}
+
+/** Ten times the CA bundle of an operating system. */
+export const maxStoreBytes = 4 * 1024 * 1024
+
+/** The private key and its chain; undefined when none is configured. Throws ConfigError. */
+export function identityOptions(config: SslConfig): { key: string; cert: string } | undefined {
+  // Stores with a single password also open when it is given as the key password.
+  const file = fileStore(config, 'ssl.keystore', config('ssl.key.password'))
+  const keyStore = either(config, 'ssl.keystore.key', () => file)
+  const chainStore = either(config, 'ssl.keystore.certificate.chain', () => file)
+  if (keyStore === undefined && chainStore === undefined) return undefined
+  if (keyStore === undefined || chainStore === undefined) {
+    const both = [
+      nameOf(config, 'ssl.keystore.key'),
+      nameOf(config, 'ssl.keystore.certificate.chain'),
+    ]
+    throw new ConfigError(`${both.join(' and ')} must be set together`)
+  }
+  const key = privateKeyOf(keyStore, config)
+  const certificates = chainStore.certificates.map(({ certificate }) => certificate)
+  const leaf = certificates.find(certificate => certificate.checkPrivateKey(key))
+  if (leaf === undefined) {
+    throw new ConfigError(`${chainStore.name} contains no certificate for the private key`)
+  }
+  return {
+    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    cert: chainOf(leaf, certificates).join(''),
+  }
+}
+
+/**
+ * The certificates to trust; undefined when no trust store is configured. Throws ConfigError. As
+ * in Java, each one is a trust anchor, also an intermediate CA or a single peer's certificate.
+ */
+export function trustOptions(
+  config: SslConfig,
+): { ca: string[]; allowPartialTrustChain: true } | undefined {
+  const store = either(config, 'ssl.truststore.certificates', () =>
+    fileStore(config, 'ssl.truststore'),
+  )
+  if (store === undefined) return undefined
+  const ca = store.certificates.filter(({ isTrusted }) => isTrusted).map(({ pem }) => pem)
+  if (ca.length > 0) return { ca, allowPartialTrustChain: true }
+  throw new ConfigError(
+    `${store.name} contains no certificate; it must hold the CA certificates in PEM, PKCS12 or JKS`,
+  )
+}
+
+function either(
+  config: SslConfig,
+  textKey: `ssl.${string}`,
+  file: () => Store | undefined,
+): Store | undefined {
+  if (config.prefersText === true) return textStore(config, textKey) ?? file()
+  return file() ?? textStore(config, textKey)
+}
+
+function nameOf(config: SslConfig, name: `ssl.${string}`): string {
+  return config.nameOf?.(name) ?? name
+}
+
+function privateKeyOf({ name, privateKey, password }: Store, config: SslConfig): KeyObject {
+  if (privateKey === undefined) {
+    throw new ConfigError(
+      `${name} contains no private key; it must hold the key in PEM, PKCS12 or JKS`,
+    )
+  }
+  try {
+    return privateKey(config('ssl.key.password') ?? password)
+  } catch (error) {
+    const advice = `check ${nameOf(config, 'ssl.key.password')}`
+    const message = `${name}: the private key is malformed or cannot be decrypted; ${advice}`
+    throw new ConfigError(message, { cause: error })
+  }
+}
+
+/** The leaf and its issuers. A store may also hold unrelated certificates, which are not sent. */
+function chainOf(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
+  const chain = new Map([[leaf.fingerprint256, leaf]])
+  // The loop also visits the entries that it adds. A cross-signed CA has several certificates.
+  for (const certificate of chain.values()) {
+    for (const issuer of all) {
+      if (certificate.checkIssued(issuer)) chain.set(issuer.fingerprint256, issuer)
+    }
+  }
+  return [...chain.values()]
+}
+
+function textStore(config: SslConfig, key: `ssl.${string}`): Store | undefined {
+  const text = config(key)
+  if (text === undefined) return undefined
+  const name = nameOf(config, key)
+  try {
+    return { ...readPem(text), name, password: config('ssl.keystore.password') }
+  } catch (error) {
+    throw new ConfigError(`${name} is not valid PEM: ${reasonOf(error)}`, { cause: error })
+  }
+}
+
+function fileStore(
+  config: SslConfig,
+  kind: 'ssl.keystore' | 'ssl.truststore',
+  otherPassword?: string,
+): Store | undefined {
+  const path = config(`${kind}.location`)
+  if (path === undefined) return undefined
+  const key = nameOf(config, `${kind}.location`)
+  const name = `${key}: ${path}`
+  const password = config(`${kind}.password`)
+  try {
+    const bytes = readUserFile(path, maxStoreBytes)
+    try {
+      return { ...contentsOf(bytes, path, password), name, password }
+    } catch (error) {
+      if (!(error instanceof StorePasswordError) || otherPassword === undefined) throw error
+      return { ...contentsOf(bytes, path, otherPassword), name, password }
+    }
+  } catch (error) {
+    const passwordKey = nameOf(config, `${kind}.password`)
+    let message = `${name} is truncated or malformed: ${reasonOf(error)}`
+    if (error instanceof ConfigError) message = `${key}: ${error.message}`
+    else if (error instanceof StorePasswordError) {
+      const problem = password === undefined ? 'must be set' : 'is wrong, or the file is corrupt'
+      message = `${name} cannot be opened: ${passwordKey} ${problem}`
+    }
+    throw new ConfigError(message, { cause: error })
+  }
+}
+
+function contentsOf(bytes: Buffer, path: string, password: string | undefined): StoreContents {
+  const start = bytes.toString('hex', 0, 8)
+  if (start.startsWith('feedfeed')) return readJks(bytes, password)
+  if (start.startsWith('cececece')) {
+    throw new ConfigError(
+      `${path} is a JCEKS store, which is not supported; convert it with: keytool -importkeystore ` +
+        `-srckeystore "${path}" -srcstoretype JCEKS -destkeystore "${path}.p12" -deststoretype PKCS12`,
+    )
+  }
+  // An ASN.1 sequence and its length; PKCS12 continues with version 3.
+  if (/^30(?:[0-7].|80|81..|82.{4}|83.{6})020103/.test(start)) return readPkcs12(bytes, password)
+  // One certificate in DER, as Windows and `keytool -exportcert` write it.
+  if (/^3082.{4}30/.test(start)) {
+    return { certificates: [stored(new X509Certificate(bytes), true)], privateKey: undefined }
+  }
+  return readPem(decodeText(bytes, { name: path, fallback: 'latin1' }))
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
