@@ -34,9 +34,11 @@ beforeAll(async () => {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'ssl.client.auth': 'required',
       'ssl.keystore.location': storePath('server.jks'),
+      'ssl.keystore.type': 'JKS',
       'ssl.keystore.password': 'store-secret',
       'ssl.key.password': 'key-secret',
       'ssl.truststore.location': storePath('trust.p12'),
+      'ssl.truststore.type': 'pkcs12',
       'ssl.truststore.password': 'trust-secret',
     },
   })

@@ -108,11 +108,10 @@ function jwksOf(value: Value, log: Logger): Jwks {
   if (url.protocol !== 'https:' && !isHere) {
     throw new ConfigError(`${name}: without https anybody could be the issuer`)
   }
-  const ms = (key: string): number => Number(value(`oauthbearer.jwks.endpoint.${key}.ms`) ?? 0)
   const timing = {
-    refreshMs: ms('refresh'),
-    backoffMs: ms('retry.backoff'),
-    maxBackoffMs: ms('retry.backoff.max'),
+    refreshMs: Number(value('oauthbearer.jwks.endpoint.refresh.ms') ?? 0),
+    backoffMs: Number(value('oauthbearer.jwks.endpoint.retry.backoff.ms') ?? 0),
+    maxBackoffMs: Number(value('oauthbearer.jwks.endpoint.retry.backoff.max.ms') ?? 0),
   }
   return new RemoteJwks(url, timing, log)
 }

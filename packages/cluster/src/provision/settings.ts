@@ -75,7 +75,6 @@ function accessConfig({ access }: CheckedProvision): Readonly<Record<string, str
     'sasl.enabled.mechanisms': sasl.join(','),
     ...(isOpen(listeners) ? {} : authorization),
     ...(tls === undefined ? {} : { 'ssl.keystore.location': tls.keystore }),
-    ...(tls?.keystore === undefined ? {} : { 'ssl.keystore.type': 'PEM' }),
     ...(tls?.truststore === undefined ? {} : { 'ssl.truststore.location': tls.truststore }),
   }
 }

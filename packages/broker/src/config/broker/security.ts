@@ -4,6 +4,16 @@
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'
 
+/** The format of a store is detected from its content. */
+const storeType = {
+  type: 'string',
+  default: 'PEM',
+  oneOf: ['PEM', 'PKCS12', 'JKS'],
+  ignoreCase: true,
+  ignored: true,
+  update: 'storedOnly',
+} as const
+
 export const securityConfigs = {
   'allow.everyone.if.no.acl.found': {
     type: 'boolean',
@@ -155,16 +165,8 @@ export const securityConfigs = {
   'sasl.oauthbearer.expected.audience': { type: 'list', default: '' },
   'sasl.oauthbearer.expected.issuer': { type: 'string' },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': { type: 'long', default: '3600000' },
-  'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': {
-    type: 'long',
-    default: '10000',
-    ignored: true,
-  },
-  'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': {
-    type: 'long',
-    default: '100',
-    ignored: true,
-  },
+  'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': { type: 'long', default: '10000' },
+  'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': { type: 'long', default: '100' },
   'sasl.oauthbearer.jwks.endpoint.url': { type: 'string' },
   'sasl.oauthbearer.jwt.retriever.class': {
     type: 'class',
@@ -221,13 +223,7 @@ export const securityConfigs = {
   'ssl.keystore.key': { type: 'password', update: 'unchangedOnly' },
   'ssl.keystore.location': { type: 'string', update: 'unchangedOnly' },
   'ssl.keystore.password': { type: 'password', update: 'storedOnly' },
-  // Java's own stores can be read by nobody else.
-  'ssl.keystore.type': {
-    type: 'string',
-    default: 'PEM',
-    oneOf: ['PEM', 'PKCS12'],
-    update: 'storedOnly',
-  },
+  'ssl.keystore.type': storeType,
   'ssl.principal.mapping.rules': { type: 'string', default: 'DEFAULT' },
   'ssl.protocol': { type: 'string', default: 'TLSv1.3', ignored: true, update: 'storedOnly' },
   'ssl.provider': { type: 'string', rejected: rejections.tlsProvider, update: 'storedOnly' },
@@ -240,14 +236,8 @@ export const securityConfigs = {
   },
   'ssl.truststore.certificates': { type: 'password', update: 'unchangedOnly' },
   'ssl.truststore.location': { type: 'string', update: 'unchangedOnly' },
-  'ssl.truststore.password': { type: 'password', ignored: true, update: 'storedOnly' },
-  'ssl.truststore.type': {
-    type: 'string',
-    default: 'PEM',
-    oneOf: ['PEM'],
-    ignored: true,
-    update: 'storedOnly',
-  },
+  'ssl.truststore.password': { type: 'password', update: 'storedOnly' },
+  'ssl.truststore.type': storeType,
   'super.users': {
     type: 'string',
     default: '',
