@@ -28,7 +28,7 @@ const realTime = [
   'packages/base/src/node/**',
   'scripts/**',
   'bench/**',
-  'test/{integration,chaos,history}/**',
+  'test/{integration,compatibility,chaos,history}/**',
   'examples/**',
   '**/*.fuzz.ts',
   '**/*.bench.ts',

@@ -108,9 +108,13 @@ export interface BrokerSettings {
   readonly config: ReadonlyMap<string, string>
 }
 
+export function brokerFileSchema(): z.core.JSONSchema.BaseSchema {
+  return z.toJSONSchema(brokerFile, { io: 'input' })
+}
+
 /** `text` is YAML. Throws ConfigError that says what is wrong, where, and what would be right. */
 export function readBrokerFile(text: string): BrokerSettings {
-  const schema = z.toJSONSchema(brokerFile, { io: 'input' })
+  const schema = brokerFileSchema()
   const values = readYaml(text, 'broker', schema)
   // Code that zod would write for the schema pays only when it is used often.
   const parsed = brokerFile.safeParse(values, { jitless: true })

@@ -1,0 +1,98 @@
+// Everything that the code offers to programs and scripts: exports and options, commands and flags,
+// exit codes, keys of the broker file, configs, HTTP routes, metrics and Kafka API versions.
+
+import { startCluster } from '@klamm/cluster'
+import { ApiVersions } from '@klamm/protocol'
+import type { Command } from 'commander'
+import {
+  staticConfigNames,
+  topicConfigNames,
+} from '../../packages/broker/src/config/static-config.ts'
+import { exitCodes } from '../../packages/cli/src/exit-codes.ts'
+import { newProgram } from '../../packages/cli/src/program.ts'
+import { brokerFileSchema } from '../../packages/cluster/src/hosts/broker-file.ts'
+import { paths } from '../../packages/cluster/src/observe/answer.ts'
+import { RawClient } from '../integration/raw-client.ts'
+import { leaves, type Surface } from './surface.ts'
+import { typedSurface } from './typed-surface.ts'
+
+/** `released` guides the listing of types: see `typedSurface`. */
+export async function currentSurface(released?: Surface): Promise<Surface> {
+  return new Map([
+    ...typedSurface(released),
+    ['command klamm', commandSurface(await newProgram([]))],
+    ['exit codes', leaves(Object.entries(exitCodes).map(([name, code]) => `${code} ${name}`))],
+    ['broker file', schemaSurface(brokerFileSchema())],
+    ['broker configs', leaves(staticConfigNames())],
+    ['topic configs', leaves(topicConfigNames())],
+    ...(await servedSurface()),
+  ])
+}
+
+function commandSurface(command: Command): Surface {
+  const surface = leaves(command.registeredArguments.map((_, i) => `argument ${i + 1}`))
+  for (const { short, long, envVar, argChoices = [], required } of command.options) {
+    const details = [...argChoices.map(choice => `'${choice}'`), required ? 'value' : 'no value']
+    if (envVar !== undefined) details.push(`$${envVar}`)
+    for (const flag of [short, long]) if (flag !== undefined) surface.set(flag, leaves(details))
+  }
+  for (const below of command.commands) {
+    for (const name of [below.name(), ...below.aliases()]) surface.set(name, commandSurface(below))
+  }
+  return surface
+}
+
+interface Schema {
+  readonly properties?: Readonly<Record<string, Schema>>
+  readonly items?: Schema
+  readonly enum?: readonly string[]
+}
+
+function schemaSurface(schema: object): Surface {
+  const { properties = {}, items, enum: choices = [] } = schema as Schema
+  if (items !== undefined) return schemaSurface(items)
+  const keys = Object.entries(properties).map(([key, each]) => [key, schemaSurface(each)] as const)
+  return new Map([...leaves(choices.map(choice => `'${choice}'`)), ...keys])
+}
+
+/** As a running cluster with a topic and a consumer group serves them. */
+async function servedSurface(): Promise<Surface> {
+  await using cluster = await startCluster({ mode: 'inline', metricsPort: 0, logLevel: 'error' })
+  await cluster.ready()
+  await using admin = cluster.client().admin()
+  await admin.createTopics({ topics: [{ topic: 't' }] })
+  await using producer = cluster.client().producer()
+  await producer.send({ topic: 't', messages: [{ value: 'a' }] })
+  await admin.setOffsets({ groupId: 'g', topic: 't', partitions: [{ partition: 0, offset: 0 }] })
+  const routes: string[] = []
+  for (const path of paths) {
+    const response = await fetch(`${cluster.metricsUrl}${path}`)
+    await response.arrayBuffer()
+    if (response.status !== 404) routes.push(`GET ${path}`)
+  }
+  using client = new RawClient(cluster.bootstrapServers[0]!)
+  const { apiKeys } = await client.ask(ApiVersions, 0, {})
+  const apis = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
+    const versions = Array.from({ length: maxVersion - minVersion + 1 }, (_, i) => minVersion + i)
+    return [`key ${apiKey}`, leaves(versions.map(version => `v${version}`))] as const
+  })
+  return new Map([
+    ['routes', leaves(routes)],
+    ['metrics', metricsSurface(await cluster.metrics())],
+    ['Kafka APIs', new Map(apis)],
+  ])
+}
+
+/** Names, types and labels. The metrics of Node itself differ by platform and are left out. */
+function metricsSurface(text: string): Surface {
+  const surface: Surface = new Map()
+  for (const [, name, type] of text.matchAll(/^# TYPE ((?:kafka|klamm)_\S+) (\w+)$/gm)) {
+    surface.set(name!, leaves([type!]))
+  }
+  for (const [, name, labels] of text.matchAll(/^(\w+?)(?:_bucket)?\{(.*)\} /gm)) {
+    for (const [, label] of labels!.matchAll(/(\w+)="/g)) {
+      surface.get(name!)?.set(`label ${label}`, new Map())
+    }
+  }
+  return surface
+}

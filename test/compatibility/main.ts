@@ -1,0 +1,66 @@
+// Records the checked-out commit as a release: its public surface, and the data that it writes.
+// Usage: npm run record-release -- NAME. The files go to test/compatibility/releases/NAME.
+
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Kafka } from '@klamm/client'
+import { startCluster } from '@klamm/cluster'
+import { ProvisionedCluster } from '@klamm/cluster/provision'
+import { freePorts } from '../integration/free-ports.ts'
+import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
+import { currentSurface } from './current-surface.ts'
+import { surfaceText } from './surface.ts'
+
+const [name = ''] = process.argv.slice(2)
+const release = join(import.meta.dirname, 'releases', name)
+if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
+  throw new Error(`give the name of a release that is not recorded yet, got '${name}'`)
+}
+
+const scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
+try {
+  const contents = {
+    // One broker is killed and two shut down, so that both kinds of directory are there.
+    fsync: await writeDataDirectory('fsync', [3]),
+    // Every broker is killed. On any other machine, or after a reboot, the boot id differs too.
+    os: await writeDataDirectory('os', [1, 2, 3]),
+    home: await writeHome(),
+  }
+  mkdirSync(release, { recursive: true })
+  writeFileSync(join(release, 'surface.txt'), surfaceText(await currentSurface()))
+  writeFileSync(join(release, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`)
+  const options = ['--exclude=*.log', '--owner=0', '--group=0', '--numeric-owner', '-C', scratch]
+  execFileSync('tar', ['-czf', join(release, 'data.tar.gz'), ...options, ...Object.keys(contents)])
+} finally {
+  rmSync(scratch, { recursive: true, force: true })
+}
+
+async function writeDataDirectory(
+  durability: 'fsync' | 'os',
+  killed: readonly number[],
+): Promise<unknown> {
+  const spec = clusterSpec(join(scratch, durability), durability)
+  await using cluster = await startCluster({ ...spec, mode: 'process' })
+  await cluster.ready()
+  await fill(cluster.client())
+  const contents = await contentsOf(cluster.client())
+  await Promise.all(killed.map(brokerId => cluster.kill(brokerId)))
+  return contents
+}
+
+async function writeHome(): Promise<unknown> {
+  const cluster = new ProvisionedCluster(join(scratch, 'home'), 'lab')
+  const port = await freePorts(1)
+  try {
+    await cluster.apply(provisionSpec(port))
+    const [{ name: username, password }] = users
+    const sasl = { mechanism: 'scram-sha-512', username, password } as const
+    const kafka = new Kafka({ brokers: `127.0.1.1:${port}`, sasl })
+    await fill(kafka)
+    return await contentsOf(kafka)
+  } finally {
+    await cluster.stop()
+  }
+}

@@ -1,0 +1,35 @@
+// The public surface of a release as a tree of names, and its text form: one name per line,
+// indented by its depth.
+
+export type Surface = Map<string, Surface>
+
+export function surfaceText(surface: Surface, indent = ''): string {
+  return [...surface.keys()]
+    .sort()
+    .map(name => `${indent}${name}\n${surfaceText(surface.get(name)!, `${indent} `)}`)
+    .join('')
+}
+
+export function parseSurface(text: string): Surface {
+  const levels: Surface[] = [new Map()]
+  for (const line of text.split('\n').filter(line => line !== '')) {
+    const name = line.trimStart()
+    const depth = line.length - name.length
+    levels[depth + 1] = new Map()
+    levels[depth]!.set(name, levels[depth + 1]!)
+  }
+  return levels[0]!
+}
+
+/** The paths of `released` that `current` lacks. */
+export function missingFrom(current: Surface, released: Surface): string[] {
+  return [...released].flatMap(([name, inside]) => {
+    const found = current.get(name)
+    if (found === undefined) return [name]
+    return missingFrom(found, inside).map(path => `${name} > ${path}`)
+  })
+}
+
+export function leaves(names: Iterable<string>): Surface {
+  return new Map([...names].map(name => [name, new Map()]))
+}
