@@ -1,5 +1,5 @@
-// Record batches: what a broker does to one (header, checksum, offset) against what it avoids
-// (opening it), and what a client pays to build and to read one with each codec.
+// Record batches: what a broker does to one (header, checksum, offset) against reading its
+// records, and what a client pays to build and to read one with each codec. See also validation.ts.
 
 import { seededRandom } from '@klamm/base'
 import {

@@ -58,12 +58,14 @@ test('connections take turns in the worker', async () => {
 
 test('all requests share one allowance per iteration of the event loop', async () => {
   const topic = await ledTopic()
+  const run = vi.spyOn(topic.worker, 'run')
   const medium = inflating(3)
   const sent = [1, 2, 3, 4].map(connectionId => send(topic, rawBatch(medium), { connectionId }))
   await settled()
   expect(topic.partition.log.logEndOffset).toBe(2)
   expect(await offsetsOf(topic, sent)).toEqual([0, 1, 2, 3])
-  expect(await send(topic, rawBatch(medium))).toMatchObject({ baseOffset: 4 })
+  // The others waited for the next iteration; ordinary load does not start the worker.
+  expect(run).not.toHaveBeenCalled()
 })
 
 test.each([

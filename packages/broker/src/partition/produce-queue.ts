@@ -52,6 +52,7 @@ export class ProduceQueue {
     const admitted = admitBatch(partition, records, options)
     if (admitted.error !== 'NONE') return finish(admitted)
     const { task } = admitted
+    const isBusy = !this.#work.mayRunInline
     const validated = task === undefined ? unvalidated : this.#work.runInline(task, budget)
     if (validated !== undefined && !this.#mustWait(admitted, budget)) {
       return finish(appendAdmitted(admitted, validated, options.wallMs))
@@ -61,7 +62,7 @@ export class ProduceQueue {
       return finish(retryLater('too many batches are waiting for validation'))
     }
     this.#queuedBytes += bytes
-    const validation = validated ?? this.#work.runInWorker(() => task as ValidateTask, budget)
+    const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
     return this.#inOrder(orderKeys(admitted, budget), validation, outcome => {
       this.#queuedBytes -= bytes
       finish(appendAdmitted(admitted, outcome, this.#clock.wallMs()))

@@ -142,7 +142,7 @@ export class TimestampLookup {
     const makeTask = () => this.#taskFor(batch, timestamp)
     const isSmall = batch.sizeInBytes <= inlineRecordBytes.perTask
     const inline = isSmall ? work.runInline(makeTask(), budget) : undefined
-    const outcome = inline ?? (await work.runInWorker(makeTask, budget))
+    const outcome = inline ?? (await work.runLater(makeTask, budget))
     if (outcome.error !== 'NONE') throw errorOf(outcome)
     this.#checkLeader()
     const { record } = outcome

@@ -81,6 +81,9 @@ export interface TaskResult<T extends RecordTask> {
 const compressionCostBytes = 32
 const cursorCostBytes = 128
 
+/** The least cost of one compressed byte: crafted input is slow to decode and produces nothing. */
+const compressedInputCostBytes = 4
+
 /** Never changes `task.batch`. Without a limit there is always an outcome. */
 export function runRecordTask<T extends RecordTask>(
   task: T,
@@ -171,7 +174,8 @@ class CostMeter {
   /** The decompressed records; undefined if they exceed the limit. Throws RecordsError. */
   open(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     if (compressionOf(header) === 'none') return batch.subarray(batchHeaderBytes)
-    if (batch.length > this.#maxCostBytes) return undefined
+    const inputCostBytes = batch.length * compressedInputCostBytes
+    if (inputCostBytes > this.#maxCostBytes) return undefined
     const isLimited = this.#maxCostBytes < maxOpenedBatchBytes
     const output = new DecompressedOutput(isLimited ? this.#maxCostBytes : maxOpenedBatchBytes)
     let records: Uint8Array
@@ -183,7 +187,7 @@ class CostMeter {
       throw error
     } finally {
       this.decompressedBytes = Math.max(output.costBytes, batch.length)
-      this.costBytes += this.decompressedBytes
+      this.costBytes += Math.max(output.costBytes, inputCostBytes)
     }
     this.javaProblem = output.javaProblem
     return records

@@ -68,7 +68,7 @@ export class RecordWork implements AsyncDisposable {
     return this.#refusal(budget)
   }
 
-  /** Runs the task now if it is cheap enough; otherwise returns undefined: use `runInWorker`. */
+  /** Runs the task now if it is cheap enough; otherwise returns undefined: use `runLater`. */
   runInline<T extends RecordTask>(task: T, budget: RequestBudget): TaskOutcome<T> | undefined {
     const allowedBytes = Math.min(this.#inlineBytes, inlineRecordBytes.perTask)
     const maxCostBytes = budget.remainingBytes > 0 ? Math.max(0, allowedBytes) : 0
@@ -79,17 +79,18 @@ export class RecordWork implements AsyncDisposable {
   }
 
   /**
-   * Runs the task in the worker, after the earlier ones of its connection. `makeTask` is called
-   * when its turn comes, so a waiting lookup holds no batch; the promise rejects if `makeTask`
-   * throws.
+   * Runs the task after the earlier ones of its connection. `makeTask` is called when its turn
+   * comes, so a waiting lookup holds no batch; the promise rejects if `makeTask` throws. A task
+   * that `mayBeCheap`, because it only lacked allowance, gets another try on the event loop.
    */
-  runInWorker<T extends RecordTask>(
+  runLater<T extends RecordTask>(
     makeTask: () => T,
     budget: RequestBudget,
+    mayBeCheap = false,
   ): Promise<TaskOutcome<T>> {
     const { promise, resolve, reject } = Promise.withResolvers<TaskOutcome<T>>()
     const queue = this.#queues.get(budget.connectionId) ?? []
-    queue.push(() => this.#run(makeTask, budget).then(resolve, reject))
+    queue.push(() => this.#run(makeTask, budget, mayBeCheap).then(resolve, reject))
     this.#queues.set(budget.connectionId, queue)
     this.#draining ??= this.#drain()
     return promise
@@ -111,10 +112,13 @@ export class RecordWork implements AsyncDisposable {
     this.#draining = undefined
   }
 
-  async #run<T extends RecordTask>(makeTask: () => T, budget: RequestBudget) {
+  async #run<T extends RecordTask>(makeTask: () => T, budget: RequestBudget, mayBeCheap: boolean) {
+    if (mayBeCheap && !this.mayRunInline) await this.#clock.sleep(0)
     const refusal = this.#refusal(budget)
     if (refusal !== undefined) return refusal
     const task = makeTask()
+    const inline = mayBeCheap ? this.runInline(task, budget) : undefined
+    if (inline !== undefined) return inline
     try {
       const { outcome, decompressedBytes } = await this.#worker.run(task)
       budget.remainingBytes -= decompressedBytes
