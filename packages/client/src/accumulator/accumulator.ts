@@ -13,9 +13,9 @@ import {
   callsForMetadata,
   type Failure,
   isBeforeAppend,
-  type Reaction,
   reactionTo,
 } from './reactions.ts'
+import { renumberingFailure } from './renumbering.ts'
 import type { Settlement } from './settlement.ts'
 import { type LeaderView, type Shipment, Shipping, type ShippingLimits } from './shipping.ts'
 
@@ -180,8 +180,10 @@ export class Accumulator<S extends RecordSink, T> {
     if (!isBeforeAppend(error)) batch.mayBeStored = true
     if (reaction === 'newProducerId') this.#forgetIdentity(batch.identity)
     if (batch.isAbandoned) this.#fail(queue, batch, failure)
-    else if (needsNumbers(reaction, batch)) {
-      queue.outOfSequence(batch, nowMs + this.#backoffMs(batch))
+    else if (reaction === 'outOfSequence' || reaction === 'newProducerId') {
+      const fatal = renumberingFailure(batch, failure)
+      if (fatal === undefined) queue.outOfSequence(batch, nowMs + this.#backoffMs(batch))
+      else this.#fail(queue, batch, fatal)
     } else if (reaction === 'retry') queue.retry(batch, nowMs + this.#backoffMs(batch))
     else if (reaction === 'split' && batch.recordCount > 1 && !batch.isStored) {
       this.#split(queue, batch)
@@ -320,7 +322,7 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   #fail(queue: PartitionQueue<S, T>, batch: Batch<S, T>, failure: Failure): void {
-    queue.drop(batch)
+    queue.drop(batch, batch.isAbandoned || failure.code === 'ERR_DELIVERY_TIMEOUT')
     if (batch.isStored) this.#settle(queue, batch, storedSomewhere)
     else this.#settle(queue, batch, { kind: 'failed', failure })
   }
@@ -385,10 +387,3 @@ export class Accumulator<S extends RecordSink, T> {
 
 /** Acknowledged by the acknowledgement of what came after it. */
 const storedSomewhere = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const
-
-/** Whether it was refused for its numbers alone, and can be sent under others. */
-function needsNumbers(reaction: Reaction, batch: Batch<RecordSink, unknown>): boolean {
-  if (!batch.isIdempotent) return false
-  if (reaction === 'newProducerId') return !batch.mayBeStored
-  return reaction === 'outOfSequence' && !batch.isDoubtfulPart
-}

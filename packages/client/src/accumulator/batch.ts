@@ -36,6 +36,14 @@ export interface ProducerIdentity {
  */
 export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 
+/**
+ * - `timeout`, `failure`: another batch of the partition timed out or failed with an unknown
+ *   outcome. A request delayed on an old connection can still fill the gap and store both.
+ * - `split`: it is part of a batch that may be stored as a whole, and brokers only recognize whole
+ *   batches.
+ */
+export type Ambiguity = 'timeout' | 'failure' | 'split'
+
 export interface BatchOptions {
   readonly settings: BatchSettings
   /** Whether it is numbered, so that brokers tell repetitions apart. */
@@ -66,15 +74,16 @@ export class Batch<S extends RecordSink, T> {
   retryAtMs = 0
   /** Of the leader it was last sent to; -1 when unknown. */
   leaderEpoch = -1
-  /** An attempt may have been stored although nobody said so. */
+  /** An attempt under its current sequence may have been stored, or may still be. */
   mayBeStored = false
-  /**
-   * Taken out of a batch that may be stored as a whole: no broker would recognise this part of it,
-   * so one that refuses its sequence may have it.
-   */
-  isDoubtfulPart = false
+  /** Set when a sequence error would not prove that this batch is absent from the log. */
+  ambiguity: Ambiguity | undefined = undefined
+  /** The last attempt was rejected for its producer id, epoch or sequence. */
+  isOutOfSequence = false
   /** A later batch under the same identity was acknowledged. */
   isFollowed = false
+  /** The acknowledgement of a later batch proves that this one is committed. */
+  isStored = false
   /** A batch before it was given up: the broker may or may not expect its sequence. */
   followsGap = false
   /** Whoever gave the records has been told already. */
@@ -94,14 +103,6 @@ export class Batch<S extends RecordSink, T> {
 
   get recordCount(): number {
     return this.owners.length
-  }
-
-  /**
-   * Sequences have no gaps: with a later batch in the log this one is there as well, unless every
-   * attempt was refused (a broker that knows nothing of a producer takes any sequence).
-   */
-  get isStored(): boolean {
-    return this.isFollowed && this.mayBeStored
   }
 
   /** The record just written to the sink belongs to `owner`, who knows it as number `place`. */

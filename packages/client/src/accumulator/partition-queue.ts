@@ -2,15 +2,15 @@
 // idempotent producer in order and single, whatever is lost or refused, is decided here (KIP-98,
 // KIP-360).
 //
-// A batch gets its numbers when it is first sent and keeps them: a broker that has it already says
-// so by them. When one is given up, the broker may or may not expect the next; so the next is sent
-// as it is if it may have been stored (success means that the one before was, too), and otherwise
-// all that follow are numbered from 0 under a higher epoch, which also shuts out late copies. The
-// epoch is raised for this partition alone: brokers look at sequences by partition.
+// A batch gets its sequence when it is first sent and keeps it, so that a broker recognizes a
+// retry. A dropped batch may leave a gap. The batches after it are then numbered from 0 under a
+// higher epoch, if that cannot duplicate them (see renumbering.ts). The epoch is raised for this
+// partition alone: brokers check sequences per partition.
 
 import { assert, present } from '@klamm/base'
 import { addToSequence } from '@klamm/protocol/batch-header'
 import type { Batch, BatchSettings, ProducerIdentity, RecordSink } from './batch.ts'
+import { nextRetry, noteAcknowledged, noteUnknownOutcome } from './renumbering.ts'
 
 /** Under which conditions a batch may go out now. */
 export interface SendRules {
@@ -144,22 +144,20 @@ export class PartitionQueue<S extends RecordSink, T> {
       if (batch.isIdempotent) this.#number(batch)
     }
     batch.state = 'inFlight'
+    batch.isOutOfSequence = false
     batch.attempts += 1
     batch.leaderEpoch = leaderEpoch
     this.#inFlight += 1
     this.#check()
   }
 
-  /** It is in the log, and so is everything before it. */
+  /** It is in the log. */
   stored(batch: Batch<S, T>, nowMs: number): void {
     this.#landed(batch)
     if (batch.identity !== undefined && batch.identity === this.#identity) {
       this.#proof = { atMs: nowMs, leaderEpoch: batch.leaderEpoch }
     }
-    for (const earlier of this.#started) {
-      if (earlier === batch) break
-      if (earlier.identity === batch.identity) earlier.isFollowed = true
-    }
+    noteAcknowledged(this.#started, batch)
     this.#remove(batch)
   }
 
@@ -171,13 +169,12 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * The broker expects another sequence, hence does not have this batch. If something before it
-   * still has to be sent, that is why. If not, the broker has lost records or what it knew of the
-   * producer: everything is numbered anew.
+   * The broker expects another sequence. If an earlier batch still has to be sent, that is why.
+   * Otherwise there is a gap, or the broker has lost records: the batches need new sequences.
    */
   outOfSequence(batch: Batch<S, T>, retryAtMs: number): void {
     this.retry(batch, retryAtMs)
-    batch.mayBeStored = false
+    batch.isOutOfSequence = true
     if (batch === this.#started[0]) batch.followsGap = true
   }
 
@@ -188,7 +185,7 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /** Nobody waits for it any more, or it cannot be stored: what follows comes after a gap. */
-  drop(batch: Batch<S, T>): void {
+  drop(batch: Batch<S, T>, hasTimedOut = false): void {
     if (batch.state === 'inFlight') this.#landed(batch)
     batch.state = 'settled'
     const freshAt = this.#fresh.indexOf(batch)
@@ -198,6 +195,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     }
     const after = this.#remove(batch)
     if (!batch.isIdempotent || batch.isStored) return
+    if (batch.mayBeStored) noteUnknownOutcome(this.#started, hasTimedOut)
     if (after === undefined) this.#nextFollowsGap = true
     else after.followsGap = true
   }
@@ -250,9 +248,9 @@ export class PartitionQueue<S extends RecordSink, T> {
     for (const batch of this.#started) {
       if (!batch.isAbandoned && batch.deadlineMs < atMs) atMs = batch.deadlineMs
     }
-    const head = this.#started[0]
-    if (head?.state === 'waiting' && this.#inFlight === 0 && head.retryAtMs > nowMs) {
-      atMs = Math.min(atMs, head.retryAtMs)
+    const retry = nextRetry(this.#started) ?? this.#started[0]
+    if (retry?.state === 'waiting' && this.#inFlight === 0 && retry.retryAtMs > nowMs) {
+      atMs = Math.min(atMs, retry.retryAtMs)
     }
     const fresh = this.#fresh[0]
     if (fresh === undefined) return atMs
@@ -262,9 +260,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   get #needsNumbers(): boolean {
-    const head = this.#started[0]
-    if (head === undefined) return this.#nextFollowsGap
-    return head.followsGap && !head.mayBeStored
+    if (this.#started.length === 0) return this.#nextFollowsGap
+    return nextRetry(this.#started) === undefined
   }
 
   #firstFresh(nowMs: number, rules: SendRules): Batch<S, T> | undefined {
@@ -299,7 +296,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     return isReady(batch, nowMs, rules, false) ? batch : undefined
   }
 
-  /** One at a time and only the first: whatever comes after it would be refused. */
+  /** One at a time: a broker would reject the batches behind a missing one. */
   #repeat(
     head: Batch<S, T>,
     nowMs: number,
@@ -307,17 +304,19 @@ export class PartitionQueue<S extends RecordSink, T> {
     leaderEpoch: number,
   ): Batch<S, T> | undefined {
     if (this.#inFlight > 0) return undefined
-    const isNewLeader = head.leaderEpoch >= 0 && leaderEpoch > head.leaderEpoch
-    if (nowMs < head.retryAtMs && !isNewLeader) return undefined
-    if (head.followsGap && !head.mayBeStored && !this.#renumber(rules.identity)) return undefined
-    return head
+    const unchanged = nextRetry(this.#started)
+    const batch = unchanged ?? head
+    const isNewLeader = batch.leaderEpoch >= 0 && leaderEpoch > batch.leaderEpoch
+    if (nowMs < batch.retryAtMs && !isNewLeader) return undefined
+    return unchanged !== undefined || this.#renumber(rules.identity) ? batch : undefined
   }
 
   #renumber(current: ProducerIdentity | undefined): boolean {
     if (current === undefined || !this.#raiseEpoch(current)) return false
     for (const batch of this.#started) {
       batch.followsGap = false
-      batch.isFollowed = false
+      batch.isOutOfSequence = false
+      batch.ambiguity = undefined
       batch.mayBeStored = false
       if (batch.isIdempotent) this.#number(batch)
     }

@@ -18,7 +18,8 @@ export function partOf<S extends RecordSink, T>(
   const part = new Batch<S, T>(sinks.pick(batch, indexes), batch)
   part.lastFailure = batch.lastFailure
   part.mayBeStored = batch.mayBeStored
-  part.isDoubtfulPart = batch.mayBeStored && batch.isIdempotent
+  part.ambiguity = batch.ambiguity ?? (batch.mayBeStored ? 'split' : undefined)
+  part.isFollowed = batch.isFollowed
   for (const index of indexes) {
     part.add(batch.owners[index] as T, batch.places[index] as number)
   }

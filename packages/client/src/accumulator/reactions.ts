@@ -92,3 +92,8 @@ const beforeAppend: ReadonlySet<ErrorName> = new Set([
 export function isBeforeAppend(error: ErrorName): boolean {
   return beforeAppend.has(error)
 }
+
+/** The leader appended the batch and then stopped waiting for its replicas. */
+export function isAfterAppend(code: FailureCode | undefined): boolean {
+  return code === 'REQUEST_TIMED_OUT' || code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
+}

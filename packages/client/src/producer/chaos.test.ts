@@ -50,9 +50,8 @@ class Trouble {
     { brokerId, atMs, nowMs }: RequestContext,
   ): Promise<Answer<typeof Produce>> => {
     const random = this.#random
-    // A producer that has raised its epoch is safe from late copies once something of the new epoch
-    // is stored; before that nothing can shut them out. So what was given up is not carried out.
-    if (nowMs() - atMs >= requestTimeoutMs) return 'close'
+    // The client has given this request up, but the broker still processes it.
+    if (nowMs() - atMs >= requestTimeoutMs) return random.chance(0.5) ? 'close' : undefined
     if (this.isOver || random.chance(0.6)) return undefined
     if (random.chance(0.1)) return this.#tooLarge(request)
     if (random.chance(0.4)) return refusal(request, this.#refusalFor(request))

@@ -60,6 +60,8 @@ export class SendCall implements CallFrame {
   #open = 0
   #failedCount = 0
   #firstFailure: (Failure & FailedAt) | undefined
+  /** One of the failed records may be in the log. */
+  #mayBeStored = false
   #isOver = false
 
   /** `onOver` hears of it once, before whoever awaits the promise does. */
@@ -143,6 +145,7 @@ export class SendCall implements CallFrame {
   failed(failure: Failure, at: FailedAt): void {
     if (this.#isOver) return
     this.#failedCount += 1
+    this.#mayBeStored ||= at.mayBeStored
     this.#firstFailure ??= { ...failure, ...at }
     this.#settled()
   }
@@ -178,12 +181,12 @@ export class SendCall implements CallFrame {
 
   #error(failure: Failure & FailedAt): KafkaError {
     const { topic } = this
-    const { partition, mayBeStored } = failure
+    const { partition } = failure
     const where = partition === undefined ? topic : `${topic}-${partition}`
     const what =
       this.count === 1 ? `a record of ${where}` : `${this.#failedCount} of ${this.count} records`
     const place = this.count === 1 ? '' : ` of ${where}`
-    const doubt = mayBeStored ? '; it is unknown whether they were stored' : ''
+    const doubt = this.#mayBeStored ? '; it is unknown whether they were stored' : ''
     const why = this.#reason(failure)
     return new KafkaError(failure.code as KafkaErrorCode, `${what}${place}: ${why}${doubt}`, {
       topic,
@@ -193,7 +196,7 @@ export class SendCall implements CallFrame {
   }
 
   #reason({ code, message, before }: Failure): string {
-    if (code !== 'ERR_DELIVERY_TIMEOUT') return message ?? code
+    if (code !== 'ERR_DELIVERY_TIMEOUT' || message !== undefined) return message ?? code
     const last = before === undefined ? '' : `, the last attempt ended with ${textOf(before)}`
     return `not acknowledged within ${this.deliveryTimeoutMs} ms${last}`
   }

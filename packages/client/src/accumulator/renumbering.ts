@@ -1,0 +1,61 @@
+// When batches may be sent again under a new producer epoch or id. A broker cannot recognize such a
+// batch as a retry, so the old copy must be absent from the log and unable to arrive later.
+//
+// Each function takes the batches of one partition that were sent at least once, oldest first.
+
+import type { Batch, RecordSink } from './batch.ts'
+import { type Failure, isAfterAppend } from './reactions.ts'
+
+type AnyBatch = Batch<RecordSink, unknown>
+
+/**
+ * The batch to retry with its sequence unchanged; undefined when all must be renumbered first.
+ *
+ * Renumbering waits until the broker has rejected every batch that may be stored. One rejection is
+ * not enough: after a restart Apache Kafka only recognizes a producer's last batch.
+ */
+export function nextRetry<B extends AnyBatch>(started: readonly B[]): B | undefined {
+  const head = started[0]
+  if (head === undefined || !head.followsGap || head.isFollowed) return head
+  const unverified = started.find(batch => batch.mayBeStored && !batch.isOutOfSequence)
+  if (unverified === undefined) return undefined
+  return head.isOutOfSequence ? unverified : head
+}
+
+/** Records what the acknowledgement of `acknowledged` means for the batches before it. */
+export function noteAcknowledged(started: readonly AnyBatch[], acknowledged: AnyBatch): void {
+  for (const earlier of started) {
+    if (earlier === acknowledged) return
+    if (earlier.identity !== acknowledged.identity) continue
+    earlier.isFollowed = true
+    // The sequence alone proves nothing: a broker without producer state accepts any sequence.
+    const isSameLog = earlier.leaderEpoch === acknowledged.leaderEpoch
+    earlier.isStored ||= isSameLog && isAfterAppend(earlier.lastFailure?.code)
+  }
+}
+
+/** A batch was dropped although it may be stored; `others` were sent under the same epoch. */
+export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boolean): void {
+  for (const batch of others) {
+    batch.ambiguity ??= hasTimedOut ? 'timeout' : 'failure'
+    if (batch.mayBeStored) batch.isOutOfSequence = false
+  }
+}
+
+/**
+ * How a batch fails that a broker rejected with `rejection` for its producer id, epoch or sequence.
+ * Undefined when it can be renumbered without a duplicate and without reordering.
+ */
+export function renumberingFailure(batch: AnyBatch, rejection: Failure): Failure | undefined {
+  const { code } = rejection
+  if (!batch.isIdempotent) return rejection
+  if (batch.isFollowed) {
+    return { code, message: `${code}: not retried, because later records are already stored` }
+  }
+  if (!batch.mayBeStored) return undefined
+  if (code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.ambiguity === undefined) return undefined
+  const reason = 'not retried, because a retry could store a duplicate'
+  if (batch.ambiguity !== 'timeout') return { code, message: `${code}: ${reason}` }
+  const message = `an earlier batch of the partition timed out; ${reason}`
+  return { code: 'ERR_DELIVERY_TIMEOUT', message, before: rejection }
+}
