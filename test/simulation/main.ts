@@ -1,8 +1,9 @@
 // npm run sim: many seeds, or one with its trace. A failure prints the seed, what was violated and
 // the last events, and how to run it again; with --shrink it becomes a small scenario in a file.
 
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { Command } from 'commander'
+import { parseCount, parseDuration, parseFirstSeed, parseSeed, randomSeed } from './options.ts'
 import { readRegression, regressionPath } from './regressions.ts'
 import { type Scenario, scenarioOf } from './scenario.ts'
 import { shrink } from './shrink.ts'
@@ -10,11 +11,11 @@ import { explain, type SimulationResult, simulate } from './simulation.ts'
 import { Violation } from './violation.ts'
 
 interface Options {
-  readonly seeds: string
-  readonly first: string
-  readonly seed?: string
-  readonly minutes?: string
-  readonly seconds: string
+  readonly seeds: number
+  readonly first?: number
+  readonly seed?: number
+  readonly minutes?: number
+  readonly seconds: number
   readonly scenario?: string
   readonly trace: boolean
   readonly shrink: boolean
@@ -22,28 +23,42 @@ interface Options {
 
 const program = new Command('sim')
   .description('runs a cluster of real brokers in virtual time, by seed')
-  .option('--seeds <count>', 'how many seeds', '50')
-  .option('--minutes <minutes>', 'instead of --seeds: as many as fit into so much real time')
-  .option('--first <seed>', 'the first of them', '1')
-  .option('--seed <seed>', 'one seed only; decimal or 0x')
-  .option('--seconds <seconds>', 'simulated seconds with faults, per seed', '30')
+  .option('--seeds <count>', 'how many seeds', parseCount, 50)
+  .option('--minutes <minutes>', 'instead of --seeds: run for this much real time', parseDuration)
+  .option(
+    '--first <seed>',
+    'first seed, or "random" (default: 1; random with --minutes)',
+    parseFirstSeed,
+  )
+  .option('--seed <seed>', 'one seed only; decimal or 0x', parseSeed)
+  .option('--seconds <seconds>', 'simulated seconds with faults, per seed', parseDuration, 30)
   .option('--scenario <name>', 'instead of seeds: one that was kept')
   .option('--trace', 'with --seed or --scenario: print every event', false)
   .option('--shrink', 'make what fails smaller and keep it', false)
   .parse()
 const options = program.opts<Options>()
+if (options.scenario !== undefined && !existsSync(regressionPath(options.scenario))) {
+  program.error(
+    `error: --scenario must name a file in test/regressions, without ".json"; got '${options.scenario}'`,
+  )
+}
+const firstSeed = options.first ?? (options.minutes === undefined ? 1 : randomSeed())
 
 /** One in so many runs is done twice: it must be the same, event by event. */
 const twiceEvery = 25
 const maxShrinkRuns = 300
+/** Between progress lines when the output is not a terminal. */
+const progressIntervalMs = 60_000
 
 const startedMs = performance.now()
 let [done, failed, simulatedMs] = [0, 0, 0]
 let seedOfNow = 0
+let progressAtMs = startedMs
 process.on('unhandledRejection', error => {
   process.stdout.write(`SEED=${seedOfNow} failed: nobody handled this; --trace shows where\n`)
   throw error
 })
+if (!isSingle()) process.stdout.write(`first seed: ${firstSeed}\n`)
 for (const scenario of scenarios()) {
   seedOfNow = scenario.seed
   const result = await (options.trace ? simulate(scenario, true) : explain(scenario))
@@ -58,7 +73,7 @@ for (const scenario of scenarios()) {
       `SEED=${scenario.seed} hash ${traceHash}, ${events} events, ${acked} acked\n`,
     )
   }
-  if (process.stdout.isTTY) process.stdout.write(`\r${done} seeds, ${failed} failed`)
+  showProgress()
 }
 const ratio = simulatedMs / (performance.now() - startedMs)
 process.stdout.write(
@@ -67,24 +82,34 @@ process.stdout.write(
 )
 process.exitCode = failed === 0 ? 0 : 1
 
+function showProgress(): void {
+  const progress = `${done} seeds, ${failed} failed`
+  if (process.stdout.isTTY) process.stdout.write(`\r${progress}`)
+  else if (performance.now() - progressAtMs >= progressIntervalMs) {
+    progressAtMs = performance.now()
+    const memoryMiB = Math.round(process.memoryUsage.rss() / 2 ** 20)
+    process.stdout.write(`${progress}, last seed ${seedOfNow}, ${memoryMiB} MiB of memory\n`)
+  }
+}
+
 function isSingle(): boolean {
   return options.seed !== undefined || options.scenario !== undefined
 }
 
 function* scenarios(): Generator<Scenario> {
-  const { seed, first, seeds, minutes, seconds, scenario } = options
-  const durationMs = Number(seconds) * 1_000
+  const { seed, seeds, minutes, seconds, scenario } = options
+  const durationMs = seconds * 1_000
   if (scenario !== undefined) {
     yield readRegression(scenario).scenario
     return
   }
   if (seed !== undefined) {
-    yield scenarioOf(Number(seed), durationMs)
+    yield scenarioOf(seed, durationMs)
     return
   }
-  const endMs = startedMs + Number(minutes) * 60_000
-  for (let i = 0; minutes === undefined ? i < Number(seeds) : performance.now() < endMs; i++) {
-    yield scenarioOf(Number(first) + i, durationMs)
+  const endMs = startedMs + (minutes ?? 0) * 60_000
+  for (let i = 0; minutes === undefined ? i < seeds : performance.now() < endMs; i++) {
+    yield scenarioOf(firstSeed + i, durationMs)
   }
 }
 

@@ -2,31 +2,33 @@
 // not find shows that it cannot be trusted with the bugs that nobody knows.
 
 import { Command } from 'commander'
+import { parseCount, parseDuration, parseFirstSeed } from '../options.ts'
 import { mutations } from './index.ts'
 import { search } from './mutation.ts'
 
 interface Options {
-  readonly seeds: string
-  readonly first: string
+  readonly seeds: number
+  readonly first: number
   readonly only?: string
-  readonly seconds: string
+  readonly seconds: number
 }
 
 const program = new Command('sim:bugs')
   .description('switches on known bugs, one at a time, and counts the seeds until each is found')
-  .option('--seeds <count>', 'how many seeds to try at most', '2000')
-  .option('--first <seed>', 'the first of them', '1')
+  .option('--seeds <count>', 'how many seeds to try at most', parseCount, 2_000)
+  .option('--first <seed>', 'first seed, or "random"', parseFirstSeed, 1)
   .option('--only <part>', 'only bugs whose name contains this')
-  .option('--seconds <seconds>', 'simulated seconds with faults, per seed', '15')
+  .option('--seconds <seconds>', 'simulated seconds with faults, per seed', parseDuration, 15)
   .parse()
 const options = program.opts<Options>()
 
 const limits = {
-  firstSeed: Number(options.first),
-  seedCount: Number(options.seeds),
-  faultsMs: Number(options.seconds) * 1_000,
+  firstSeed: options.first,
+  seedCount: options.seeds,
+  faultsMs: options.seconds * 1_000,
 }
 
+process.stdout.write(`first seed: ${limits.firstSeed}\n`)
 let missed = 0
 const chosen = mutations.filter(({ name }) => name.includes(options.only ?? ''))
 for (const mutation of chosen) {
