@@ -4,6 +4,7 @@ import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
+import { checkPositive, checkText } from './faults/checks.ts'
 import { Faults } from './faults/faults.ts'
 import { ReachingWithin } from './in-process.ts'
 import type { Launcher, NodeHandle } from './launcher.ts'
@@ -66,6 +67,8 @@ export class Cluster implements AsyncDisposable {
   /** Brokers that are starting, for `close` to wait for. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
+  /** Stopped or killed on request, which is no failure. */
+  readonly #taken = new WeakSet<NodeHandle>()
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
   readonly #loss = Promise.withResolvers<Error>()
@@ -73,7 +76,12 @@ export class Cluster implements AsyncDisposable {
   readonly faults = new Faults({
     admin: () => this.client().admin(),
     brokerIds: () => this.brokerIds,
-    apply: async (brokerId, faults) => this.#nodes.get(brokerId)?.setFaults(faults),
+    isRunning: brokerId => this.#isResponsive(brokerId),
+    apply: async (brokerId, faults) => {
+      const applied = this.#nodes.get(brokerId)?.setFaults(faults)
+      // A paused broker receives them when it resumes.
+      if (this.#isResponsive(brokerId)) await applied
+    },
   })
   #resources: AsyncDisposableStack | undefined
   #server: ObserveServer | undefined
@@ -266,6 +274,7 @@ export class Cluster implements AsyncDisposable {
    */
   async addBroker({ zone }: { readonly zone?: string } = {}): Promise<number> {
     this.#demandOpen('add a broker')
+    if (zone !== undefined) checkText('zone', zone)
     const options = await this.#members.add(zone)
     const { brokerId } = options
     this.#options.set(brokerId, options)
@@ -289,6 +298,9 @@ export class Cluster implements AsyncDisposable {
    */
   async removeBroker(brokerId: number): Promise<void> {
     this.#optionsOf(brokerId)
+    if (this.#options.size === 1) {
+      throw new ConfigError(`cannot remove broker ${brokerId}: it is the cluster's only broker`)
+    }
     await using admin = this.client().admin()
     await emptyBroker(admin, brokerId)
     await this.#supervisor?.release(brokerId)
@@ -301,8 +313,10 @@ export class Cluster implements AsyncDisposable {
     await this.#members.remove(brokerId)
   }
 
+  /** Starts the brokers that are not running; `startCluster` has called it. */
   async start(): Promise<void> {
-    const starts = this.brokerIds.map(brokerId => this.#launch(brokerId))
+    const stopped = this.brokerIds.filter(brokerId => !this.#nodes.has(brokerId))
+    const starts = stopped.map(brokerId => this.#launch(brokerId))
     const results = await Promise.allSettled(starts)
     for (const result of results) if (result.status === 'rejected') throw result.reason
   }
@@ -314,6 +328,7 @@ export class Cluster implements AsyncDisposable {
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     const { timeoutMs = clientsTimeoutMs } = options
+    if (timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
     for (const node of this.#nodes.values()) if (this.#paused.delete(node)) node.resume()
     const clientsClosed = this.#clients.close(this.#nodes.size > 0 ? timeoutMs : 0)
     this.#closed ??= this.#shutDown(clientsClosed)
@@ -393,10 +408,13 @@ export class Cluster implements AsyncDisposable {
 
   async #serves(brokerId: number): Promise<void> {
     for (;;) {
+      const node = this.#nodes.get(brokerId)
       try {
-        await this.#nodes.get(brokerId)?.ready()
+        await node?.ready()
         return
       } catch (error) {
+        this.#demandOpen('wait for the brokers')
+        if (node !== undefined && this.#taken.has(node)) return
         if (this.#supervisor === undefined) throw error
         await this.#supervisor.nextStart(brokerId)
       }
@@ -431,7 +449,13 @@ export class Cluster implements AsyncDisposable {
     if (wasBroken && !this.#nodes.has(brokerId)) return undefined
     const node = this.#running(brokerId)
     this.#nodes.delete(brokerId)
+    this.#taken.add(node)
     return node
+  }
+
+  #isResponsive(brokerId: number): boolean {
+    const node = this.#nodes.get(brokerId)
+    return node !== undefined && !this.#paused.has(node)
   }
 
   #demandOpen(action: string): void {
@@ -441,13 +465,19 @@ export class Cluster implements AsyncDisposable {
 
   #running(brokerId: number): NodeHandle {
     const node = this.#nodes.get(brokerId)
-    if (node === undefined) throw new ConfigError(`broker ${brokerId} is not running`)
-    return node
+    if (node !== undefined) return node
+    this.#demandOpen(`control broker ${brokerId}`)
+    const reason = this.#options.has(brokerId) ? 'restart it first' : this.#knownBrokers
+    throw new ConfigError(`broker ${brokerId} is not running: ${reason}`)
   }
 
   #optionsOf(brokerId: number): NodeOptions {
     const options = this.#options.get(brokerId)
-    if (options === undefined) throw new ConfigError(`there is no broker ${brokerId}`)
-    return options
+    if (options !== undefined) return options
+    throw new ConfigError(`there is no broker ${brokerId}: ${this.#knownBrokers}`)
+  }
+
+  get #knownBrokers(): string {
+    return `the cluster has the broker ids ${this.brokerIds.join(', ')}`
   }
 }

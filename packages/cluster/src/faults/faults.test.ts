@@ -16,6 +16,7 @@ function twoNodes() {
       throw new Error('nobody is to be asked')
     },
     brokerIds: () => [1, 2],
+    isRunning: () => true,
     apply: async (brokerId, list) => nodes[brokerId - 1]?.set(list),
   })
   const asked = (brokerId: number, api: 'Produce' | 'Fetch') => {
@@ -83,4 +84,19 @@ test('what makes no sense is refused', async () => {
   await expect(faults.slow({ delayMs: 0 })).rejects.toEqual(refused)
   await expect(faults.drop({ share: 0 })).rejects.toEqual(refused)
   expect(faults.areAny).toBe(false)
+})
+
+test('a fault that could have no effect is rejected with the value received', async () => {
+  const { faults } = twoNodes()
+  const unknown = 'must be the id of a broker (1, 2), got 9'
+  await expect(faults.isolate(9)).rejects.toThrow(`brokerId ${unknown}`)
+  await expect(faults.fillDisk({ brokerId: 9 })).rejects.toThrow(unknown)
+  await expect(faults.slow({ brokerId: 9, delayMs: 1 })).rejects.toThrow(unknown)
+  await expect(faults.moveLeader({ topic: 't', to: 9 })).rejects.toThrow(`to ${unknown}`)
+  await expect(faults.moveCoordinator({ to: 1 } as never)).rejects.toThrow('groupId must be')
+  await expect(faults.answer({ api: 'Fetch', error: 'NO' as never })).rejects.toThrow("got 'NO'")
+  await expect(faults.answer({ api: 'Fetch', loses: 'x' as never })).rejects.toThrow("got 'x'")
+  expect(faults.areAny).toBe(false)
+  await faults.isolate(2)
+  await expect(faults.moveLeader({ topic: 't', to: 2 })).rejects.toThrow('it is isolated')
 })

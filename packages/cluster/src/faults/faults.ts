@@ -1,10 +1,12 @@
 // What a program can have go wrong in its cluster, to see how it bears that.
 
 import { ConfigError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import { apiKeys } from '@klamm/protocol'
-import { movePartitions } from '../moves/move-partitions.ts'
+import { checkAnswer, checkBrokerId, checkPositive, checkShare, checkText } from './checks.ts'
 import { type AnswerFault, type LinkFault, type NodeFaultList, noLinkFault } from './fault.ts'
+import { moveCoordinator, moveLeader } from './moves.ts'
 
 /** One thing that is wrong, until it is healed. */
 export interface Fault extends AsyncDisposable {
@@ -16,6 +18,8 @@ interface FaultsOptions {
   /** Of the cluster; whoever asks for it closes it. */
   readonly admin: () => Admin
   readonly brokerIds: () => readonly number[]
+  /** False for a broker that is stopped, killed or paused. */
+  readonly isRunning: (brokerId: number) => boolean
   /** Resolves when the broker is like that, or does not run. */
   readonly apply: (brokerId: number, faults: NodeFaultList) => Promise<void>
 }
@@ -33,11 +37,10 @@ interface CoordinatorMove {
   readonly to: number
 }
 
-interface LinkRule extends Partial<LinkFault> {
-  readonly brokerId?: number | undefined
-}
+interface LinkRule extends Rule, Partial<LinkFault> {}
 
-interface DiskRule {
+interface Rule {
+  /** All brokers when omitted. */
   readonly brokerId?: number | undefined
 }
 
@@ -45,7 +48,7 @@ export class Faults {
   readonly #options: FaultsOptions
   readonly #answers = new Map<number, AnswerFault>()
   readonly #links = new Map<number, LinkRule>()
-  readonly #disks = new Map<number, DiskRule>()
+  readonly #disks = new Map<number, Rule>()
   #lastId = 0
 
   constructor(options: FaultsOptions) {
@@ -61,14 +64,7 @@ export class Faults {
    * connection. Resolves when that is so. Throws ConfigError when it makes no sense.
    */
   async answer(fault: AnswerFault): Promise<Fault> {
-    const { api, error, delayMs = 0, loses, times = 1, share = 1 } = fault
-    if (!(api in apiKeys)) throw new ConfigError(`Kafka has no API called ${api}`)
-    if (error === undefined && loses === undefined && !(delayMs > 0)) {
-      throw new ConfigError('an answer has an error, a delayMs or loses something')
-    }
-    if (!(times > 0))
-      throw new ConfigError(`a fault happens once or more often, not ${times} times`)
-    checkShare(share)
+    checkAnswer(fault)
     return this.#add(this.#answers, fault)
   }
 
@@ -82,7 +78,7 @@ export class Faults {
 
   /** What brokers say to each other takes so much longer, in ms each way; for one broker or all. */
   async slow(link: { readonly delayMs: number; readonly brokerId?: number }): Promise<Fault> {
-    if (!(link.delayMs > 0)) throw new ConfigError(`a delay is more than 0 ms, not ${link.delayMs}`)
+    checkPositive('delayMs', link.delayMs)
     return this.#add(this.#links, link)
   }
 
@@ -105,22 +101,16 @@ export class Faults {
    * replica. Resolves when it leads.
    */
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
-    await using admin = this.#options.admin()
-    const [description] = await admin.describeTopics([topic])
-    const { replicas } = description?.partitions[partition] ?? {}
-    if (replicas === undefined) throw new ConfigError(`${topic} has no partition ${partition}`)
-    const others = replicas.filter(id => id !== to).slice(0, replicas.length - 1)
-    await movePartitions(admin, [{ topic, partition, replicas: [to, ...others] }])
+    checkText('topic', topic)
+    await using admin = this.#adminForMove(to)
+    await moveLeader({ admin, clock: nodeClock }, { topic, partition, to })
   }
 
-  /** Has another broker coordinate a consumer group, as `moveLeader` does. */
+  /** Has another broker coordinate a consumer group, as `moveLeader` does; it need not exist. */
   async moveCoordinator({ groupId, to }: CoordinatorMove): Promise<void> {
-    // Nothing of a broker is loaded here unless it is needed.
-    const { shardPartition, offsetsTopic } = await import('@klamm/broker')
-    await using admin = this.#options.admin()
-    const [description] = await admin.describeTopics([offsetsTopic])
-    const partition = shardPartition(groupId, description?.partitions.length ?? 1)
-    await this.moveLeader({ topic: offsetsTopic, partition, to })
+    checkText('groupId', groupId)
+    await using admin = this.#adminForMove(to)
+    await moveCoordinator({ admin, clock: nodeClock }, groupId, to)
   }
 
   /** Everything is well again. */
@@ -133,7 +123,7 @@ export class Faults {
 
   /** What is wrong with a broker, for one that starts. */
   of(brokerId: number): NodeFaultList {
-    const concerns = (rule: { readonly brokerId?: number | undefined }): boolean =>
+    const concerns = (rule: Rule): boolean =>
       rule.brokerId === undefined || rule.brokerId === brokerId
     const rules = [...this.#answers].flatMap(([id, fault]) => {
       if (!concerns(fault)) return []
@@ -153,7 +143,18 @@ export class Faults {
     return { rules, link, isDiskFull: [...this.#disks.values()].some(concerns) }
   }
 
-  async #add<T>(faults: Map<number, T>, fault: T): Promise<Fault> {
+  /** Throws ConfigError when the broker cannot take over anything. */
+  #adminForMove(to: number): Admin {
+    const { admin, brokerIds, isRunning } = this.#options
+    checkBrokerId('to', to, brokerIds())
+    if (!this.of(to).link.isCut && isRunning(to)) return admin()
+    const reason = isRunning(to) ? 'is isolated; heal it' : 'is not running; restart or resume it'
+    throw new ConfigError(`cannot move to broker ${to}: it ${reason} first`)
+  }
+
+  async #add<T extends Rule>(faults: Map<number, T>, fault: T): Promise<Fault> {
+    const { brokerId } = fault
+    if (brokerId !== undefined) checkBrokerId('brokerId', brokerId, this.#options.brokerIds())
     this.#lastId += 1
     const id = this.#lastId
     faults.set(id, fault)
@@ -168,9 +169,4 @@ export class Faults {
     const { brokerIds, apply } = this.#options
     await Promise.all(brokerIds().map(brokerId => apply(brokerId, this.of(brokerId))))
   }
-}
-
-function checkShare(share: number): void {
-  if (share > 0 && share <= 1) return
-  throw new ConfigError(`a share is more than 0 and at most 1, not ${share}`)
 }
