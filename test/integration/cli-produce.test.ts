@@ -12,7 +12,15 @@ let cluster: Cluster
 let brokers: string[]
 
 beforeAll(async () => {
-  cluster = await testCluster({ mode: 'inline', zones: 1, durability: 'memory' })
+  cluster = await testCluster({
+    mode: 'inline',
+    zones: 1,
+    durability: 'memory',
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': true,
+    },
+  })
   brokers = ['-b', cluster.bootstrapServers.join(',')]
 })
 
@@ -50,7 +58,7 @@ test('UTF-16 is rejected before a topic is created, unless the input is declared
   expect(await stored('wide')).toBe(`${input}\n`)
 })
 
-test('-K splits at the first separator, skips empty lines and stops at a line without one', async () => {
+test('-K splits at the first separator, skips blank lines and stops at a line without one', async () => {
   await create('keyed')
   expect(await produce('\ufeffk→a→b\n\n→\nplain\nk→later\n', 'keyed', '-K', '→')).toEqual({
     code: 1,
@@ -59,7 +67,7 @@ test('-K splits at the first separator, skips empty lines and stops at a line wi
       'klamm: line 4: no key separator "→"; fix the line, or give a key for such lines with -k\n' +
       'klamm: stopped at line 4: 2 records were stored in keyed, none from that line on\n',
   })
-  expect((await produce('k:1\n\n', 'keyed', '-K', ':')).err).toContain('skipped 1 empty line')
+  expect((await produce('k:1\n \t\n', 'keyed', '-K', ':')).err).toContain('skipped 1 blank line')
   expect((await produce('plain\n', 'keyed', '-K', ':', '-k', 'other')).code).toBe(0)
   expect(await stored('keyed', '--print', 'key')).toBe('k\ta→b\n\t\nk\t1\nother\tplain\n')
 })
@@ -130,6 +138,25 @@ test('after a rejection midway the reported count is what the topic holds', asyn
   const count = (await stored('midway')).split('\n').length - 1
   expect(code).toBe(1)
   expect(err).toContain(`stopped at line 201: ${count} records were stored`)
+})
+
+test('a CR alone stays in the record, with a notice', async () => {
+  await create('cr')
+  expect((await produce('a\rb\r', 'cr')).err).toMatch(/^line 1 contains CR.*\nstored 1 record/)
+})
+
+test('a user who may not read the size limit still stops at a line over it', async () => {
+  await create('opaque', ...limit(1_000))
+  await using admin = cluster.client().admin()
+  const rule = { resourceType: 'topic', resourceName: 'opaque', principal: 'User:*' } as const
+  await admin.createAcls([
+    { ...rule, operation: 'all', permission: 'allow' },
+    { ...rule, operation: 'describeConfigs', permission: 'deny' },
+  ])
+  expect((await klamm('config', 'get', 'topic', 'opaque', ...brokers)).code).toBe(1)
+  const { err } = await produce(`1\n2\n${'x'.repeat(2_000)}\n4\n`, 'opaque')
+  expect(err).toContain('stopped at line 3: 2 records')
+  expect(await stored('opaque')).toBe('1\n2\n')
 })
 
 test('creating a topic and reading from a terminal each get a notice', async () => {

@@ -33,8 +33,9 @@ export async function connect(admin: Admin, options: ConnectOptions): Promise<vo
 }
 
 /** The message for a cluster that stayed silent or unreachable for all of --timeout. */
-export function noResponse({ brokers, timeout }: ConnectOptions, last: Error | undefined): string {
-  const detail = last === undefined ? '' : `; last error: ${last.message}`
+export function noResponse({ brokers, timeout }: ConnectOptions, last?: KafkaError): string {
+  const isInformative = last !== undefined && last.code !== 'ERR_REQUEST_TIMEOUT'
+  const detail = isInformative ? `; last error: ${last.message}` : ''
   return `no response from the cluster at ${brokers} within ${timeout} s (--timeout)${detail}`
 }
 

@@ -1,7 +1,7 @@
 // One run of `klamm produce`: turns the lines of standard input into records, stops at the first
 // line that fails, and reports what was stored.
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { fstatSync } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import { ConfigError } from '@klamm/base/env'
@@ -34,6 +34,9 @@ export interface ProduceSettings {
 
 /** After this long without an acknowledgement the user gets a notice, in ms. */
 const stallMs = 5_000
+
+const space = 0x20
+const tab = 0x09
 
 export class Producing {
   readonly #kafka: Kafka
@@ -95,11 +98,12 @@ export class Producing {
         for (const line of lines) {
           if (signal.aborted) return undefined
           this.#line += 1
+          if (this.#line === 1 && !isBinary) noticeCarriageReturns(line)
           const at = this.#separator === undefined ? -1 : line.indexOf(this.#separator)
           if (at >= 0 || separator === undefined || isSeparatorOptional) {
             const waiting = this.#send(this.#sender ?? (await this.#open()), line, at)
             if (waiting !== undefined) await waiting
-          } else if (line.length === 0) this.#skipped += 1
+          } else if (line.every(byte => byte === space || byte === tab)) this.#skipped += 1
           else return `no key separator ${JSON.stringify(separator)}; ${separatorAdvice}`
         }
       }
@@ -148,7 +152,7 @@ export class Producing {
     const { topic } = this.#settings
     const { failure, stored = 0 } = this.#sender ?? {}
     if (failure === undefined && problem === undefined) {
-      const skipped = this.#skipped === 0 ? '' : `, skipped ${counted(this.#skipped, 'empty line')}`
+      const skipped = this.#skipped === 0 ? '' : `, skipped ${counted(this.#skipped, 'blank line')}`
       say(`stored ${counted(stored, 'record')} in ${topic}${skipped}`)
       return
     }
@@ -161,6 +165,12 @@ export class Producing {
 }
 
 const separatorAdvice = 'fix the line, or give a key for such lines with -k'
+
+/** Text whose lines end at CR alone arrives as one long first line. */
+function noticeCarriageReturns(firstLine: Buffer): void {
+  if (!firstLine.includes('\r') || !isUtf8(firstLine)) return
+  say("line 1 contains CR, which does not end a line; if it should, convert with tr '\\r' '\\n'")
+}
 
 function noticeStalls(sender: () => LineSender | undefined): Disposable {
   let before: number | undefined
