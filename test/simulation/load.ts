@@ -6,6 +6,7 @@ import type { Env } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
 import type { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
 import type { Checkers } from './checkers.ts'
+import { ChangingTopic } from './clients/changing-topic.ts'
 import { Consuming } from './clients/consuming.ts'
 import { Deleting } from './clients/deleting.ts'
 import { ClientMachine, type ClientProcess, type Program } from './clients/machine.ts'
@@ -17,6 +18,7 @@ import { Watching } from './clients/watching.ts'
 import type { Ghost } from './ghost.ts'
 import { GroupGhost } from './group-ghost.ts'
 import { agePartitions, type KnownProducer } from './old-partitions.ts'
+import { RawLeaver } from './raw/raw-leaver.ts'
 import { RawProducer } from './raw/raw-producer.ts'
 import { RawReader } from './raw/raw-reader.ts'
 import { RawZombie } from './raw/raw-zombie.ts'
@@ -45,6 +47,9 @@ const monthsMs = 2 ** 33
 const minReplicas = 2
 /** Longer than a consumer goes without asking whether there is more, in ms. */
 const calmMs = 1_000
+/** Per run: the cluster needs time for the other faults too. */
+const maxCoordinatorKills = 2
+const maxAbsenceMs = 4_000
 
 export class Load {
   readonly #options: LoadOptions
@@ -58,6 +63,7 @@ export class Load {
   readonly #groupId: string
   #topicId = ''
   #notConsumedMs = 0
+  #killsLeft = maxCoordinatorKills
 
   constructor(options: LoadOptions) {
     this.#options = options
@@ -93,6 +99,7 @@ export class Load {
     this.#topicId = created[0]?.topicId ?? ''
     this.#addRawClients(rarities?.isOld === true ? await this.#age() : undefined)
     this.#addPrograms()
+    await this.#addGroupChanges()
     for (const client of [...this.#writers, ...this.#members]) client.start()
   }
 
@@ -111,6 +118,7 @@ export class Load {
 
   /** Brokers and network are whole: programs are to do only what must succeed. */
   calm(): void {
+    this.#killsLeft = 0
     for (const machine of this.#machines) machine.calm()
   }
 
@@ -170,16 +178,10 @@ export class Load {
 
   /** The first producer is who is `known` already. */
   #addRawClients(known: ReadonlyMap<number, KnownProducer> | undefined): void {
-    const { cluster, swarm, ghost } = this.#options
-    const { world, brokerIds } = cluster
+    const { swarm, ghost } = this.#options
     const { meanPauseMs, maxRecordsPerBatch, maxInFlight, cleanup } = swarm
     const { isCompacted, isDeleted } = cleanup
-    const raw = (name: string) => ({
-      env: world.node(name).start(),
-      random: world.random(`workload/${name}`),
-      bootstrap: brokerIds.map(id => ({ host: `broker-${id}`, port: 9092 })),
-      topic: this.#topic,
-    })
+    const raw = (name: string) => this.#raw(name)
     for (let i = 1; i <= swarm.rawProducerCount; i++) {
       const name = `raw-producer-${i}`
       const sending = { meanPauseMs, maxRecordsPerBatch, maxInFlight, isCompacted, isDeleted }
@@ -195,6 +197,44 @@ export class Load {
       const { checkers } = this.#options
       this.#writers.push(new RawReader({ ...raw('raw-reader'), checkers }))
     }
+  }
+
+  #raw(name: string) {
+    const { world, brokerIds } = this.#options.cluster
+    return {
+      env: world.node(name).start(),
+      random: world.random(`workload/${name}`),
+      bootstrap: brokerIds.map(id => ({ host: `broker-${id}`, port: 9092 })),
+      topic: this.#topic,
+    }
+  }
+
+  async #addGroupChanges(): Promise<void> {
+    const { cluster, swarm, ghost } = this.#options
+    if (swarm.hasLeaver === true) {
+      this.#writers.push(new RawLeaver({ ...this.#raw('leaver'), kill: id => this.#kill(id) }))
+    }
+    if (swarm.hasChangingTopic !== true) return
+    const kafka = (machine: string): Kafka => {
+      const times = { requestTimeoutMs: 3_000, metadataMaxAgeMs: 2_000 }
+      const env = cluster.world.node(machine).start()
+      return new Kafka({ brokers: this.#bootstrap, clientId: machine, env, ...times })
+    }
+    const changing = new ChangingTopic({ ...this.#raw('changing'), ghost, kafka })
+    await changing.prepare()
+    this.#writers.push(changing)
+  }
+
+  #kill(brokerId: number): void {
+    const { cluster, swarm } = this.#options
+    const node = cluster.node(brokerId)
+    if (swarm.weights.killProcess === 0 || this.#killsLeft === 0 || !node.isUp) return
+    this.#killsLeft -= 1
+    cluster.crash(brokerId, 'process')
+    const { world } = cluster
+    world.scheduler.after(world.random(`kill ${this.#killsLeft}`).float() * maxAbsenceMs, () => {
+      if (!node.isUp) cluster.start(brokerId)
+    })
   }
 
   #addPrograms(): void {

@@ -23,6 +23,8 @@ const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> 
   ({ rawProducerCount: count }) => (count > 0 ? { rawProducerCount: count - 1 } : undefined),
   ({ partitionCount }) => (partitionCount > 1 ? { partitionCount: partitionCount - 1 } : undefined),
   ({ hasTopicChurn }) => (hasTopicChurn ? { hasTopicChurn: false } : undefined),
+  ({ hasChangingTopic }) => (hasChangingTopic ? { hasChangingTopic: false } : undefined),
+  ({ hasLeaver }) => (hasLeaver ? { hasLeaver: false } : undefined),
   ({ hasOperator }) => (hasOperator ? { hasOperator: false } : undefined),
   ({ rarities = {} }) => (Object.keys(rarities).length > 0 ? { rarities: {} } : undefined),
   ({ hasZombie }) => (hasZombie ? { hasZombie: false } : undefined),

@@ -36,6 +36,10 @@ export interface SwarmOptions extends HarmSettings, Conditions {
   readonly hasTopicChurn: boolean
   /** Whether somebody goes on moving partitions and electing leaders. */
   readonly hasOperator?: boolean
+  /** Whether a topic gets more partitions and is re-created under a running group. */
+  readonly hasChangingTopic?: boolean
+  /** Whether group members leave just before their coordinator fails. */
+  readonly hasLeaver?: boolean
   readonly rarities?: Rarities
 }
 
@@ -94,6 +98,8 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
     cleanup: cleanupOptions(random.fork('cleanup')),
     hasTopicChurn: random.chance(0.3),
     hasOperator: random.fork('operator').chance(0.3),
+    hasChangingTopic: random.fork('changing topic').chance(0.3),
+    hasLeaver: random.fork('leaver').chance(0.2),
     rarities: rarities(random.fork('rarities')),
     meanFaultMs: 300 + random.below(5_000),
     maxFaultMs: random.chance(0.5) ? 20_000 : 500 + random.below(5_000),

@@ -1,10 +1,12 @@
 // Bugs in the client: what it commits and when, what it hands out, how it sends again, how it ends.
 
+import { zeroUuid } from '@klamm/base'
 import { PartitionQueue } from '../../../packages/client/src/accumulator/partition-queue.ts'
 import { Assignment } from '../../../packages/client/src/consumer/assignment.ts'
 import { AutoCommit } from '../../../packages/client/src/consumer/auto-commit.ts'
 import { Commits } from '../../../packages/client/src/consumer/commits.ts'
 import { Group } from '../../../packages/client/src/consumer/group.ts'
+import { NewPartitions } from '../../../packages/client/src/consumer/new-partitions.ts'
 import { OwnedPartition } from '../../../packages/client/src/consumer/owned-partition.ts'
 import { PartitionReader } from '../../../packages/client/src/consumer/partition-reader.ts'
 import { Positions } from '../../../packages/client/src/fetching/positions.ts'
@@ -33,6 +35,25 @@ export const clientMutations: readonly Mutation[] = [
           message?.commit()
           return message
         }
+      }),
+  },
+  {
+    name: 'cli-commits-by-topic-name',
+    what: 'an offset of a deleted topic is committed for the re-created one',
+    apply: () =>
+      method(Commits.prototype, 'commit', original => {
+        return function (offsets, ownerOf) {
+          const byName = offsets.map(each => ({ ...each, topicId: zeroUuid }))
+          return original.call(this, byName, ownerOf)
+        }
+      }),
+  },
+  {
+    name: 'cli-new-partitions-start-at-end',
+    what: 'without `fromBeginning` a partition that is added later starts at its end',
+    apply: () =>
+      method(NewPartitions.prototype, 'has', () => {
+        return () => false
       }),
   },
   {

@@ -1,6 +1,7 @@
 // Bugs in the coordinators of groups, and in what is left of topics that are gone.
 
 import { KafkaError } from '@klamm/protocol'
+import { Groups } from '../../../packages/broker/src/coordinator/groups/groups.ts'
 import { groupCodec } from '../../../packages/broker/src/coordinators/group-codec.ts'
 import { GroupPublisher } from '../../../packages/broker/src/coordinators/group-publisher.ts'
 import { GroupService } from '../../../packages/broker/src/coordinators/group-service.ts'
@@ -94,6 +95,21 @@ export const groupMutations: readonly Mutation[] = [
             topicId: undefined,
           }
           return original.call(groupCodec, { ...record, kind: 'offsetCommit', value })
+        }
+      }),
+  },
+  {
+    name: 'grp-leave-in-memory-only',
+    what: 'a leave is acknowledged without being stored, so a fail-over restores the member',
+    apply: () =>
+      method(Groups.prototype, 'decide', original => {
+        return function (operation, at) {
+          const outcome = original.call(this, operation, at)
+          if (operation.kind !== 'leave') return outcome
+          const records = outcome.records.filter(record => {
+            return record.kind !== 'groupMetadata' || record.members.length === 0
+          })
+          return { ...outcome, records }
         }
       }),
   },
