@@ -53,9 +53,9 @@ export class Holdings {
     return difference(this.#owned, this.#keptThroughJoin)
   }
 
-  /** It was given up. */
-  releaseForJoin(): void {
-    this.#owned = this.#keptThroughJoin
+  /** These were revoked. */
+  release(partitions: Partitions): void {
+    this.#owned = difference(this.#owned, partitions)
   }
 
   /**

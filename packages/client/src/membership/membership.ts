@@ -2,7 +2,7 @@
 // is told to, leaves. Decides everything; its driver sends the requests and runs the assignor.
 
 import { assert, Backoff, type Random } from '@klamm/base'
-import { countOf, type Partitions } from '../assignors/partitions.ts'
+import { countOf, noPartitions, type Partitions } from '../assignors/partitions.ts'
 import { actionFor, type GroupAction, type GroupApi, type GroupError } from './actions.ts'
 import type {
   JoinAnswer,
@@ -37,6 +37,7 @@ export class Membership {
   #joinReason = ''
   /** When to send the next JoinGroup; undefined while one is under way. */
   #joinAtMs: number | undefined
+  #revoking: Partitions = noPartitions
   #lostLeaves = 0
   #unexplained = 0
   #token = 0
@@ -126,8 +127,9 @@ export class Membership {
   revoked(token: number, nowMs: number): void {
     if (token !== this.#token) return
     if (this.#state === 'revoking') {
-      this.#holdings.releaseForJoin()
-      this.#scheduleJoin(nowMs)
+      // The subscription may have changed meanwhile, so that other partitions have to go as well.
+      this.#holdings.release(this.#revoking)
+      this.#prepareJoin(this.#joinReason, nowMs)
     } else if (this.#state === 'releasing') {
       this.#rejoinReason ??= 'partitions were given up'
       this.#becomeStable(nowMs)
@@ -364,6 +366,7 @@ export class Membership {
   }
 
   #revoke(partitions: Partitions): void {
+    this.#revoking = partitions
     this.#token += 1
     this.#effects.push({ kind: 'revoke', token: this.#token, partitions })
   }
