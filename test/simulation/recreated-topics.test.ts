@@ -39,7 +39,7 @@ describe.each(['ids', 'names'])('with offset requests by topic %s', by => {
 
   test.each(Object.entries(consumers))('%s reads all of each new topic', (_, options) =>
     run(1, async bench => {
-      await bench.consume(options, { metadataMaxAgeMs: 1_000 })
+      await bench.consume(options)
       await bench.sleep(100)
       for (const gapMs of [0, 500, 1_500, 8_000]) {
         await bench.send(0, 'uncommitted')

@@ -1,8 +1,15 @@
 // Which topics a consumer wants, as names and patterns, and what of them exists.
 
+import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import type { MetadataChange, Watch } from '../metadata/watch.ts'
 import { NewPartitions } from './new-partitions.ts'
+
+/**
+ * How long a deleted topic that matched a pattern is polled for, in ms. Afterwards its successor is
+ * found like any new topic, within `metadataMaxAgeMs`.
+ */
+const recreationMs = 60_000
 
 export class TopicSubscription implements Disposable {
   readonly newPartitions = new NewPartitions()
@@ -11,6 +18,10 @@ export class TopicSubscription implements Disposable {
   #wanted: readonly (string | RegExp)[]
   /** Topics that match a pattern. */
   #matched = new Set<string>()
+  /** Matching topics that were deleted recently, with the monotonic time of that. */
+  #deleted: (readonly [string, number])[] = []
+  readonly #deletedWatch: Watch
+  #deletedTimer: Timer | undefined
 
   constructor(
     core: ClientCore,
@@ -20,9 +31,10 @@ export class TopicSubscription implements Disposable {
     this.#core = core
     this.#wanted = wanted
     this.#watch = core.metadata.watch([])
+    this.#deletedWatch = core.metadata.watch([])
     this.#watch.onChange(change => {
       for (const { name, isInternal } of change.changed) this.#consider(name, isInternal)
-      for (const name of change.gone) this.#matched.delete(name)
+      this.#pollFor(change.gone.filter(name => this.#matched.delete(name)))
       onChange(change)
     })
   }
@@ -58,6 +70,19 @@ export class TopicSubscription implements Disposable {
 
   [Symbol.dispose](): void {
     this.#watch[Symbol.dispose]()
+    this.#deletedWatch[Symbol.dispose]()
+    this.#deletedTimer?.cancel()
+  }
+
+  #pollFor(deleted: readonly string[]): void {
+    if (deleted.length === 0) return
+    const { clock } = this.#core.env
+    const nowMs = clock.monotonicMs()
+    const recent = this.#deleted.filter(([, atMs]) => nowMs - atMs < recreationMs)
+    this.#deleted = [...recent, ...deleted.map(name => [name, nowMs] as const)]
+    this.#deletedWatch.update(this.#deleted.map(([name]) => name))
+    this.#deletedTimer?.cancel()
+    this.#deletedTimer = clock.setTimer(recreationMs, () => this.#deletedWatch.update([]))
   }
 
   #consider(name: string, isInternal: boolean): void {
