@@ -117,7 +117,9 @@ const nodeImporters: readonly Permission[] = [
     why: 'brokers in threads and processes',
   },
   {
-    files: ['packages/cluster/src/{members,cluster-directory,first-start,hosts/*}.ts'],
+    files: [
+      'packages/cluster/src/{members,cluster-directory,temporary-directory,first-start,hosts/*}.ts',
+    ],
     why: 'where a cluster keeps its data, also when nobody said where',
   },
   {

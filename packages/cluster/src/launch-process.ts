@@ -1,9 +1,6 @@
 // Nodes in processes of their own, for production on one host and for tests of real crashes.
 
 import { fork } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Network } from '@klamm/base/env'
 import { launchOptions, nodeClock, siblingUrl } from '@klamm/base/node'
@@ -13,6 +10,7 @@ import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import type { NodeOptions } from './node-options.ts'
 import { ProcessBody } from './process-body.ts'
 import { RemoteNode } from './remote-node.ts'
+import { TemporaryDirectory } from './temporary-directory.ts'
 
 /** LMDB flushes, file deletion and compression share this pool. */
 const threadPoolSize = '16'
@@ -27,16 +25,24 @@ export class ProcessLauncher implements Launcher {
   readonly clients: Network
   /** Where the brokers reach each other. */
   readonly socketDirectory: string
+  readonly #directory: TemporaryDirectory
 
-  private constructor(socketDirectory: string) {
-    this.socketDirectory = socketDirectory
-    this.clients = brokerSockets(socketDirectory).clients
+  private constructor(directory: TemporaryDirectory) {
+    this.#directory = directory
+    this.socketDirectory = directory.path
+    this.clients = brokerSockets(directory.path).clients
   }
 
   /** `socketDirectory`: that of brokers which run already. */
   static async open(socketDirectory?: string): Promise<ProcessLauncher> {
     // Not in the data directory: the path of a socket may have about 100 bytes.
-    return new ProcessLauncher(socketDirectory ?? (await mkdtemp(join(tmpdir(), 'klamm-'))))
+    if (socketDirectory === undefined) return new ProcessLauncher(await TemporaryDirectory.create())
+    return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
+  }
+
+  /** Leaves the socket directory to the launcher of another process. */
+  disown(): Promise<void> {
+    return this.#directory.disown()
   }
 
   async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
@@ -60,6 +66,6 @@ export class ProcessLauncher implements Launcher {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await rm(this.socketDirectory, { recursive: true, force: true })
+    await this.#directory[Symbol.asyncDispose]()
   }
 }

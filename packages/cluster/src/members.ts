@@ -1,8 +1,7 @@
 // Which brokers belong to a cluster, running or not, and with what each is started. Remembered in
 // the data directory where there is one, so that a broker that was added is there after a restart.
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Random, uuidFrom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -15,6 +14,7 @@ import { shifted } from './listeners.ts'
 import type { NodeOptions } from './node-options.ts'
 import { emptiestZone } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
+import { TemporaryDirectory } from './temporary-directory.ts'
 
 /** Where the cluster is remembered, and where its brokers keep their data. */
 interface Place {
@@ -59,8 +59,10 @@ export class Members {
     const save = async (): Promise<void> => {}
     if (spec.mode === 'inline') return new Members(spec, { path: undefined, save }, record, random)
     // A thread that is killed takes its memory with it: what must survive a broker is in files.
-    const path = await mkdtemp(join(tmpdir(), 'klamm-'))
-    stack.defer(() => rm(path, { recursive: true, force: true }))
+    const directory = stack.use(await TemporaryDirectory.create())
+    // Broker processes outlive this one for a moment, and then remove it themselves.
+    if (spec.mode === 'worker') directory.removeAtExit()
+    const { path } = directory
     for (const { brokerId } of record.brokers) await markFirstStart(directoryOf(path, brokerId))
     return new Members(spec, { path, save }, record, random)
   }

@@ -16,6 +16,7 @@ export class ProcessBody implements NodeBody {
 
   handle({ onMessage, onExit }: Parameters<NodeBody['handle']>[0]): void {
     const exited = (reason: Error): void => {
+      process.off('exit', this.#continue)
       this.#exited.resolve()
       onExit(reason)
     }
@@ -44,9 +45,16 @@ export class ProcessBody implements NodeBody {
 
   pause(): void {
     this.#process.kill('SIGSTOP')
+    // A stopped process would never notice that its parent has exited.
+    process.off('exit', this.#continue).on('exit', this.#continue)
   }
 
   resume(): void {
+    process.off('exit', this.#continue)
+    this.#continue()
+  }
+
+  readonly #continue = (): void => {
     this.#process.kill('SIGCONT')
   }
 }

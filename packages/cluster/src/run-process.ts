@@ -1,17 +1,25 @@
 // A node in a process of its own, started and told by the one that has the cluster.
 
 import { once } from 'node:events'
+import { dirname } from 'node:path'
 import { collectByAllMemory } from '@klamm/base/collector'
+import { nodeClock } from '@klamm/base/node'
 import { brokerSockets } from './broker-sockets.ts'
 import type { FromNode, ProcessData, ToNode } from './control-messages.ts'
 import { runNode } from './run-node.ts'
+import { removeIfAbandoned } from './temporary-directory.ts'
+
+/** Brokers that stop together can get in each other's way while they clean up. */
+const cleanUpAttempts = 3
+const cleanUpPauseMs = 100
 
 export async function runProcess(): Promise<void> {
   // Ctrl-C reaches every process of the terminal: the parent stops the brokers in order.
   process.on('SIGINT', () => {})
 
   const [message] = await once(process, 'message')
-  const { options, socketDirectory } = message as ProcessData
+  const data = message as ProcessData
+  const { options, socketDirectory } = data
 
   /** Resolves when the last message is on its way: a process that exits does not wait for it. */
   let said = Promise.resolve()
@@ -31,9 +39,24 @@ export async function runProcess(): Promise<void> {
       if (process.connected) process.on('disconnect', orphaned)
       else orphaned()
     },
-    leave: () => void said.then(() => process.exit()),
+    leave: () => void said.then(() => exit(data)),
   }
+
+  // Without a parent, the other brokers may have removed the directories: do not create them again.
+  await nodeClock.sleep(0)
+  if (!process.connected) await exit(data)
 
   await runNode(parent, options, brokerSockets(socketDirectory))
   collectByAllMemory()
+}
+
+/** When the parent is gone, the last broker to stop removes its temporary directories. */
+async function exit({ options: { dataDirectory }, socketDirectory }: ProcessData): Promise<never> {
+  const paths = [socketDirectory, ...(dataDirectory === undefined ? [] : [dirname(dataDirectory)])]
+  for (let attempt = 0; attempt < cleanUpAttempts && !process.connected; attempt++) {
+    const outcomes = await Promise.all(paths.map(removeIfAbandoned))
+    if (!outcomes.includes('inUse')) break
+    await nodeClock.sleep(cleanUpPauseMs)
+  }
+  process.exit()
 }

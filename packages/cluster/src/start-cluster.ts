@@ -6,6 +6,10 @@ import { warnOfIgnoredConfigs } from './ignored-configs.ts'
 import type { Launcher } from './launcher.ts'
 import { Members } from './members.ts'
 import { type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
+import { sweepTemporaryDirectories } from './temporary-directory.ts'
+
+/** How long a start waits for large abandoned directories to be removed, in ms. */
+const sweepWaitMs = 1_000
 
 /**
  * Starts a cluster. Resolves when every broker listens; `ready` tells when they serve. Rejects with
@@ -25,6 +29,7 @@ export async function startWith(
     createLogger({ level: checked.logLevel }),
   )
   await using stack = new AsyncDisposableStack()
+  await sweep(stack)
   const launcher = stack.use(await openLauncher(checked.mode))
   const { supervise, logLevel } = checked
   const supervision = { clock: nodeClock, random: systemRandom() }
@@ -40,6 +45,15 @@ export async function startWith(
   await cluster.start()
   unlessStarted.move()
   return cluster
+}
+
+/** A sweep that takes long continues in the background, and ends before `stack` is disposed. */
+async function sweep(stack: AsyncDisposableStack): Promise<void> {
+  const swept = sweepTemporaryDirectories()
+  stack.defer(() => swept)
+  const late = Promise.withResolvers<void>()
+  const timer = nodeClock.setTimer(sweepWaitMs, late.resolve)
+  await Promise.race([swept, late.promise]).finally(() => timer.cancel())
 }
 
 /** Only what the mode needs is loaded: without brokers in this thread, nothing of a broker. */

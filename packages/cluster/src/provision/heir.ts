@@ -17,7 +17,7 @@ type Turn = 'ours' | 'theirs'
 export class Heir implements ProcessStarter {
   readonly clients: Launcher['clients']
   readonly socketDirectory: string
-  readonly #launcher: Launcher
+  readonly #launcher: ProcessStarter
   readonly #old: Line<FromNew, FromOld>
   readonly #clock: Clock
   /** Brokers that the old one has, with their ports. */
@@ -82,6 +82,10 @@ export class Heir implements ProcessStarter {
   /** Lets the old one end, when it has no broker any more. */
   release(): void {
     if (this.#running.size === 0) this.#old.end()
+  }
+
+  disown(): Promise<void> {
+    return this.#launcher.disown()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

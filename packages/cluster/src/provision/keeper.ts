@@ -15,12 +15,14 @@ interface Kept {
 /** Brokers in processes, which reach each other in a directory. */
 export interface ProcessStarter extends Launcher {
   readonly socketDirectory: string
+  /** Leaves that directory to the next supervisor. */
+  disown(): Promise<void>
 }
 
 export class Keeper implements ProcessStarter {
   readonly clients: Launcher['clients']
   readonly socketDirectory: string
-  readonly #launcher: Launcher
+  readonly #launcher: ProcessStarter
   readonly #kept = new Map<number, Kept>()
   #successor: Line<FromOld, FromNew> | undefined
 
@@ -77,8 +79,13 @@ export class Keeper implements ProcessStarter {
     await Promise.allSettled(left.map(({ node }) => node.stop('all')))
   }
 
+  disown(): Promise<void> {
+    return this.#launcher.disown()
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#successor === undefined) await this.#launcher[Symbol.asyncDispose]()
+    else await this.disown()
   }
 
   async #answer(

@@ -13,6 +13,7 @@ import type { FromNew, FromOld, Line } from './succession.ts'
 /** Starts what only writes down what is done to it. */
 class Script implements ProcessStarter {
   readonly socketDirectory = '/sockets'
+  readonly disown = async (): Promise<void> => {}
   readonly clients = new LocalNetwork(new TestClock())
   readonly events = new Map<number, NodeEvents>()
   readonly #name: string

@@ -1,0 +1,162 @@
+// Directories in the system's temporary directory, for the data of clusters without a data
+// directory and for the sockets of broker processes, and the removal of those a kill left behind.
+//
+// The owner locks its directory and only then marks it. A marked directory whose lock is free is
+// therefore abandoned, whatever PID namespace its owner was in. The mark is deleted last, so that a
+// removal that is interrupted is repeated.
+
+import { readdirSync, rmSync } from 'node:fs'
+import { lstat, mkdtemp, opendir, readdir, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { StorageError } from '@klamm/base/env'
+import { tryLockExclusive } from '@klamm/base/node'
+
+/** Short, because the path of a socket may have about 100 bytes. */
+const prefix = 'klamm.'
+const namePattern = /^klamm\.[A-Za-z0-9]{6}$/
+const markName = '.klamm-temporary'
+
+/** Bounds on one sweep: names read, directories of Klamm examined, and directories removed. */
+const sweepLimits = { names: 20_000, examined: 256, removed: 32 }
+
+const everything = { recursive: true, force: true }
+
+const removedAtExit = new Set<string>()
+
+export class TemporaryDirectory implements AsyncDisposable {
+  readonly path: string
+  readonly #lock: Disposable | undefined
+
+  private constructor(path: string, lock: Disposable | undefined) {
+    this.path = path
+    this.#lock = lock
+  }
+
+  static async create(): Promise<TemporaryDirectory> {
+    return TemporaryDirectory.adopt(await mkdtemp(join(tmpdir(), prefix)))
+  }
+
+  /** Takes over a directory that is new, or that its owner has given up with `disown`. */
+  static async adopt(path: string): Promise<TemporaryDirectory> {
+    // Without a lock it is usable all the same; it stays unmarked, and no sweep removes it.
+    const lock = await unlessRefused(async () => tryLockExclusive(path))
+    if (lock !== undefined) await unlessRefused(() => writeFile(join(path, markName), ''))
+    return new TemporaryDirectory(path, lock)
+  }
+
+  /** Also removes it on `process.exit()` and after an uncaught exception. */
+  removeAtExit(): void {
+    if (removedAtExit.size === 0) process.on('exit', removeAllAtExit)
+    removedAtExit.add(this.path)
+  }
+
+  /** Leaves it to another process, which may be of a version that takes no lock. */
+  async disown(): Promise<void> {
+    await rm(join(this.path, markName), everything)
+    this.#lock?.[Symbol.dispose]()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await remove(this.path, this.#lock)
+    removedAtExit.delete(this.path)
+    if (removedAtExit.size === 0) process.off('exit', removeAllAtExit)
+  }
+}
+
+/** Removes abandoned directories, within `sweepLimits`. Ignores errors of the file system. */
+export async function sweepTemporaryDirectories(
+  parent = tmpdir(),
+  limits = sweepLimits,
+): Promise<void> {
+  const left = { ...limits }
+  await unlessRefused(async () => {
+    for await (const { name } of await opendir(parent, { bufferSize: 1_024 })) {
+      if (namePattern.test(name)) {
+        left.examined -= 1
+        if ((await removeIfAbandoned(join(parent, name))) === 'removed') left.removed -= 1
+      }
+      left.names -= 1
+      if (left.names === 0 || left.examined === 0 || left.removed === 0) return
+    }
+  })
+}
+
+/** `ignored`: it does not exist, is not this user's temporary directory, or cannot be removed. */
+export async function removeIfAbandoned(path: string): Promise<'removed' | 'inUse' | 'ignored'> {
+  const outcome = await unlessRefused(async () => {
+    if (!(await isMarkedAndOwn(path))) return 'ignored'
+    using lock = tryLockExclusive(path)
+    if (lock === undefined) return 'inUse'
+    // Its owner may have handed it over between the first check and the lock.
+    if (!(await isMarkedAndOwn(path))) return 'ignored'
+    if (await hasRunningBroker(path)) return 'inUse'
+    await remove(path, lock)
+    return 'removed'
+  })
+  return outcome ?? 'ignored'
+}
+
+async function isMarkedAndOwn(path: string): Promise<boolean> {
+  if (!namePattern.test(basename(path))) return false
+  const found = await lstat(path)
+  if (!found.isDirectory()) return false
+  // Windows has no user ids, but a temporary directory for each user.
+  const uid = process.geteuid?.()
+  if (uid !== undefined && (found.uid !== uid || (found.mode & 0o077) !== 0)) return false
+  return (await lstat(join(path, markName))).isFile()
+}
+
+/** Broker processes outlive their parent for a moment, and lock their own directories. */
+async function hasRunningBroker(path: string): Promise<boolean> {
+  for (const entry of await readdir(path, { withFileTypes: true })) {
+    if (!entry.isDirectory()) continue
+    using lock = tryLockExclusive(join(path, entry.name))
+    if (lock === undefined) return true
+  }
+  return false
+}
+
+async function remove(path: string, lock: Disposable | undefined): Promise<void> {
+  try {
+    const names = (await unlessRefused(() => readdir(path))) ?? []
+    for (const name of names.filter(isContent)) await rm(join(path, name), everything)
+  } finally {
+    // Windows does not delete a file that is open.
+    lock?.[Symbol.dispose]()
+  }
+  await rm(path, { ...everything, maxRetries: 2 })
+}
+
+function removeAllAtExit(): void {
+  for (const path of removedAtExit) {
+    try {
+      for (const name of readdirSync(path).filter(isContent)) rmSync(join(path, name), everything)
+      rmSync(path, everything)
+    } catch (error) {
+      // Broker threads are still writing; the next sweep removes the rest.
+      if (!isRefusal(error)) throw error
+    }
+  }
+}
+
+/** Anything but the mark and the lock. */
+function isContent(name: string): boolean {
+  return !name.startsWith('.')
+}
+
+async function unlessRefused<T>(work: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await work()
+  } catch (error) {
+    if (!isRefusal(error)) throw error
+    return undefined
+  }
+}
+
+/** By the file system, or by Node's permission model. */
+function isRefusal(error: unknown): boolean {
+  if (error instanceof StorageError) return true
+  const { code } = error as { readonly code?: unknown }
+  return typeof code === 'string' && /^(E[A-Z]+|ERR_ACCESS_DENIED)$/.test(code)
+}
