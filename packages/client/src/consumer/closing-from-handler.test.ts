@@ -96,6 +96,23 @@ test('two batch handlers that close wait for a third one, and not for each other
   expect(cluster.nowMs).toBeLessThan(3_000)
 })
 
+test('two handlers that await the same call of close do not wait for its timeout', async () => {
+  await using set = setUp(2)
+  const { cluster, consumer, committed, sleep } = set
+  let closing: Promise<void> | undefined
+  const running = consumer.run({
+    concurrency: 2,
+    async eachBatch() {
+      await sleep(500)
+      closing ??= consumer.close({ timeoutMs: 50_000 })
+      await closing
+    },
+  })
+  await cluster.settle(running)
+  expect(committed).toEqual([3, 3])
+  expect(cluster.nowMs).toBeLessThan(12_000)
+})
+
 test('close from outside waits for a handler, even if that has called close too', async () => {
   await using set = setUp()
   const { cluster, consumer, committed, sleep } = set

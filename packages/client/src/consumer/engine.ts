@@ -209,19 +209,21 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
 
   /**
    * The part of `stop` that handlers which call it can wait for: the other handlers return, and
-   * finished messages are committed, for at most `commitMs`. Never rejects.
+   * finished messages are committed, each within `limitMs`. Never rejects.
    */
-  async stopOthers(callers: readonly Caller[], commitMs: number): Promise<void> {
+  async stopOthers(callers: readonly Caller[], limitMs: number): Promise<void> {
     const { clock } = this.core.env
     const { signal } = this.#scope
     const partitions = [...this.owned.values()]
     const returned = Promise.all(callers.map(({ partition }) => partition.whenIdle()))
     const grace = within(returned, clock, callerGraceMs, 'the calling handler', { signal })
-    const others = partitions.map(each => this.handlers.whenDoneOrStopping(each))
-    await Promise.allSettled([grace, ...others])
+    // Bounded, because another handler may be waiting for a caller, or sharing its promise.
+    const ended = Promise.all(partitions.map(each => this.handlers.whenDoneOrStopping(each)))
+    const others = within(ended, clock, limitMs, 'the other handlers', { signal })
+    await Promise.allSettled([grace, others])
     if (signal.aborted || !this.#mayCommit || this.#autoCommit === undefined) return
     const flushed = this.#autoCommit.flush(partitions)
-    await Promise.allSettled([within(flushed, clock, commitMs, 'committing', { signal })])
+    await Promise.allSettled([within(flushed, clock, limitMs, 'committing', { signal })])
   }
 
   // What the group says.
