@@ -42,6 +42,7 @@ export interface KafkaErrorOptions extends ErrorOptions {
   readonly partition?: number
   /** What failed one by one, when a call did many things at once. */
   readonly errors?: readonly KafkaError[]
+  readonly mayBeStored?: boolean
 }
 
 /** Recognises errors of another copy of this package, where `instanceof` does not. */
@@ -66,6 +67,8 @@ export class KafkaError extends Error {
   readonly partition: number | undefined
   /** What failed one by one, when a call did many things at once; the others succeeded. */
   readonly errors: readonly KafkaError[]
+  /** Of a failed send: it was aborted midway, or an attempt got no definite response. */
+  readonly mayBeStored: boolean
 
   constructor(code: KafkaErrorCode, message: string, options: KafkaErrorOptions = {}) {
     super(message, options)
@@ -79,6 +82,7 @@ export class KafkaError extends Error {
     this.topic = options.topic
     this.partition = options.partition
     this.errors = options.errors ?? []
+    this.mayBeStored = options.mayBeStored ?? false
   }
 
   static is(error: unknown): error is KafkaError {

@@ -87,7 +87,7 @@ export class LineSender {
         this.#settled(bytes)
       },
       (error: KafkaError) => {
-        if (mayBeStored(error)) this.#inDoubt += 1
+        if (isInDoubt(error)) this.#inDoubt += 1
         if (this.failure === undefined) this.#options.onFailure()
         if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
         this.#settled(bytes)
@@ -118,6 +118,6 @@ export class LineSender {
 }
 
 /** An error from a broker is definite, unless an earlier attempt got no response. */
-function mayBeStored({ errno, message }: KafkaError): boolean {
-  return errno === undefined || message.includes('unknown whether')
+function isInDoubt({ errno, mayBeStored }: KafkaError): boolean {
+  return errno === undefined || mayBeStored
 }

@@ -36,7 +36,7 @@ export interface ChannelOptions {
 const earliestRenewal = 0.85
 
 /** Allowed for the name are letters, digits, dots and dashes (KIP-511). */
-const introduction = {
+export const introduction = {
   clientSoftwareName: 'klamm',
   clientSoftwareVersion: '0.1.0',
   clusterId: null,
@@ -100,7 +100,7 @@ export class Channel {
   send(call: Call): void {
     if (call.isOver) return
     const isFree = this.#queue.length === 0 && !this.#isProving && this.#throttledMs <= 0
-    if (this.#connection !== undefined && isFree) {
+    if (this.#connection?.isCongested === false && isFree) {
       this.#connection.send(call)
       return
     }
@@ -157,7 +157,7 @@ export class Channel {
   #flush(): void {
     this.#throttleTimer?.cancel()
     this.#throttleTimer = undefined
-    if (this.#queue.length === 0 || this.#isProving) return
+    if (this.#queue.length === 0 || this.#isProving || this.#connection?.isCongested) return
     const waitMs = this.#throttledMs
     if (waitMs > 0) {
       this.#throttleTimer = this.#options.env.clock.setTimer(waitMs, () => this.#flush())
@@ -215,6 +215,7 @@ export class Channel {
       requestTimeoutMs,
       onThrottled: throttleTimeMs => this.#throttled(throttleTimeMs),
       onSilent: this.#options.onSilent,
+      onDrain: () => this.#flush(),
       onClosed: (error, isInDoubt) => this.#onClosed(connection, error, isInDoubt),
     })
     try {
@@ -292,6 +293,7 @@ export class Channel {
     if (KafkaError.is(error)) this.#backoff.failed()
     log.debug('connection lost', { ...this.#event, error })
     if (isInDoubt) this.#options.onDoubt()
+    if (connection.isCongested) this.#flush()
   }
 
   get #event(): { readonly [field: string]: unknown } {

@@ -40,6 +40,8 @@ export interface ConnectionOptions {
   readonly onThrottled: (throttleTimeMs: number) => void
   /** Called every now and then while the broker answers nothing. */
   readonly onSilent: () => void
+  /** The connection is no longer `isCongested`. */
+  readonly onDrain: () => void
   /**
    * Called once, when it is over, whoever ended it. `isInDoubt`: requests without answers were
    * written, and closing is how a broker refuses them.
@@ -64,6 +66,7 @@ export class Connection {
   #silenceTimer: Timer | undefined
   #isSilent = false
   #isInDoubt = false
+  #isCongested = false
   /** Requests whose callers stopped waiting for an answer that should have been there. */
   #overdue = 0
   #hasReceived = false
@@ -78,6 +81,11 @@ export class Connection {
     stream.handle({
       onData: chunk => this.#onData(chunk),
       room: () => this.#frames.room(),
+      onDrain: () => {
+        if (!this.#isCongested) return
+        this.#isCongested = false
+        options.onDrain()
+      },
       onClose: error => this.#onClose(error),
     })
   }
@@ -89,6 +97,11 @@ export class Connection {
   /** Whether nothing was answered for longer than was asked for. */
   get isSilent(): boolean {
     return this.#isSilent
+  }
+
+  /** Requests without a response have filled the write buffer; nothing else limits their number. */
+  get isCongested(): boolean {
+    return this.#isCongested
   }
 
   /** Whether an answer is late, and so everything behind it. */
@@ -168,10 +181,11 @@ export class Connection {
       this.#silenceTimer ??= this.#options.clock.setTimer(silentMs, this.#onSilence)
       call.onGivenUp = this.#onGivenUp
     }
-    this.#stream.write(chunks)
+    const hasCapacity = this.#stream.write(chunks)
     call.written(correlationId, this.#options.address)
     if (call.hasAnswer) return
     this.#isInDoubt = true
+    this.#isCongested = !hasCapacity
     call.succeed(undefined)
   }
 

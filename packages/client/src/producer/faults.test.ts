@@ -298,6 +298,7 @@ test('a record that nobody acknowledges in time is given up, and the error says 
   fake.on(Produce, () => 'drop')
   const lost = await fake.rejection(sendAll(producer, 1)[0] as Promise<unknown>)
   expect(lost.message).toMatch(/; it is unknown whether they were stored$/)
+  expect(lost.mayBeStored).toBe(true)
   expect(lost).toMatchObject({
     code: 'ERR_DELIVERY_TIMEOUT',
     cause: { code: 'ERR_REQUEST_TIMEOUT' },

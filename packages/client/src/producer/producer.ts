@@ -216,7 +216,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   #listen(call: SendCall, signal: AbortSignal): void {
     const onAbort = (): void => {
-      call.end(abortedError(signal, `sending to ${call.topic} was aborted`))
+      const options = { cause: signal.reason, mayBeStored: call.next > 0 }
+      call.end(new KafkaError('ERR_ABORTED', `sending to ${call.topic} was aborted`, options))
       this.#sender.aborted()
     }
     if (signal.aborted) {
@@ -243,6 +244,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     using deadline = new Deadline(clock, this.#closeTimeoutMs, 'closing the producer')
     try {
       await this.flush({ signal: deadline.signal })
+      await this.#sender.confirmReceipt(deadline.signal)
     } catch (error) {
       if (!KafkaError.is(error)) throw error
     }

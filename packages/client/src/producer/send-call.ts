@@ -191,6 +191,7 @@ export class SendCall implements CallFrame {
     return new KafkaError(failure.code as KafkaErrorCode, `${what}${place}: ${why}${doubt}`, {
       topic,
       ...(partition === undefined ? {} : { partition }),
+      mayBeStored: this.#mayBeStored,
       ...causeOf(failure),
     })
   }

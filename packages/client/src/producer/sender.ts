@@ -3,13 +3,14 @@
 
 import { present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
-import { Produce, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
+import { ApiVersions, Produce, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
 import type { Accumulator } from '../accumulator/accumulator.ts'
 import type { Failure } from '../accumulator/reactions.ts'
 import type { Settlement } from '../accumulator/settlement.ts'
 import type { LeaderView, Shipment } from '../accumulator/shipping.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { introduction } from '../network/channel.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { Flushes } from './flushes.ts'
 import { Identification } from './identification.ts'
@@ -36,6 +37,8 @@ export class Sender implements Disposable {
   readonly #intake: Intake
   readonly #leaders: LeaderView
   readonly #identification: Identification
+  /** Brokers whose latest Produce request had acks 0. */
+  readonly #unconfirmed = new Set<number>()
   #isWaking = false
   #isDisposed = false
   #hasAborted = false
@@ -70,6 +73,20 @@ export class Sender implements Disposable {
   /** Asks for a producer id now. Rejects with KafkaError. */
   identify(signal: AbortSignal): Promise<void> {
     return this.#identification.ask(signal)
+  }
+
+  /**
+   * Resolves when the brokers have read the requests with acks 0, or cannot be reached. Closing a
+   * connection earlier would discard them. A broker serves one connection in order, so a response
+   * to any later request proves it.
+   */
+  async confirmReceipt(signal: AbortSignal): Promise<void> {
+    const options = { lane: 'produce', maxVersion: 3, signal } as const
+    await Promise.allSettled(
+      [...this.#unconfirmed].map(brokerId =>
+        this.#core.brokers.request(brokerId, ApiVersions, introduction, options),
+      ),
+    )
   }
 
   /** Some call was aborted: batches that only held its like need not be sent. */
@@ -128,6 +145,8 @@ export class Sender implements Disposable {
       wasSent = true
       return body
     }
+    if (acks === 0) this.#unconfirmed.add(brokerId)
+    else this.#unconfirmed.delete(brokerId)
     const sending = { maxVersion, lane: 'produce' } as const
     const over =
       acks === 0
