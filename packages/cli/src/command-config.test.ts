@@ -67,6 +67,7 @@ test("Kafka's config providers supply values", () => {
 
 test.each([
   ['security.protocol=TLS', "got 'TLS'"],
+  ['security.protocol="SSL"', `got '"SSL"'`],
   ['security.protocol=SASL_SSL\\\nsasl.password=secret', 'followed by other text'],
   ['security.protocol=SASL_PLAINTEXT', "Kafka's default, GSSAPI, is not supported"],
   [`${jaas}username="alice";`, 'needs sasl.password, or password in sasl.jaas.config'],

@@ -47,7 +47,7 @@ export function readCommandConfig(path: string): Login {
 
 /** The first word only: a stray backslash may have joined the next line, with its password. */
 function shown(value: string): string {
-  const [word = ''] = /^[\w-]{0,40}/.exec(value) ?? []
+  const [word = ''] = /^[^\s=:]{0,40}/.exec(value) ?? []
   return word === value ? `'${word}'` : `'${word}' followed by other text`
 }
 

@@ -145,6 +145,19 @@ test.each(['server.p12', 'server-legacy.p12', 'server.jks'])(
   },
 )
 
+test('a key store without its chain is completed from the trust store, if there is one', async () => {
+  const [key] = storeText('alice.pem').split('-----BEGIN CERT')
+  const path = written('leaf.pem', key + storeText('alice.crt'))
+  const config = { 'ssl.keystore.location': path, 'ssl.client.auth': 'none' }
+  const ca = storeText('client-ca.crt')
+  const completed = await listening({ ...config, ...truststore('team-ca.crt') })
+  expect(await completed.nameOf({ ca })).toBe('anonymous')
+  const { address, log } = await listening({ ...config, ...truststore('trust.p12') })
+  expect(log.warn.mock.calls[0]?.[0]).toContain('ignored because ssl.client.auth is none')
+  const connecting = new SocketNetwork({ tlsConnect: { ca } }).connect(address)
+  await expect(connecting).rejects.toMatchObject({ code: 'tls' })
+})
+
 test('optional client authentication without a trust store warns and trusts no CA', async () => {
   const config = { 'ssl.client.auth': 'requested', 'ssl.truststore.location': '' }
   const { nameOf, log } = await listening(keystore('server.p12', config))
@@ -255,8 +268,8 @@ test.each<[string, Config]>([
   ['contains no certificate', trusting('prose', 'not a certificate')],
   ['not a text file', trusting('zeros', new Uint8Array(100))],
   ['has no END line', trusting('half.pem', storeText('team-ca.crt') + half('client-ca.crt'))],
-  ['truncated or malformed', trusting('half.jks', half('trust.jks'))],
-  ['truncated or malformed', trusting('half.p12', half('trust.p12'))],
+  ['truncated, malformed', trusting('half.jks', half('trust.jks'))],
+  ['truncated, malformed', trusting('half.p12', half('trust.p12'))],
   ['keytool -importkeystore', trusting('trust.jceks', Buffer.from('cececece00000002', 'hex'))],
   [`unknown cipher suite '${tls12}5'`, { 'ssl.cipher.suites': `${tls13},${tls12}5` }],
   ["unknown cipher suite 'ECDHE-TYPO'", { 'ssl.cipher.suites': 'HIGH,ECDHE-TYPO' }],

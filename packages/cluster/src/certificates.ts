@@ -112,13 +112,15 @@ function clientAuthOf(ssl: SslConfig, warn: (message: string) => void): TlsListe
   const clientAuth = ssl('ssl.client.auth')?.trim().toLowerCase()
   const isRequired = clientAuth === 'required'
   if (!isRequired && clientAuth !== 'requested') {
+    const anyClient = { ca: [], requestCert: false, rejectUnauthorized: false }
     try {
-      trustOptions(ssl)
+      // OpenSSL completes the broker's own chain from these.
+      return { ...anyClient, ...trustOptions(ssl) }
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
-      warn(`${error.message} (the trust store is unused while ssl.client.auth is none)`)
+      warn(`${error.message} (ignored because ssl.client.auth is none)`)
+      return anyClient
     }
-    return { ca: [], requestCert: false, rejectUnauthorized: false }
   }
   const trust = trustOptions(ssl)
   if (trust === undefined) {

@@ -47,7 +47,8 @@ function opensslText(error: unknown): string | undefined {
 }
 
 /** What X.509 verification says has no common name: CERT_HAS_EXPIRED, UNABLE_TO_GET_ISSUER_CERT. */
-const certificateCodes = /CERT|^ERR_(?:SSL|TLS)_|^HOSTNAME_MISMATCH$|^INVALID_(?:CA|PURPOSE)$/
+const certificateCodes =
+  /CERT|_LEAF_|^ERR_(?:SSL|TLS)_|^HOSTNAME_MISMATCH$|^INVALID_(?:CA|PURPOSE)$/
 
 function kindOf(code: string | undefined): NetworkErrorCode | undefined {
   if (code === undefined) return undefined

@@ -42,9 +42,14 @@ test.each([
   ['RULE:1.2.840.*,CN=(.*)/$1/', { name: 'al' }],
   ['RULE:1.2.840.*,CN=(.*)/$1/,DEFAULT', { name: 'al', alias: bothForms.alias }],
   ['RULE:emailAddress=(.*),.*/$1/,RULE:.*/guest/', { name: 'a@b' }],
+  ['RULE:.*CN=(.*)/team\\/$1/', { name: 'team/al', alias: 'team\\/al' }],
   ['RULE:O=(.*)/$1/', undefined],
 ])('`%s` maps a subject with two forms', (rules, user) => {
   expect((PrincipalRules.parse(rules) as PrincipalRules).userOf(bothForms)).toEqual(user)
+})
+
+test('a backslash escapes the next character of a replacement', () => {
+  expect(nameOf('RULE:CN=(.*)/\\$1\\/$1/', 'CN=a')).toBe('$1/a')
 })
 
 test('a name made to be slow is as fast as any', () => {

@@ -8,6 +8,8 @@ interface Rule {
   readonly pattern: RE2JS
   /** With `$1` for the first group. */
   readonly replacement: string
+  /** The same with backslashes as escapes, as in Kafka. For an alias they are literal. */
+  readonly unescaped: string
   readonly letters: string
 }
 
@@ -33,7 +35,10 @@ export class PrincipalRules {
       const [, pattern, replacement = '', letters = ''] = match
       try {
         const compiled = pattern === undefined ? undefined : RE2JS.compile(pattern)
-        rules.push(compiled && { pattern: compiled, replacement, letters })
+        const unescaped = replacement.replaceAll(/\\(.)/g, (_, char) =>
+          char === '$' ? '$$' : char,
+        )
+        rules.push(compiled && { pattern: compiled, replacement, unescaped, letters })
       } catch (error) {
         if (!(error instanceof RE2JSException)) throw error
         return `'${pattern}' is no pattern: ${error.message}`
@@ -47,11 +52,11 @@ export class PrincipalRules {
    * the subject. Kafka's form does not fall through to a rule after the one that matches the other:
    * that would give the client the rights of a catch-all rule as well.
    */
-  userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
+  userOf({ name: subject, alias: otherForm = subject }: UserNames): UserNames | undefined {
     let name: string | undefined
     for (const rule of this.#rules) {
-      name ??= mapped(rule, subject)
-      const alias = otherForm === undefined ? name : mapped(rule, otherForm)
+      name ??= mapped(rule, subject, 'unescaped')
+      const alias = mapped(rule, otherForm, 'replacement')
       if (alias === undefined) continue
       return name === undefined || name === alias ? { name: alias } : { name, alias }
     }
@@ -59,12 +64,16 @@ export class PrincipalRules {
   }
 }
 
-function mapped(rule: Rule | undefined, subject: string): string | undefined {
+function mapped(
+  rule: Rule | undefined,
+  subject: string,
+  template: 'replacement' | 'unescaped',
+): string | undefined {
   if (rule === undefined) return subject
-  const { pattern, replacement, letters } = rule
+  const { pattern, letters } = rule
   const matcher = pattern.matcher(subject)
   if (!matcher.matches()) return undefined
-  const name = matcher.replaceFirst(replacement)
+  const name = matcher.replaceFirst(rule[template])
   if (letters === 'L') return name.toLowerCase()
   return letters === 'U' ? name.toUpperCase() : name
 }

@@ -143,7 +143,7 @@ function fileStore(
     }
   } catch (error) {
     const passwordKey = nameOf(config, `${kind}.password`)
-    let message = `${name} is truncated or malformed: ${reasonOf(error)}`
+    let message = `${name} is truncated, malformed or in an unsupported variant: ${reasonOf(error)}`
     if (error instanceof ConfigError) message = `${key}: ${error.message}`
     else if (error instanceof StorePasswordError) {
       const problem = password === undefined ? 'must be set' : 'is wrong, or the file is corrupt'
