@@ -106,7 +106,8 @@ const nodeImporters: readonly Permission[] = [
   {
     files: [
       'packages/broker/src/storage/{data-directory,directory-lock,disk-files}.ts',
-      'packages/broker/src/storage/{lmdb-file,lmdb-reader,spare-files}.ts',
+      'packages/broker/src/storage/{lmdb-file,lmdb-pages,lmdb-reader,spare-files}.ts',
+      'packages/broker/src/storage/{salvage,unsynced-marker}.ts',
     ],
     why: 'directories, their locks and their files',
   },

@@ -5,11 +5,17 @@ import { present } from '@klamm/base'
 import { ReplicaLog } from '../../packages/broker/src/partition/replica-log.ts'
 import { DataDirectory } from '../../packages/broker/src/storage/data-directory.ts'
 import { LmdbEnvironment } from '../../packages/broker/src/storage/lmdb-environment.ts'
+import { SegmentFlusher } from '../../packages/broker/src/storage/segment-flusher.ts'
 import { Segments } from '../../packages/broker/src/storage/segments.ts'
 import { settled } from '../../packages/broker/src/testing/turns.ts'
 import { type Mutation, method, together } from '../simulation/mutations/mutation.ts'
 
-export const bugs: readonly Mutation[] = [
+export interface Bug extends Mutation {
+  /** Under which it shows; 'fsync' by default. */
+  readonly durability?: 'os'
+}
+
+export const bugs: readonly Bug[] = [
   {
     name: 'sto-drops-before-durable',
     what: 'a segment goes as soon as nothing in it is wanted, before what replaces that is durable',
@@ -63,6 +69,23 @@ export const bugs: readonly Mutation[] = [
           return original.call(this)
         }
       }),
+  },
+  {
+    name: 'sto-drops-before-flushed',
+    what: 'a segment is removed when the commits that replace it are only in the page cache',
+    durability: 'os',
+    apply: () =>
+      together(
+        method(Segments.prototype, 'hasReleased', () => {
+          return function (beforeId, durableChange) {
+            this.dropReleased(beforeId, durableChange)
+            return false
+          }
+        }),
+        // Else it is a race between the removal and the next flush.
+        method(LmdbEnvironment.prototype, 'sync', () => () => new Promise(() => {})),
+        method(SegmentFlusher.prototype, 'flush', () => async () => {}),
+      ),
   },
 ]
 

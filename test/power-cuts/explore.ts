@@ -17,6 +17,8 @@ import { saidFile } from './written.ts'
 export interface ExploreOptions {
   readonly seed: number
   readonly states: number
+  /** Of the process whose power is cut; 'fsync' by default. */
+  readonly durability?: 'fsync' | 'os' | undefined
   /** Each recording is cut at this many points. */
   readonly statesPerRecording?: number
   /** Share of flushes that the disk only pretends to have done. */
@@ -59,7 +61,8 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
     for (let done = 0, seed = options.seed; done < states; seed++) {
       const count = Math.min(statesPerRecording, states - done)
       const root = join(directory, `${seed}`)
-      const writer = [...nodeOptions, writerPath, root, `${seed}`, '150', options.bug ?? '']
+      const { durability = 'fsync', bug = '' } = options
+      const writer = [...nodeOptions, writerPath, root, `${seed}`, '150', durability, bug]
       const events = await recorded(recorder, root, writer)
       for await (const finding of cuts(events, { ...options, seed, count }, judge, directory)) {
         done += 1
@@ -89,7 +92,7 @@ async function recorded(
 
 async function* cuts(
   events: readonly DiskEvent[],
-  { seed, count, lies = 0 }: ExploreOptions & { readonly count: number },
+  { seed, count, lies = 0, durability }: ExploreOptions & { readonly count: number },
   judge: Judge,
   directory: string,
 ): AsyncGenerator<Finding | undefined> {
@@ -104,7 +107,9 @@ async function* cuts(
     for (; next < point; next++) happen(events[next] as DiskEvent, disk, promises, random, lies)
     const root = join(directory, 'after')
     lay(root, disk.survivors(random))
-    const problem = await judge.ask({ directory: root, promises })
+    // The operator may change the durability at this very restart.
+    const reopenAs = durability === 'os' && point % 2 === 0 ? 'os' : 'fsync'
+    const problem = await judge.ask({ directory: root, promises, durability: reopenAs })
     rmSync(root, { recursive: true })
     yield problem === undefined ? undefined : { seed, event: point, problem }
   }

@@ -19,6 +19,7 @@ import { batchAt, keyedBatchAt, storeOptions } from './written.ts'
 export interface Question {
   readonly directory: string
   readonly promises: Promises
+  readonly durability: 'fsync' | 'os'
 }
 
 export interface Verdict {
@@ -31,9 +32,10 @@ process.on('message', async (question: Question) => {
   process.send?.(verdict)
 })
 
-async function problemWith({ directory, promises }: Question): Promise<string | undefined> {
+async function problemWith(question: Question): Promise<string | undefined> {
+  const { directory, promises, durability } = question
   try {
-    const engine = openLmdbEngine({ directory, durability: 'fsync' })
+    const engine = openLmdbEngine({ directory, durability })
     try {
       checkRaft(promises, openRaftStore(engine, 'raft').load())
       await checkLogs(promises, engine)

@@ -1,20 +1,24 @@
 // npm run power-cuts: cuts the power of a broker's stores at many points, and looks at what may be
 // left.
 
-import { Command, InvalidArgumentError } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { explore, type Finding } from './explore.ts'
 
 interface Options {
   readonly states: number
   readonly seed: number
+  readonly durability: 'fsync' | 'os'
 }
 
 const program = new Command('power-cuts')
   .description('opens what power cuts may leave on the disk of a broker, and checks it')
   .option('--states <count>', 'how many', whole, 5_000)
   .option('--seed <number>', 'of the first process whose power is cut', whole, 1)
+  .addOption(
+    new Option('--durability <level>', 'of that process').choices(['fsync', 'os']).default('fsync'),
+  )
   .parse()
-const { states, seed } = program.opts<Options>()
+const { states, seed, durability } = program.opts<Options>()
 
 function whole(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text)
@@ -27,7 +31,7 @@ const onProgress = (done: number, finding: Finding | undefined): void => {
   const { seed: of, event, problem } = finding
   process.stdout.write(`\nSEED=${of}, before event ${event}: ${problem}\n`)
 }
-const findings = await explore({ states, seed, onProgress })
+const findings = await explore({ states, seed, durability, onProgress })
 if (findings === undefined) process.stdout.write('this takes Linux and a C compiler (cc)\n')
 else process.stdout.write(`\n${states} states, ${findings.length} wrong\n`)
 process.exitCode = findings?.length === 0 ? 0 : 1

@@ -16,16 +16,23 @@ test.runIf(canRecord)('whatever a power cut leaves, nothing acknowledged is lost
   expect(await explore({ seed: 1, states })).toEqual([])
 })
 
+test.runIf(canRecord)("with durability 'os', nothing flushed is lost", async () => {
+  expect(await explore({ seed: 1, states: states / 4, durability: 'os' })).toEqual([])
+})
+
 test.runIf(canRecord)('a disk that only says it has flushed is found out', async () => {
   const findings = await explore({ seed: 1, states: 20, lies: 0.5 })
   expect(findings?.length).toBeGreaterThan(5)
 })
 
-test.runIf(canRecord).each(bugs)('a power cut shows the bug $name', async ({ name }) => {
-  // One state in ten, or more, is wrong.
-  const findings = await explore({ seed: 1, states: 250, bug: name, maxFindings: 1 })
-  expect(findings).toHaveLength(1)
-})
+test.runIf(canRecord).each(bugs)(
+  'a power cut shows the bug $name',
+  async ({ name, durability }) => {
+    // One state in ten, or more, is wrong.
+    const findings = await explore({ seed: 1, states: 250, bug: name, durability, maxFindings: 1 })
+    expect(findings).toHaveLength(1)
+  },
+)
 
 test.runIf(canRecord)('LMDB as it is by default is found to trust too much', async () => {
   // One state in twenty shows it.

@@ -1,10 +1,12 @@
 // The process whose power is cut: a segment store and a raft store on one disk, under everything
-// that is done to them, and word of what is durable. `node writer.ts DIRECTORY SEED ROUNDS [BUG]`
+// that is done to them, and word of what is durable.
+// `node writer.ts DIRECTORY SEED ROUNDS DURABILITY [BUG]`
 
 import { openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Random, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
 import { openLmdbEngine } from '../../packages/broker/src/storage/lmdb-engine.ts'
 import { openRaftStore } from '../../packages/broker/src/storage/raft-store.ts'
 import {
@@ -16,24 +18,31 @@ import {
   raftHistory,
 } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { CompactedLog } from './compacted-log.ts'
+import { sayingWhenFlushed } from './when-flushed.ts'
 import { batchAt, logIds, saidFile, storeOptions } from './written.ts'
 
-const [, , directory = '', seed = '1', rounds = '100', bug = ''] = process.argv
+const [, , directory = '', seed = '1', rounds = '100', durability = 'fsync', bug = ''] =
+  process.argv
 // With the bugs comes the whole simulation.
 if (bug !== '') (await import('./bugs.ts')).bugNamed(bug).apply()
 const said = openSync(join(directory, saidFile), 'a')
-const say = (line: string): number => writeSync(said, `${line}\n`)
+const sayNow = (line: string): number => writeSync(said, `${line}\n`)
 
 const fail = (error: unknown): never => {
   throw error
 }
 const random = seededRandom(`writer ${seed}`)
-const engine = openLmdbEngine({ directory, durability: 'fsync' })
+const { engine, say } =
+  durability === 'os'
+    ? sayingWhenFlushed(openLmdbEngine({ directory, durability, bootId: 'before the cut' }), sayNow)
+    : { engine: openLmdbEngine({ directory, durability: 'fsync' }), say: sayNow }
+const clock = new TestClock()
 const raft = openRaftStore(engine, 'raft')
 raft.load()
 await raft.format(firstRaftState)
 const store = await openSegmentStore(engine, {
   log: silentLogger,
+  clock,
   onFailure: fail,
   ...storeOptions,
 })
@@ -47,6 +56,7 @@ for (let round = 1; round <= Number(rounds); round++) {
   for (const log of logs) if (random.chance(0.7)) append(log, 1 + random.below(6))
   if (random.chance(0.7)) compacted.append()
   compacted.tick()
+  clock.advance(150)
   const log = random.pick(logs)
   if (random.chance(0.05)) cut(log, random)
   if (random.chance(0.1)) advance(log, random)
@@ -87,6 +97,6 @@ function advance(log: PartitionLog, random: Random): void {
 }
 
 function writeRaft(number: number): void {
-  say(`soon raft ${number}`)
-  raft.write(history.next().value.write).then(() => say(`done raft ${number}`), fail)
+  sayNow(`soon raft ${number}`)
+  raft.write(history.next().value.write).then(() => sayNow(`done raft ${number}`), fail)
 }

@@ -86,7 +86,8 @@ async function take(path: string): Promise<ProcessLock> {
   try {
     return await lockDirectory(path)
   } catch (error) {
-    if (!(error instanceof StorageError) || error.code !== 'inUse') throw error
+    if (!(error instanceof StorageError)) throw error
+    if (error.code !== 'inUse') throw new ConfigError(error.message, { cause: error })
     throw new ConfigError(`data directory ${path} is in use by another process`, { cause: error })
   }
 }

@@ -92,7 +92,7 @@ export class Members {
           : listeners.map(plan => ({ ...plan, host })),
       firstUsers: this.#firstUsers,
       dataDirectory: path === undefined ? undefined : directoryOf(path, brokerId),
-      durability: path !== undefined && durability === 'memory' ? 'os' : durability,
+      durability,
       config: [...config],
       logLevel,
       slowRequestMs,

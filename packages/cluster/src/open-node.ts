@@ -86,7 +86,7 @@ async function open(
   const { dataDirectory } = options
   const log = createLogger({ level: options.logLevel, fields: { broker: brokerId } })
   const config = new Map([...options.config, ...ownConfig(options)])
-  const engine = storage ?? (await whenFree(() => openStorage(options), patienceMs))
+  const engine = storage ?? (await whenFree(() => openStorage(options, log), patienceMs))
   const broker = await openBroker(
     {
       clock,
@@ -197,16 +197,23 @@ async function whenFree<T>(openIt: () => Promise<T>, patienceMs: number): Promis
   }
 }
 
-async function openStorage({ dataDirectory, durability }: NodeOptions): Promise<StorageEngine> {
-  if (dataDirectory === undefined || durability === 'memory') return new MemoryEngine()
+async function openStorage(
+  { dataDirectory, durability }: NodeOptions,
+  log: Logger,
+): Promise<StorageEngine> {
+  if (dataDirectory === undefined) return new MemoryEngine()
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 })
-  return openLmdbEngine({ directory: dataDirectory, durability })
+  return openLmdbEngine({ directory: dataDirectory, durability, log })
 }
+
+const lastResort =
+  '; restore the directory from a backup or, as a last resort and only while the other brokers ' +
+  'are healthy, move it aside: the broker then replicates everything from them'
 
 function operatorError(error: unknown, { brokerId, voters }: NodeOptions): unknown {
   if (error instanceof StorageError) {
     const mayHeal = error.code === 'corrupt' && voters.some(({ nodeId }) => nodeId !== brokerId)
-    const advice = mayHeal ? '; with an empty directory it gets everything from the others' : ''
+    const advice = mayHeal ? lastResort : ''
     return new ConfigError(`broker ${brokerId}: ${error.message}${advice}`, { cause: error })
   }
   return listenError(error)

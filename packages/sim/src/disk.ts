@@ -57,8 +57,6 @@ export class DiskFile {
   visibleCount = 0
   /** Commits that became durable since the environment was made: numbers the pending ones. */
   hardenedCount = 0
-  /** Torn by a power cut: opening it fails. */
-  isCorrupt = false
 
   constructor(onHardened: (commit: PendingCommit) => void) {
     this.#onHardened = onHardened
@@ -172,7 +170,6 @@ export class SimDisk {
       file = this.#newFile(name)
       this.#files.set(name, file)
     }
-    if (file.isCorrupt) throw new StorageError('corrupt', `${name} was torn by a power cut`)
     return file
   }
 
@@ -220,25 +217,26 @@ export class SimDisk {
   /**
    * The process or the machine died. With flushes, what survives of each environment is everything
    * durable and a prefix of the later commits. Without them, a dead process loses nothing it was
-   * told, and a power cut may tear the environment as a whole, as it does LMDB.
+   * told; a power cut leaves a prefix, and no later environment that was never flushed.
    */
   crashed(kind: CrashKind): void {
+    const { durability } = this.#options
+    let isAfterGap = false
     for (const name of this.names) {
       const file = this.#files.get(name)
       if (file === undefined) continue
-      this.#crashFile(file, kind)
-      if (this.#options.durability === 'memory') this.#files.delete(name)
+      if (isAfterGap && file.durable.size === 0) {
+        this.#files.delete(name)
+        continue
+      }
+      const told = file.pending.findLastIndex(commit => commit.isResolved) + 1
+      const least = kind === 'process' ? told : 0
+      const kept = least + this.random.below(file.pending.length - least + 1)
+      isAfterGap ||= durability === 'os' && kept < told
+      file.harden(kept)
+      file.forgetPending()
+      if (durability === 'memory') this.#files.delete(name)
     }
-  }
-
-  #crashFile(file: DiskFile, kind: CrashKind): void {
-    const told = file.pending.findLastIndex(commit => commit.isResolved) + 1
-    if (kind === 'power' && told > 0 && !this.#isLying) {
-      file.isCorrupt = this.random.chance(0.5)
-    }
-    const least = kind === 'process' ? told : 0
-    file.harden(least + this.random.below(file.pending.length - least + 1))
-    file.forgetPending()
   }
 
   /** A copy of what is durable now. */

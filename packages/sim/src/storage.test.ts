@@ -1,6 +1,6 @@
 // The simulated disk against the contract, and what only it can do: crash by seed, fail, rot.
 
-import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
+import type { Environment, Put, StorageEngine } from '@klamm/base/env'
 import { type StorageHarness, seededTest, storageContract } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import type { DiskOptions } from './disk.ts'
@@ -171,33 +171,30 @@ test('others on the machine can fill the disk, and what has spare room goes on',
   await world.scheduler.settle(log.commit([put('a', 'x')]))
 })
 
-test('without flushes a power cut may tear an environment that was not synced, and only that', async () => {
+test('without flushes a power cut leaves a prefix of the append-only environments', async () => {
   const outcomes = new Set<string>()
-  for (let seed = 1; seed <= 30; seed++) {
+  for (let seed = 1; seed <= 60; seed++) {
     const world = new SimWorld({ seed, disk: { durability: 'os' } })
     const node = world.node('machine')
     const { storage } = node.start()
-    const [sealed, active] = [storage.open('sealed'), storage.open('active')]
-    await world.scheduler.settle(sealed.commit([put('a', 'x')]))
-    await world.scheduler.settle(sealed.sync())
-    for (let i = 0; i < 3; i++) await world.scheduler.settle(active.commit([put(pad(i), 'x')]))
+    await world.scheduler.settle(storage.open('facts').commit([put('a', 'x')]))
+    for (const name of ['log-1', 'log-2']) {
+      const log = storage.open(name, { appendOnly: true })
+      for (let i = 0; i < 2; i++) await world.scheduler.settle(log.commit([put(pad(i), 'x')]))
+    }
     node.crash('power')
     const after = node.start().storage
-    expect(keys(after.open('sealed'))).toEqual(['a'])
-    try {
-      outcomes.add(`${keys(after.open('active')).length}`)
-    } catch (error) {
-      outcomes.add(error instanceof StorageError ? error.code : 'unexpected')
-    }
+    expect(keys(after.open('facts'))).toEqual(['a'])
+    outcomes.add(`${keys(after.open('log-1')).length} ${keys(after.open('log-2')).length}`)
   }
-  expect([...outcomes].sort()).toEqual(['0', '1', '2', '3', 'corrupt'])
+  expect([...outcomes].sort()).toEqual(['0 0', '1 0', '2 0', '2 1', '2 2'])
 })
 
 test('without flushes a dead process loses nothing that it was told', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const world = new SimWorld({ seed, disk: { durability: 'os' } })
     const node = world.node('machine')
-    const log = node.start().storage.open('log')
+    const log = node.start().storage.open('log', { appendOnly: true })
     for (let i = 0; i < 4; i++) await world.scheduler.settle(log.commit([put(pad(i), 'x')]))
     void log.commit([put(pad(4), 'x')])
     node.crash('process')

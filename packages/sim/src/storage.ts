@@ -7,6 +7,7 @@ import {
   type Durability,
   type Environment,
   type EnvironmentOptions,
+  flushesEachCommit,
   type Put,
   type StorageEngine,
   StorageError,
@@ -49,7 +50,7 @@ export class SimStorage implements StorageEngine {
       gate: this.#gate,
       record: this.#record,
       isAppendOnly: options.appendOnly === true,
-      durability: this.durability,
+      durability: flushesEachCommit(this.durability, options) ? 'fsync' : this.durability,
       onClosed: () => this.#open.delete(name),
     })
     this.#open.set(name, environment)

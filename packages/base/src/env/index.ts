@@ -30,5 +30,6 @@ export type {
   Put,
   StorageEngine,
 } from './storage.ts'
+export { flushesEachCommit } from './storage.ts'
 export { TaskScope } from './task-scope.ts'
 export { beginsWithTls, tlsMismatchAlert } from './tls-mismatch.ts'

@@ -62,10 +62,19 @@ export interface Environment {
 export type Durability =
   /** Survives a power cut: flushed before the commit resolves. */
   | 'fsync'
-  /** Survives the death of the process: in the page cache. */
+  /**
+   * Survives the death of the process: in the page cache. That is for append-only environments, of
+   * which a power cut leaves all that `sync` has covered and a prefix of the later commits, taking
+   * them in the order of their names. Others are flushed as with 'fsync'.
+   */
   | 'os'
-  /** Survives nothing: kept in memory, or in files without any flush that are emptied at start. */
+  /** Survives nothing: kept in memory, or in temporary files. */
   | 'memory'
+
+/** Whether a commit to such an environment is flushed before it resolves. */
+export function flushesEachCommit(durability: Durability, options: EnvironmentOptions): boolean {
+  return durability === 'fsync' || (durability === 'os' && options.appendOnly !== true)
+}
 
 /** One data directory. Only one engine may have it open at a time. */
 export interface StorageEngine {

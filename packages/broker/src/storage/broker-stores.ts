@@ -66,7 +66,7 @@ export class BrokerStores implements AsyncDisposable {
     options: StoresOptions,
     onFailure: (error: unknown) => void,
   ): Promise<BrokerStores> {
-    const { storage, log, random } = env
+    const { storage, log, random, clock } = env
     await using stack = new AsyncDisposableStack()
     stack.defer(() => storage.close())
     const { clusterId, brokerId, directoryId, voters, mayFormat = true } = options
@@ -88,8 +88,14 @@ export class BrokerStores implements AsyncDisposable {
     })
     stack.defer(() => raft.store.close())
     const minEndSequence = meta.wasCleanlyClosed ? knownEndSequence(meta) : 0
-    const pace = new DiskPace(env.clock)
-    const segments = await openSegmentStore(storage, { log, onFailure, minEndSequence, pace })
+    const pace = new DiskPace(clock)
+    const segments = await openSegmentStore(storage, {
+      log,
+      clock,
+      onFailure,
+      minEndSequence,
+      pace,
+    })
     stack.move()
     return new BrokerStores(env, meta, raft, { segments, pace })
   }

@@ -2,7 +2,7 @@
 // and the next commit takes it together, so commits grow with the load by themselves.
 
 import { assert } from '@klamm/base'
-import type { Environment, Logger } from '@klamm/base/env'
+import type { Clock, Environment, Logger } from '@klamm/base/env'
 import { StorageError } from '@klamm/base/env'
 import type { Appended, Change, Queued, Replacement } from './appended.ts'
 import { BatchIndex } from './batch-index.ts'
@@ -10,6 +10,7 @@ import type { Commit, CommitMaker } from './commit-maker.ts'
 import type { DiskPace } from './disk-pace.ts'
 import { Fifo } from './fifo.ts'
 import type { LogState } from './log-state.ts'
+import { SegmentFlusher } from './segment-flusher.ts'
 import type { Segment, Segments } from './segments.ts'
 
 /** A second commit is under way only when it is full: a small one had better wait and grow. */
@@ -47,10 +48,14 @@ export interface CommitQueueOptions {
   readonly onFailure: (error: unknown) => void
   /** How long commits take at least; left out, as long as the disk needs. */
   readonly pace?: DiskPace | undefined
+  /** Whether commits are acknowledged before they are flushed, and have to be flushed later. */
+  readonly flushesLater: boolean
+  readonly clock: Pick<Clock, 'setTimer'> | undefined
 }
 
 export class CommitQueue {
   readonly #options: CommitQueueOptions
+  readonly #flusher: SegmentFlusher | undefined
   readonly #queue = new Fifo<Queued>()
   /** Bytes of batches in `#queue`. */
   #waitingBytes = 0
@@ -80,6 +85,12 @@ export class CommitQueue {
     this.#checkpointed = options.active?.id ?? -1
     this.#ahead = options.ahead
     this.#nextSegmentId = options.nextSegmentId
+    if (!options.flushesLater) return
+    this.#flusher = new SegmentFlusher({
+      clock: options.clock,
+      onFlushed: ({ segmentId, item }) => options.segments.dropReleased(segmentId, item),
+      onFailure: error => this.#fail(error),
+    })
   }
 
   get queuedBytes(): number {
@@ -154,6 +165,12 @@ export class CommitQueue {
     await this.#whenIdle.promise
   }
 
+  /** As `idle`, and all commits are flushed then. */
+  async close(): Promise<void> {
+    await this.idle()
+    await this.#flusher?.flush()
+  }
+
   #waiting(bytes: number): void {
     this.#waitingBytes += bytes
     this.#queuedBytes += bytes
@@ -221,7 +238,9 @@ export class CommitQueue {
     if (sealed !== undefined) {
       segments.sealed(sealed)
       // Without flushes per commit this bounds what the last flush has to do at a clean close.
-      sealed.environment.sync().catch((error: unknown) => this.#fail(error))
+      if (this.#flusher === undefined) {
+        sealed.environment.sync().catch((error: unknown) => this.#fail(error))
+      }
     }
     const { id, environment } = this.#ahead ?? this.#openNext()
     this.#ahead = undefined
@@ -287,13 +306,25 @@ export class CommitQueue {
     try {
       notify(commit.queued)
       this.#options.onCommitted()
-      this.#options.segments.dropReleased(this.#checkpointed, this.#durableItem)
+      this.#dropWhenFlushed(commit, segment)
       this.#openAhead(segment)
       this.#pump()
     } catch (error) {
       this.#fail(error)
     }
     this.#settleIfIdle()
+  }
+
+  /** A segment is removed only when the changes that replace it would survive a power cut. */
+  #dropWhenFlushed({ isCheckpoint }: Commit, { environment }: Segment): void {
+    const { segments } = this.#options
+    const [segmentId, item] = [this.#checkpointed, this.#durableItem]
+    if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
+    else {
+      // A checkpoint follows a segment that has just been sealed.
+      const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
+      this.#flusher.committed(environment, { segmentId, item }, isUrgent)
+    }
   }
 
   #openAhead({ bytes }: Segment): void {

@@ -1,72 +1,62 @@
 // The files around the LMDB environments of one data directory: who has it open, which environments
-// there are, and whether a restart of the operating system may have torn them.
+// there are, and how far they are flushed.
 //
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open
-//   <directory>/.unsynced          there are writes that were never flushed; see DataDirectory
+//   <directory>/.unsynced          there may be writes that are not flushed; see unsynced-marker.ts
 //   <directory>/<name>/data.mdb    one environment
 //   <directory>/<name>/born        its file is known to be whole; see `syncNew`
 //   <directory>/.dropped-<name>-1  one that is being removed
 //   <directory>/.spare-1           files for a new one; see SpareFiles
 
-import {
-  existsSync,
-  mkdirSync,
-  promises,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, promises, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Durability } from '@klamm/base/env'
-import { currentBootId, isObject, lock, parse } from './directory-lock.ts'
+import { type Durability, type Logger, StorageError, silentLogger } from '@klamm/base/env'
+import { currentBootId, lock } from './directory-lock.ts'
 import { freeBytes, sync, syncFile } from './disk-files.ts'
 import { damageOf, usedBytesOf } from './lmdb-file.ts'
+import { LmdbPages } from './lmdb-pages.ts'
+import { salvage, unflushedAmong } from './salvage.ts'
+import { segmentIdOf } from './segments.ts'
 import { bornFile, SpareFiles, spareFile } from './spare-files.ts'
-
-interface Unsynced {
-  /** The run of the operating system in which there are unflushed writes; none after a close. */
-  readonly bootId?: string
-  /** Environments that an earlier restart of the OS may have torn, until they are dropped. */
-  readonly suspects: readonly string[]
-}
+import {
+  type FlushPoint,
+  readMarker,
+  removeMarker,
+  writeMarker,
+  writeMarkerSync,
+} from './unsynced-marker.ts'
 
 /**
- * A data directory, held exclusively.
- *
- * Without flushes a power cut does not cost the tail of an LMDB environment but all of it: pages
- * reach the disk in any order, and reading a torn tree can end in a signal. So a marker says, while
- * the directory is open, that there are unflushed writes, and in which run of the OS. When it is
- * found in another run, no environment may be opened any more: all are `suspects` until dropped.
+ * A data directory, held exclusively. Once it is open, everything in it is intact and flushed: what
+ * a killed process left in the page cache is flushed, and what a power cut tore is salvaged.
  */
 export class DataDirectory {
   readonly path: string
   readonly #bootId: string
-  readonly #durability: Durability
   readonly #lock: Disposable
   readonly #spares: SpareFiles
   readonly #use: KnownUse = new Map()
-  #suspects: readonly string[]
+  /** The segment of the newest flush point. */
+  #flushedSegment = ''
+  #marking: Promise<void> = Promise.resolve()
   #dropCount = 0
   /** Being removed by a thread of the pool: whoever looks at their files may find them gone. */
   readonly #going = new Set<string>()
   #dropping: Promise<void> = Promise.resolve()
 
   /** Makes the directory if need be. Throws StorageError `inUse` when somebody has it open. */
-  constructor(path: string, durability: Durability, bootId = currentBootId()) {
+  constructor(path: string, durability: Durability, bootId = currentBootId(), log = silentLogger) {
     this.path = path
     this.#bootId = bootId
-    this.#durability = durability
     mkdirSync(path, { recursive: true })
     this.#lock = lock(path, bootId)
     try {
       this.#clearAway()
+      this.#recover(log)
       this.#spares = new SpareFiles(path)
-      this.#suspects = this.#judge()
-      this.#mark(durability === 'os' ? bootId : undefined)
+      if (durability === 'fsync') removeMarker(path)
+      else writeMarkerSync(path, { bootId, flushed: durability === 'os' ? this.#end() : undefined })
     } catch (error) {
       this.#lock[Symbol.dispose]()
       throw error
@@ -85,9 +75,51 @@ export class DataDirectory {
     }
   }
 
-  /** Environments that must not be opened, only dropped. */
-  get suspects(): readonly string[] {
-    return this.#suspects
+  #recover(log: Logger): void {
+    const marker = readMarker(this.path)
+    if (marker === undefined) return
+    if (marker.bootId === this.#bootId) {
+      // The page cache still has everything.
+      for (const name of unflushedAmong(this.names(), marker.flushed)) this.syncData(name)
+      return
+    }
+    try {
+      salvage(this.path, this.names(), marker.flushed, log)
+    } catch (error) {
+      throw new StorageError(
+        'io',
+        `recovering ${this.path} after the machine stopped failed (${String(error)}); it needs ` +
+          `room for a copy of one segment and has ${freeBytes(this.path)} bytes free. Start ` +
+          'again when the cause is fixed: the recovery continues',
+        { cause: error },
+      )
+    }
+  }
+
+  /** The end of the newest segment that holds anything. */
+  #end(): FlushPoint {
+    const segments = this.names().filter(name => segmentIdOf(name) !== undefined)
+    for (const name of segments.reverse()) {
+      const point = this.endOf(name)
+      if (point.edge.length > 0) return point
+    }
+    return { segment: '', edge: [] }
+  }
+
+  /** How far a segment goes. No commit to it may be in flight. */
+  endOf(segment: string): FlushPoint {
+    using pages = new LmdbPages(this.#dataFile(segment))
+    return { segment, edge: pages.rightEdge() }
+  }
+
+  /** Records that everything up to there is flushed. Resolves when a power cut cannot undo that. */
+  flushedTo(flushed: FlushPoint): Promise<void> {
+    if (flushed.segment < this.#flushedSegment) return Promise.resolve()
+    this.#flushedSegment = flushed.segment
+    const marker = { bootId: this.#bootId, flushed }
+    const written = this.#marking.then(() => writeMarker(this.path, marker))
+    this.#marking = written.catch(() => {})
+    return written
   }
 
   /** Names of the environments, sorted. */
@@ -168,7 +200,7 @@ export class DataDirectory {
   async close(isClean: boolean): Promise<void> {
     await this.#dropping
     using _lock = this.#lock
-    if (isClean) this.#mark(undefined)
+    if (isClean) removeMarker(this.path)
   }
 
   async #drop(name: string, isReusable: boolean): Promise<void> {
@@ -182,38 +214,6 @@ export class DataDirectory {
       const isKept = isReusable && (await this.#spares.keep(grave).catch(() => false))
       if (!isKept) await promises.rm(grave, { recursive: true })
     }
-    if (!this.#suspects.includes(name)) return
-    this.#suspects = this.#suspects.filter(suspect => suspect !== name)
-    this.#mark(this.#durability === 'os' ? this.#bootId : undefined)
-  }
-
-  /** Which environments cannot be trusted, from what the last owner left. */
-  #judge(): readonly string[] {
-    const { suspects, hasUnflushed } = suspectsIn(this.path, this.#bootId)
-    // From now on each flush covers a whole file, but only files that are written to again, so the
-    // others are flushed here.
-    if (hasUnflushed && this.#durability === 'fsync') {
-      for (const name of this.names()) this.syncData(name)
-    }
-    return suspects
-  }
-
-  /** Says whether there may be unflushed writes from now on. Durable when it returns. */
-  #mark(bootId: string | undefined): void {
-    const path = join(this.path, '.unsynced')
-    if (bootId === undefined && this.#suspects.length === 0) {
-      if (!existsSync(path)) return
-      rmSync(path)
-    } else {
-      const marker: Unsynced = {
-        suspects: this.#suspects,
-        ...(bootId === undefined ? {} : { bootId }),
-      }
-      writeFileSync(`${path}.new`, JSON.stringify(marker))
-      syncFile(`${path}.new`)
-      renameSync(`${path}.new`, path)
-    }
-    syncFile(this.path)
   }
 
   #dataFile(name: string): string {
@@ -241,23 +241,6 @@ function isStillborn(directory: string): boolean {
   return damageOf(file, true) !== undefined
 }
 
-/**
- * Environments that the last owner of a directory left in a state that nobody knows. With
- * `hasUnflushed` the page cache of this run of the OS has something that the disk may not have.
- */
-export function suspectsIn(
-  path: string,
-  bootId = currentBootId(),
-): { readonly suspects: readonly string[]; readonly hasUnflushed: boolean } {
-  const names = environmentNames(path)
-  const left = readMarker(join(path, '.unsynced'))
-  if (left === undefined) return { suspects: [], hasUnflushed: false }
-  const suspects = names.filter(name => left.suspects.includes(name))
-  if (left.bootId === undefined) return { suspects, hasUnflushed: false }
-  if (left.bootId !== bootId) return { suspects: names, hasUnflushed: false }
-  return { suspects, hasUnflushed: true }
-}
-
 /** What a file used when it was written to last. */
 type KnownUse = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
 
@@ -279,15 +262,4 @@ export function usageOf(
     usedBytes += use.bytes
   }
   return { freeBytes: freeBytes(path), usedBytes }
-}
-
-function readMarker(path: string): Unsynced | undefined {
-  if (!existsSync(path)) return undefined
-  const value: unknown = parse(readFileSync(path, 'utf8'))
-  const marker = isObject(value) ? value : {}
-  const suspects = Array.isArray(marker.suspects) ? marker.suspects.map(String) : []
-  const bootId = marker.bootId
-  // A marker that cannot be read says at least that there was one: of an unknown run.
-  if (!isObject(value)) return { suspects, bootId: 'unreadable' }
-  return typeof bootId === 'string' ? { suspects, bootId } : { suspects }
 }

@@ -31,7 +31,15 @@ import { StorageError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import type { Appended } from './appended.ts'
 import type { BatchIndex } from './batch-index.ts'
-import { fingerprintOf, rowBytes, rowDouble, rowDoubles, rowWord, rowWords } from './batch-row.ts'
+import {
+  type ExpectedBatch,
+  fingerprintOf,
+  rowBytes,
+  rowDouble,
+  rowDoubles,
+  rowWord,
+  rowWords,
+} from './batch-row.ts'
 
 const magic = 0x324d4c4b
 const headerBytes = 48
@@ -91,6 +99,10 @@ export interface IndexRecordHeader {
   readonly valueBytes: number
   /** How many of the first rows are the checkpoint. */
   readonly checkpointRows: number
+}
+
+export interface PlacedBatch extends ExpectedBatch {
+  readonly offsetInValue: number
 }
 
 /** Writes a record of a known number of rows. */
@@ -273,6 +285,22 @@ export class IndexRecord {
   /** The key of the value that holds the batch of a row. */
   valueSequence(row: number): number {
     return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)
+  }
+
+  /** For each value of the commit, the batches that it consists of. */
+  batchesByValue(): PlacedBatch[][] {
+    const values = Array.from({ length: this.header.valueCount }, (): PlacedBatch[] => [])
+    for (let row = 0; row < this.rowCount; row++) {
+      if (this.kind(row) !== rowKind.batch && this.kind(row) !== rowKind.replacement) continue
+      values[this.#word(row, rowWord.valueIndex)]?.push({
+        baseOffset: this.baseOffset(row),
+        leaderEpoch: this.#word(row, rowWord.leaderEpoch) | 0,
+        size: this.#word(row, rowWord.size),
+        crc: this.#word(row, rowWord.crc),
+        offsetInValue: this.#word(row, rowWord.offsetInValue),
+      })
+    }
+    return values
   }
 
   /** A row of a batch, as an index takes it. */

@@ -63,7 +63,6 @@ async function check(
   durable: ReadonlyMap<string, number>,
 ): Promise<void> {
   const engine = openLmdbEngine({ directory, durability })
-  expect(engine.suspects).toEqual([])
   const store = await openSegmentStore(engine, {
     log: silentLogger,
     onFailure: error => {

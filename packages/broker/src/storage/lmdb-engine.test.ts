@@ -4,11 +4,12 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { StorageEngine } from '@klamm/base/env'
 import * as lmdb from 'lmdb'
 import { afterEach, expect, test } from 'vitest'
-import { type LmdbEngine, type LmdbEngineOptions, openLmdbEngine } from './lmdb-engine.ts'
+import { type LmdbEngineOptions, openLmdbEngine } from './lmdb-engine.ts'
 
-const engines: LmdbEngine[] = []
+const engines: StorageEngine[] = []
 const directories: string[] = []
 
 afterEach(async () => {
@@ -19,7 +20,7 @@ afterEach(async () => {
 test('LMDB is opened with the flags that are safe, and with no other', async () => {
   for (const durability of ['fsync', 'os'] as const) {
     const engine = open(await temporary(), { durability })
-    engine.open('flags')
+    engine.open('flags', { appendOnly: true })
     const flags = flagsOf('flags')
     expect(flags & flag.safeRestore).toBe(flag.safeRestore)
     expect(flags & flag.noSync).toBe(durability === 'os' ? flag.noSync : 0)
@@ -97,6 +98,11 @@ test('what is being removed is not there any more, whoever looks meanwhile', asy
   expect(engine.list()).toEqual(['staying'])
 })
 
+test("with durability 'os', what is not append-only is flushed with each commit", async () => {
+  open(await temporary(), { durability: 'os' }).open('state')
+  expect(flagsOf('state') & flag.noSync).toBe(0)
+})
+
 test('one engine at a time has a directory open', async () => {
   const directory = await temporary()
   const engine = open(directory)
@@ -118,62 +124,6 @@ test('another process is refused the directory, and gets it once its owner is de
   )
   expect(existsSync(join(directory, '.lock'))).toBe(true)
   open(directory)
-})
-
-test('without flushes, nothing is trusted after the operating system stopped', async () => {
-  const directory = await temporary()
-  await leaveUnclean(directory, 'boot-1')
-  const engine = open(directory, { durability: 'os', bootId: 'boot-2' })
-  expect(engine.suspects).toEqual(['a', 'b'])
-  expect(() => engine.open('a')).toThrow(expect.objectContaining({ code: 'corrupt' }))
-  await engine.drop('a')
-  expect(engine.suspects).toEqual(['b'])
-  expect(engine.open('a').get(key)).toBeUndefined()
-  await engine.close()
-  // What was not dropped stays suspect, also after a clean close, with or without flushes.
-  const again = open(directory, { durability: 'fsync', bootId: 'boot-2' })
-  expect(again.suspects).toEqual(['b'])
-  await again.drop('b')
-  await again.close()
-  expect(open(directory, { durability: 'os', bootId: 'boot-3' }).suspects).toEqual([])
-})
-
-test('without flushes, a killed process leaves everything as long as the system runs', async () => {
-  const directory = await temporary()
-  await leaveUnclean(directory, 'boot-1')
-  const engine = open(directory, { durability: 'os', bootId: 'boot-1' })
-  expect(engine.suspects).toEqual([])
-  expect(engine.open('a').get(key)).toEqual(key)
-})
-
-test('going over to flushes makes what was never flushed durable first', async () => {
-  const directory = await temporary()
-  await leaveUnclean(directory, 'boot-1')
-  const engine = open(directory, { durability: 'fsync', bootId: 'boot-1' })
-  expect(engine.suspects).toEqual([])
-  expect(existsSync(join(directory, '.unsynced'))).toBe(false)
-})
-
-test('after a clean close nothing is suspect, and with flushes nothing ever is', async () => {
-  const directory = await temporary()
-  const engine = open(directory, { durability: 'os', bootId: 'boot-1' })
-  await engine.open('a').commit([{ key, value: key }])
-  await engine.close()
-  const second = open(directory, { durability: 'os', bootId: 'boot-2' })
-  expect(second.suspects).toEqual([])
-  await second.close()
-  expect(existsSync(join(directory, '.unsynced'))).toBe(false)
-  open(directory, { durability: 'fsync', bootId: 'boot-2' })
-  expect(existsSync(join(directory, '.unsynced'))).toBe(false)
-})
-
-test('a marker that cannot be read counts as one of an unknown run', async () => {
-  const directory = await temporary()
-  const engine = open(directory)
-  await engine.open('a').commit([{ key, value: key }])
-  await engine.close()
-  await writeFile(join(directory, '.unsynced'), '{')
-  expect(open(directory).suspects).toEqual(['a'])
 })
 
 test.each(['os', 'fsync'] as const)(
@@ -304,7 +254,7 @@ test('a file that LMDB would meet with a signal is corrupt instead', async () =>
 const key = new TextEncoder().encode('key')
 
 /** Appends values of one byte, repeated. */
-async function fill(engine: LmdbEngine, name: string, byte: number, count = 5): Promise<void> {
+async function fill(engine: StorageEngine, name: string, byte: number, count = 5): Promise<void> {
   const environment = engine.open(name, { appendOnly: true })
   for (let i = 0; i < count; i++) {
     await environment.commit([{ key: Uint8Array.of(i), value: new Uint8Array(10_000).fill(byte) }])
@@ -313,7 +263,7 @@ async function fill(engine: LmdbEngine, name: string, byte: number, count = 5): 
 }
 
 /** The first byte of each. */
-function valuesIn(engine: LmdbEngine, name: string): readonly (number | undefined)[] {
+function valuesIn(engine: StorageEngine, name: string): readonly (number | undefined)[] {
   const found: (number | undefined)[] = []
   engine.open(name, { appendOnly: true }).visit(undefined, undefined, (_key, value) => {
     found.push(value.every(byte => byte === value[0]) ? value[0] : undefined)
@@ -351,7 +301,7 @@ function flagsOf(name: string): number {
   return Reflect.get(lmdb, 'nativeAddon').getEnvFlags(address)
 }
 
-function open(directory: string, options: Partial<LmdbEngineOptions> = {}): LmdbEngine {
+function open(directory: string, options: Partial<LmdbEngineOptions> = {}): StorageEngine {
   const engine = openLmdbEngine({ directory, durability: 'fsync', ...options })
   engines.push(engine)
   return engine
@@ -361,17 +311,6 @@ async function temporary(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'klamm-lmdb-'))
   directories.push(directory)
   return directory
-}
-
-/** A process that runs without flushes in some run of the system, and is killed. */
-async function leaveUnclean(directory: string, bootId: string): Promise<void> {
-  const code = `
-    const engine = openLmdbEngine({ directory, durability: 'os', bootId: '${bootId}' })
-    const key = new TextEncoder().encode('key')
-    await engine.open('a').commit([{ key, value: key }])
-    await engine.open('b').commit([{ key, value: key }])
-    process.kill(process.pid, 9)`
-  inChild(code, directory)
 }
 
 /** Runs code with the engine at hand in another process. Gives what it said. */

@@ -6,21 +6,23 @@ import {
   type Durability,
   type Environment,
   type EnvironmentOptions,
+  flushesEachCommit,
   type Logger,
   type StorageEngine,
   StorageError,
   silentLogger,
 } from '@klamm/base/env'
-import { nodeClock } from '@klamm/base/node'
+import { nodeClock, systemCode } from '@klamm/base/node'
 import { DataDirectory } from './data-directory.ts'
 import { DirectCommits } from './direct-commits.ts'
 import { freeBytes } from './disk-files.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
+import type { FlushPoint } from './unsynced-marker.ts'
 
 export interface LmdbEngineOptions {
   readonly directory: string
-  /** For 'memory' there is the memory engine. */
-  readonly durability: Exclude<Durability, 'memory'>
+  /** 'memory': a temporary directory, which need only survive the kill of a process. */
+  readonly durability: Durability
   readonly log?: Logger
   /** The present run of the operating system; for tests. */
   readonly bootId?: string
@@ -28,21 +30,12 @@ export interface LmdbEngineOptions {
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
-export interface LmdbEngine extends StorageEngine {
-  /**
-   * Environments that the operating system may have torn when it stopped, because nothing flushed
-   * them (durability 'os'). They cannot be opened, only dropped: whoever needs what was in them
-   * gets it from another replica, and what this broker had acknowledged counts as lost.
-   */
-  readonly suspects: readonly string[]
-}
-
 /** Opens a data directory, which only one engine can have open. */
-export function openLmdbEngine(options: LmdbEngineOptions): LmdbEngine {
+export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
   return new Engine(options)
 }
 
-class Engine implements LmdbEngine {
+class Engine implements StorageEngine {
   readonly durability: Durability
   readonly #directory: DataDirectory
   readonly #log: Logger
@@ -56,12 +49,8 @@ class Engine implements LmdbEngine {
     const { directory, durability, log = silentLogger, bootId, clock = nodeClock } = options
     this.durability = durability
     this.#log = log
-    this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
-    this.#directory = new DataDirectory(directory, durability, bootId)
-  }
-
-  get suspects(): readonly string[] {
-    return this.#directory.suspects
+    this.#direct = durability === 'fsync' ? undefined : new DirectCommits(clock)
+    this.#directory = new DataDirectory(directory, durability, bootId, log)
   }
 
   list(): readonly string[] {
@@ -73,27 +62,26 @@ class Engine implements LmdbEngine {
     this.#refuse()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'an environment has a plain name', () => name)
     assert(!this.#open.has(name), 'an environment is opened once at a time', () => name)
-    if (this.suspects.includes(name)) {
-      throw new StorageError('corrupt', `${name} was not flushed when the OS stopped`)
-    }
+    const isAppendOnly = options.appendOnly === true
+    const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
     if (!isNew) {
-      const damage = this.#directory.damage(name, options.appendOnly === true)
+      const damage = this.#directory.damage(name, isAppendOnly)
       if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
     }
     // A process that died while it flushed leaves what is visible and perhaps not durable. What is
     // read from here on counts as durable, so it has to be.
-    if (!isNew && this.durability === 'fsync') this.#directory.syncData(name)
+    if (!isNew && isFlushing) this.#directory.syncData(name)
     const path = this.#directory.environmentPath(name)
-    const isAppendOnly = options.appendOnly === true
     const isReused = isNew && isAppendOnly && this.#directory.makeOfSpare(name)
-    const database = openDatabase(path, options, this.durability)
+    const database = openDatabase(path, options, isFlushing ? 'flushed' : 'unflushed')
     if (isNew && isAppendOnly && !isReused) this.#directory.opened(name)
     const environment = new LmdbEnvironment({
       name,
       path,
       database,
-      isFlushing: this.durability === 'fsync',
+      isFlushing,
+      beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
       // Others read pages again that may have left memory long ago.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
@@ -132,6 +120,27 @@ class Engine implements LmdbEngine {
     const environments = [...this.#open.values()]
     await Promise.all(environments.map(environment => environment.close()))
     await this.#directory.close(environments.every(environment => !environment.hasFailed))
+  }
+
+  /** Notes how far a segment goes; that becomes the flush point when the flush has ended. */
+  #beforeFlush(name: string): () => Promise<void> {
+    let point: FlushPoint | undefined
+    try {
+      point = this.#directory.endOf(name)
+    } catch (error) {
+      this.#skipFlushPoint(error)
+    }
+    return async () => {
+      const earlier = [...this.#open.values()].filter(environment => environment.name < name)
+      if (point === undefined || earlier.some(each => each.hasUnflushedCommits)) return
+      await this.#directory.flushedTo(point).catch((error: unknown) => this.#skipFlushPoint(error))
+    }
+  }
+
+  /** A lack of room or descriptors ends no broker: the earlier flush point stays valid. */
+  #skipFlushPoint(error: unknown): void {
+    if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
+    this.#log.warn('recording the flush point failed; the next flush tries again', { error })
   }
 
   #refuse(): void {

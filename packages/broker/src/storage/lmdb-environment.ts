@@ -4,7 +4,7 @@
 // - `safeRestore`: otherwise an unclean start trusts pages that were never flushed as long as the
 //   boot id is the same, and loses acknowledged keys when the device lost its cache meanwhile.
 // - never `useWritemap`: a full disk is then a SIGBUS; never `noMetaSync`, `mapAsync`, `getAsync`.
-// - `noSync` only for durability 'os'; see DataDirectory for what it costs.
+// - with `noSync` a power cut may tear any page that was written since the last flush: salvage.ts.
 // - LMDB detects no corruption: checksums and presence checks are the business of the stores.
 //
 // Flushes, and commits but those of direct-commits.ts, share libuv's thread pool with file deletion
@@ -12,7 +12,6 @@
 
 import { assert, concatBytes, fillFrom } from '@klamm/base'
 import {
-  type Durability,
   type Environment,
   type EnvironmentOptions,
   type Logger,
@@ -30,7 +29,7 @@ const defaultMapBytes = 16 * 1024 * 1024
 export function openDatabase(
   path: string,
   { expectedBytes }: EnvironmentOptions,
-  use: Durability | 'readOnly',
+  use: 'flushed' | 'unflushed' | 'readOnly',
 ): Database {
   const options: lmdb.RootDatabaseOptions & { readonly safeRestore: boolean } = {
     encoding: 'binary',
@@ -39,7 +38,7 @@ export function openDatabase(
     safeRestore: true,
     // A commit then resolves only after fdatasync, and the meta page is written after that.
     overlappingSync: false,
-    noSync: use === 'os',
+    noSync: use === 'unflushed',
     readOnly: use === 'readOnly',
     // Otherwise lmdb-js wraps all writes of a turn into one more batch, and drops its promise: when
     // the commit fails, that is a rejection which nobody can take.
@@ -52,6 +51,44 @@ export function openDatabase(
   } catch (error) {
     throw readError(`opening ${path} failed`, error)
   }
+}
+
+/** Bounds the pages that LMDB holds in memory while it fills a new environment. */
+const transactionBytes = 8 * 1024 * 1024
+
+/** Creates an environment with these values, and closes it. Nothing is flushed. */
+export function writeDatabase(
+  path: string,
+  groups: Iterable<readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>,
+): void {
+  const database = openDatabase(path, {}, 'unflushed')
+  const iterator = groups[Symbol.iterator]()
+  let next = iterator.next()
+  try {
+    while (next.done !== true) {
+      database.transactionSync(() => {
+        for (
+          let bytes = 0;
+          next.done !== true && bytes < transactionBytes;
+          next = iterator.next()
+        ) {
+          for (const { key, value } of next.value) {
+            database.putSync(key, value)
+            bytes += value.length
+          }
+        }
+      })
+    }
+  } finally {
+    // Without asynchronous writes it is closed when this returns.
+    void database.close()
+    forget(database)
+  }
+}
+
+/** Whether this is one of the keys that `reserve` writes and removes again. */
+export function isReserveKey(key: Uint8Array): boolean {
+  return key.length === 4 && key[0] === 0xff && key[1] === 0xff
 }
 
 /** A value that fills a page of its own. */
@@ -74,6 +111,11 @@ export interface LmdbEnvironmentOptions {
   readonly onClosed: () => void
   /** A new environment: resolves when it is durable, before any commit counts. */
   readonly born?: Promise<void>
+  /**
+   * Called before `sync` flushes, while no commit is in flight. What it returns is called after the
+   * flush, and `sync` waits for that.
+   */
+  readonly beforeFlush?: (() => () => Promise<void>) | undefined
 }
 
 export class LmdbEnvironment implements Environment {
@@ -82,8 +124,12 @@ export class LmdbEnvironment implements Environment {
   readonly #database: Database
   /** Settles, never rejects, when all commits so far have. */
   #settled: Promise<void> = Promise.resolve()
-  /** Settles, never rejects, when all flushes asked for so far have ended. */
-  #flushed: Promise<unknown> = Promise.resolve()
+  /** Settles, never rejects, when all calls of `sync` so far have ended. */
+  #synced: Promise<void> = Promise.resolve()
+  /** Commits that wait for `beforeFlush`; undefined: none has to. */
+  #paused: (() => void)[] | undefined
+  #commitCount = 0
+  #flushedCount = 0
   #failure: StorageError | undefined
   #closing: Promise<void> | undefined
 
@@ -101,7 +147,12 @@ export class LmdbEnvironment implements Environment {
     return this.#failure !== undefined
   }
 
+  get hasUnflushedCommits(): boolean {
+    return !this.#options.isFlushing && this.#flushedCount < this.#commitCount
+  }
+
   commit(puts: readonly Put[]): Promise<void> {
+    this.#commitCount += 1
     const outcome = this.#commit(puts)
     this.#options.direct?.notBefore(outcome)
     this.#settled = outcome.catch(() => {})
@@ -120,6 +171,15 @@ export class LmdbEnvironment implements Environment {
         if (value === null) void database.remove(key)
         else void database.put(key, value instanceof Uint8Array ? value : concatBytes(value))
       }
+    }
+    const paused = this.#paused
+    if (paused !== undefined) {
+      await this.#outcome(
+        new Promise(resolve =>
+          paused.push(() => resolve(Promise.try(() => database.batch(write)))),
+        ),
+      )
+      return
     }
     if (this.#isMadeAtOnce(puts, write)) return
     // A batch is atomic; the writer may join several batches to one transaction.
@@ -203,9 +263,38 @@ export class LmdbEnvironment implements Environment {
 
   async sync(): Promise<void> {
     this.#refuse()
+    if (this.#options.isFlushing) await this.#whenSettled()
+    else {
+      // One after the other: each pauses commits, and what they record must not go back.
+      const synced = this.#synced.then(() => this.#sync())
+      this.#synced = synced.catch(() => {})
+      await synced
+    }
+  }
+
+  async #sync(): Promise<void> {
+    const count = this.#commitCount
+    const { beforeFlush } = this.#options
+    const paused: (() => void)[] = []
+    if (beforeFlush !== undefined) this.#paused = paused
+    let afterFlush: (() => Promise<void>) | undefined
+    try {
+      await this.#whenSettled()
+      afterFlush = beforeFlush?.()
+    } finally {
+      this.#paused = undefined
+      for (const resume of paused) resume()
+    }
+    await this.#flush()
+    this.#flushedCount = count
+    const recorded = afterFlush?.().catch((error: unknown) => Promise.reject(this.#fail(error)))
+    if (recorded !== undefined) this.#options.direct?.notBefore(recorded)
+    await recorded
+  }
+
+  async #whenSettled(): Promise<void> {
     await this.#settled
     if (this.#failure !== undefined) throw this.#failure
-    if (!this.#options.isFlushing) await this.#flush()
   }
 
   close(): Promise<void> {
@@ -215,13 +304,13 @@ export class LmdbEnvironment implements Environment {
 
   async #close(): Promise<void> {
     await this.#settled
+    // A flush in a pool thread must not lose the environment under its feet.
+    await this.#synced
     // After a failure LMDB may hold its writer lock for ever: the handle is left to the end of the
     // process, which is near.
     if (this.#failure === undefined) {
       try {
         if (!this.#options.isFlushing) await this.#flush()
-        // A flush in a pool thread must not lose the environment under its feet.
-        await this.#flushed
         await this.#database.close()
       } finally {
         forget(this.#database)
@@ -267,7 +356,6 @@ export class LmdbEnvironment implements Environment {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     nativeOf(this.#database).sync(error => (error ? reject(error) : resolve()))
     this.#options.direct?.notBefore(promise)
-    this.#flushed = Promise.allSettled([this.#flushed, promise])
     try {
       await promise
     } catch (error) {

@@ -41,14 +41,17 @@ export function usedBytesOf(file: string): number {
   }
 }
 
-interface MetaPage {
+export interface MetaPage {
   readonly pageBytes: number
+  /** The first page of the tree; beyond any file when the tree is empty. */
+  readonly root: number
+  readonly entryCount: number
   readonly lastPage: number
   readonly transaction: number
 }
 
 /** One of the two meta pages of an LMDB file, as this version of lmdb-js lays them out. */
-function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
+export function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
   const bytes = Buffer.alloc(160)
   if (readSync(descriptor, bytes, 0, bytes.length, at) < bytes.length) return undefined
   const [magic, version] = [bytes.readUInt32LE(24), bytes.readUInt32LE(28)]
@@ -59,5 +62,7 @@ function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
   }
   const lastPage = Number(bytes.readBigUInt64LE(144))
   const transaction = Number(bytes.readBigUInt64LE(152))
-  return { pageBytes, lastPage, transaction }
+  const entryCount = Number(bytes.readBigUInt64LE(128))
+  const root = Number(bytes.readBigUInt64LE(136))
+  return { pageBytes, root, entryCount, lastPage, transaction }
 }

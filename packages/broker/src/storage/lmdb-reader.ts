@@ -1,7 +1,9 @@
 // A data directory as it is, for whoever examines it while no broker runs. Nothing is taken, mended
-// or removed; the only files that are written to are the lock tables of LMDB.
+// or removed; the only files that are written to are the lock tables of LMDB. What a power cut may
+// have torn is read from a temporary copy, which holds what the next start would recover.
 
-import { existsSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   type Environment,
@@ -10,11 +12,13 @@ import {
   StorageError,
   silentLogger,
 } from '@klamm/base/env'
-import { environmentNames, suspectsIn, usageOf } from './data-directory.ts'
-import { lockForReading } from './directory-lock.ts'
+import { environmentNames, usageOf } from './data-directory.ts'
+import { currentBootId, lockForReading } from './directory-lock.ts'
 import { freeBytes } from './disk-files.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { damageOf } from './lmdb-file.ts'
+import { copyIntact, type Salvaged } from './salvage.ts'
+import { readMarker } from './unsynced-marker.ts'
 
 /** Throws StorageError: `inUse` while a broker has the directory open, `foreign` without one. */
 export function openLmdbReader(directory: string): StorageEngine {
@@ -25,28 +29,39 @@ export function openLmdbReader(directory: string): StorageEngine {
 class LmdbReader implements StorageEngine {
   readonly durability = 'fsync'
   readonly #directory: string
-  readonly #suspects: readonly string[]
-  readonly #lock: Disposable
+  readonly #held: DisposableStack
   readonly #open = new Set<LmdbEnvironment>()
+  readonly #salvaged = new Map<string, Salvaged['outcome']>()
+  /** Where the copies of those are. */
+  readonly #copies: string = ''
 
   constructor(directory: string) {
     this.#directory = directory
-    this.#suspects = suspectsIn(directory).suspects
-    this.#lock = lockForReading(directory)
+    using stack = new DisposableStack()
+    stack.use(lockForReading(directory))
+    const marker = readMarker(directory)
+    if (marker !== undefined && marker.bootId !== currentBootId()) {
+      const copies = mkdtempSync(join(tmpdir(), 'klamm-read-'))
+      this.#copies = stack.adopt(copies, path => rmSync(path, { recursive: true }))
+      for (const { name, outcome } of copyIntact(directory, this.list(), marker.flushed, copies)) {
+        this.#salvaged.set(name, outcome)
+      }
+    }
+    this.#held = stack.move()
   }
 
   list(): readonly string[] {
-    return environmentNames(this.#directory)
+    return environmentNames(this.#directory).filter(name => this.#salvaged.get(name) !== 'dropped')
   }
 
   /** Throws StorageError `corrupt` also for one that does not exist: it cannot be made here. */
   open(name: string, options: EnvironmentOptions = {}): Environment {
-    const path = join(this.#directory, name)
+    const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
     const file = join(path, 'data.mdb')
-    if (!existsSync(file)) throw new StorageError('corrupt', `${name} is missing`)
-    if (this.#suspects.includes(name)) {
-      throw new StorageError('corrupt', `${name} was not flushed when the OS stopped`)
+    if (this.#salvaged.get(name) === 'torn') {
+      throw new StorageError('corrupt', `${name} was torn by a power cut`)
     }
+    if (!existsSync(file)) throw new StorageError('corrupt', `${name} is missing`)
     const damage = damageOf(file, options.appendOnly === true)
     if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
     const environment = new LmdbEnvironment({
@@ -74,7 +89,7 @@ class LmdbReader implements StorageEngine {
   }
 
   async close(): Promise<void> {
-    using _lock = this.#lock
+    using _held = this.#held
     await Promise.all([...this.#open].map(environment => environment.close()))
   }
 }

@@ -46,7 +46,7 @@ export interface Recovered {
  * More than the keys, or the commits, of any segment: the store goes on so far behind a lost end,
  * since it is not known which were used there.
  */
-const lostKeys = 2 ** 32
+export const lostKeys = 2 ** 32
 
 /**
  * Opens the segments, ascending ids, and reads them. `minEndSequence`: the store is known to have

@@ -126,6 +126,8 @@ class Store implements SegmentStore {
       nextSegmentId,
       freeBytes: () => engine.freeBytes(),
       pace: options.pace,
+      flushesLater: engine.durability === 'os',
+      clock: options.clock,
       onCommitted: () => cache.trim(),
       onFailure: error => this.#failed(error, options),
     })
@@ -222,7 +224,7 @@ class Store implements SegmentStore {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
-    await this.#queue.idle()
+    await this.#queue.close()
     await this.#segments.close()
   }
 

@@ -12,10 +12,15 @@ export function segmentName(id: number): string {
   return `${prefix}${`${id}`.padStart(10, '0')}`
 }
 
+/** Undefined: the environment is not a segment. */
+export function segmentIdOf(name: string): number | undefined {
+  return /^segment-\d{10}$/.test(name) ? Number(name.slice(prefix.length)) : undefined
+}
+
 /** Ids of the segments of an engine, ascending. */
 export function segmentIds(engine: StorageEngine): number[] {
-  const names = engine.list().filter(name => /^segment-\d{10}$/.test(name))
-  return names.map(name => Number(name.slice(prefix.length))).sort((a, b) => a - b)
+  const ids = engine.list().map(name => segmentIdOf(name))
+  return ids.filter(id => id !== undefined).sort((a, b) => a - b)
 }
 
 /** Arrival sequences as keys: 8 bytes, big-endian, so that keys ascend as numbers do. */
@@ -156,6 +161,14 @@ export class Segments {
       // Still counts as existing until it is gone: checkpoints must speak of what it holds.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
+  }
+
+  /** Whether `dropReleased` would remove any. */
+  hasReleased(beforeId: number, durableChange: number): boolean {
+    for (const { id, releasedBy } of this.#released) {
+      if (id < beforeId && releasedBy <= durableChange) return true
+    }
+    return false
   }
 
   /** As `Environment.copy`; else it is corrupt: what an index names was committed. */

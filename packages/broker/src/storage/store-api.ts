@@ -1,7 +1,7 @@
 // What the rest of the broker sees of the logs: one store per broker, one log per replica. Appends
 // and reads are synchronous; durability comes later and is told by promises and by `onDurable`.
 
-import type { Logger, StorageError } from '@klamm/base/env'
+import type { Clock, Logger, StorageError } from '@klamm/base/env'
 import type { DiskPace } from './disk-pace.ts'
 
 /**
@@ -57,6 +57,11 @@ export interface SegmentStoreOptions {
    * not durable may be lost: the broker must end.
    */
   readonly onFailure: (error: unknown) => void
+  /**
+   * With durability 'os', times the flush that follows a commit. Without it segments are flushed
+   * only when one is sealed or removed, and when the store is closed.
+   */
+  readonly clock?: Pick<Clock, 'setTimer'>
   /** Makes the disk slower than it is. */
   readonly pace?: DiskPace
   /** A segment that has reached this size is not written to any more. 256 MiB by default. */

@@ -1,0 +1,185 @@
+// What is intact in an LMDB file that was written without flushes when the machine stopped. Any of
+// its unflushed sectors may be old or new, so the trees only suggest where values are: a value
+// counts when its own checksum matches.
+
+import { StorageError } from '@klamm/base/env'
+import { verifyBatch } from './batch-row.ts'
+import { IndexRecord } from './index-record.ts'
+import { isReserveKey } from './lmdb-environment.ts'
+import type { Entry, Leaf, LmdbPages } from './lmdb-pages.ts'
+import { unseal } from './sealed-value.ts'
+import { sequenceKey, sequenceOfKey } from './segments.ts'
+
+export interface IntactValue {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/**
+ * The longest run of complete commits from the start of a segment, each as its index record and its
+ * values. `flushedEdge`: the `rightEdge` of the file when it was last flushed, if that is known.
+ */
+export function* intactCommits(
+  pages: LmdbPages,
+  segmentId: number,
+  flushedEdge: readonly Buffer[],
+): Generator<IntactValue[]> {
+  const candidates = new Candidates(pages, flushedEdge)
+  const recordAt = (sequence: number): Found<IndexRecord> | undefined =>
+    candidates.find(sequence, value => {
+      const record = new IndexRecord(new Uint8Array(value), 'a segment')
+      const { header } = record
+      return header.segmentId === segmentId && header.sequence === sequence ? record : undefined
+    })
+  let found: Found<IndexRecord> | undefined
+  for (const sequence of candidates.firstKeys) {
+    found = recordAt(sequence)
+    if (found !== undefined) break
+  }
+  if (found?.checked.header.isCheckpoint !== true) return
+  while (found !== undefined) {
+    const { sequence, valueCount }: IndexRecord['header'] = found.checked.header
+    const values = valuesOf(found.checked, candidates)
+    if (values === undefined) return
+    yield [found.value, ...values].map((value, i) => ({ key: sequenceKey(sequence + i), value }))
+    found = recordAt(sequence + 1 + valueCount)
+  }
+}
+
+/** Undefined unless every batch of the commit is what its row says. */
+function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
+  const values: Uint8Array[] = []
+  for (const batches of record.batchesByValue()) {
+    const found = candidates.find(record.header.sequence + 1 + values.length, value => {
+      let bytes = 0
+      for (const batch of batches) {
+        const { offsetInValue, size } = batch
+        verifyBatch(value.subarray(offsetInValue, offsetInValue + size), batch, 'a segment')
+        bytes += size
+      }
+      return bytes === value.length ? value : undefined
+    })
+    if (found === undefined) return undefined
+    values.push(found.value)
+  }
+  return values
+}
+
+/**
+ * All values of an environment of sealed values (sealed-value.ts), from the newest of its two trees
+ * that is complete. Undefined when neither is.
+ */
+export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
+  for (const { root, entryCount } of pages.metas) {
+    const entries = [...pages.leavesBelow(root)].flatMap(leaf => leaf.entries)
+    const isAscending = entries.every(
+      ({ key }, i) => i === 0 || key.compare((entries[i - 1] as Entry).key) > 0,
+    )
+    if (entries.length !== entryCount || !isAscending) continue
+    const values = unlessCorrupt(() =>
+      entries
+        .filter(({ key }) => !isReserveKey(key))
+        .map(entry => {
+          const value = pages.valueOf(entry) ?? new Uint8Array(0)
+          unseal(entry.key, value, 'a value')
+          return { key: entry.key, value }
+        }),
+    )
+    if (values !== undefined) return values
+  }
+  return undefined
+}
+
+interface Found<T> {
+  readonly value: Uint8Array
+  readonly checked: T
+}
+
+/** A leaf and its range of keys. The entries are read again when their turn comes. */
+interface Span {
+  readonly page: number
+  readonly first: number
+  readonly last: number
+  /** The lower, the more the way on which it was found is trusted. */
+  readonly rank: number
+  entries?: ReadonlyMap<number, Entry>
+}
+
+/** The entries that any leaf has for a key. Keys must be asked for in ascending order. */
+class Candidates {
+  /** Of all leaves, ascending. */
+  readonly firstKeys: readonly number[]
+  readonly #pages: LmdbPages
+  /** By descending first key. */
+  readonly #ahead: Span[] = []
+  #current: Span[] = []
+  /** Pages of values. A producer chooses their bytes, and can make them look like leaves. */
+  readonly #valuePages = new Set<number>()
+
+  constructor(pages: LmdbPages, flushedEdge: readonly Buffer[]) {
+    this.#pages = pages
+    let lastFlushed: Leaf | undefined
+    const seen = new Set<number>()
+    const add = (leaf: Leaf, rank: number): void => {
+      if (!seen.has(leaf.page)) this.#ahead.push(spanOf(leaf, rank))
+      seen.add(leaf.page)
+    }
+    for (const leaf of pages.leavesBehind(flushedEdge)) {
+      if (lastFlushed !== undefined) add(lastFlushed, 0)
+      lastFlushed = leaf
+    }
+    // It comes from the edge: its page in the file may hold another leaf.
+    if (lastFlushed !== undefined) {
+      this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
+    }
+    for (const { root } of pages.metas) for (const leaf of pages.leavesBelow(root)) add(leaf, 1)
+    for (const leaf of pages.allLeaves()) add(leaf, 2)
+    this.#ahead.sort((a, b) => b.first - a.first)
+    this.firstKeys = [...new Set(this.#ahead.map(({ first }) => first))].reverse()
+  }
+
+  /** The first value for which `check` neither returns undefined nor throws `corrupt`. */
+  find<T>(sequence: number, check: (value: Uint8Array) => T | undefined): Found<T> | undefined {
+    this.#advanceTo(sequence)
+    for (const span of this.#current) {
+      if (span.rank > 0 && this.#valuePages.has(span.page)) continue
+      span.entries ??= bySequence(this.#pages.leaf(span.page))
+      const entry = span.entries.get(sequence)
+      const value = entry && this.#pages.valueOf(entry)
+      if (entry === undefined || value === undefined) continue
+      const checked = unlessCorrupt(() => check(value))
+      if (checked === undefined) continue
+      for (const page of this.#pages.overflowPagesOf(entry)) this.#valuePages.add(page)
+      return { value, checked }
+    }
+    return undefined
+  }
+
+  #advanceTo(sequence: number): void {
+    while ((this.#ahead.at(-1)?.first ?? Number.POSITIVE_INFINITY) <= sequence) {
+      this.#current.push(this.#ahead.pop() as Span)
+    }
+    this.#current = this.#current.filter(({ last }) => last >= sequence)
+    this.#current.sort((a, b) => a.rank - b.rank)
+  }
+}
+
+function spanOf(leaf: Leaf, rank: number): Span {
+  const sequences = [...bySequence(leaf).keys()]
+  const first = Math.min(Number.MAX_SAFE_INTEGER, ...sequences)
+  return { page: leaf.page, first, last: Math.max(-1, ...sequences), rank }
+}
+
+function bySequence(leaf: Leaf | undefined): Map<number, Entry> {
+  const entries = (leaf?.entries ?? []).filter(({ key }) => key.length === 8)
+  return new Map(entries.map(entry => [sequenceOfKey(entry.key), entry]))
+}
+
+function unlessCorrupt<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'corrupt') return undefined
+    throw error
+  }
+}

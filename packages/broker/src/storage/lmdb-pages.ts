@@ -1,0 +1,163 @@
+// Reads the pages of an LMDB file without LMDB, which trusts every page and meets a torn one with a
+// signal. Any bytes are safe to read here. What is returned is only well-formed: the caller has to
+// verify it by its own checksums. The layout is that of the pinned lmdb-js on a 64-bit machine.
+
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { type MetaPage, readMetaPage } from './lmdb-file.ts'
+
+/** Page number u64, transaction u64, padding u16, flags u16, bytes of node offsets u16, u16. */
+const pageHeaderBytes = 24
+/** Size of the value (in a branch: page of the child) u32, flags u16, size of the key u16. */
+const nodeHeaderBytes = 8
+const pageFlag = { branch: 1, leaf: 2 }
+/** Of a node whose value has pages of its own. */
+const overflowFlag = 1
+/** LMDB's own limit. */
+const maxDepth = 32
+const usualPageBytes = 4_096
+
+export interface Entry {
+  readonly key: Buffer
+  /** The value, or where it is. */
+  readonly value: Buffer | { readonly page: number; readonly bytes: number }
+}
+
+export interface Leaf {
+  readonly page: number
+  /** At least one. */
+  readonly entries: readonly Entry[]
+}
+
+export class LmdbPages implements Disposable {
+  /** Those that can be read, the newest first. */
+  readonly metas: readonly MetaPage[]
+  readonly pageBytes: number
+  readonly #descriptor: number
+  readonly #fileBytes: number
+
+  constructor(file: string) {
+    this.#descriptor = openSync(file, 'r')
+    this.#fileBytes = fstatSync(this.#descriptor).size
+    const first = readMetaPage(this.#descriptor, 0)
+    this.pageBytes = first?.pageBytes ?? usualPageBytes
+    this.metas = [first, readMetaPage(this.#descriptor, this.pageBytes)]
+      .filter(meta => meta !== undefined)
+      .sort((a, b) => b.transaction - a.transaction)
+  }
+
+  /**
+   * The pages from the root to the last leaf, of a file that is intact and not being written to. In
+   * an append-only environment these are the only pages in use that later commits free and reuse.
+   */
+  rightEdge(): Buffer[] {
+    const pages: Buffer[] = []
+    for (let number = this.metas[0]?.root; number !== undefined && pages.length < maxDepth; ) {
+      const page = this.#page(number)
+      if (page === undefined) break
+      pages.push(page)
+      number = childrenOf(page).at(-1)
+    }
+    return pages
+  }
+
+  /** The readable leaves of the tree that had this `rightEdge`, in the order of their keys. */
+  leavesBehind(edge: readonly Buffer[]): Generator<Leaf> {
+    const saved = edge.filter(page => page.length === this.pageBytes)
+    const root = saved[0] === undefined ? -1 : numberOf(saved[0])
+    return this.leavesBelow(root, new Map(saved.map(page => [numberOf(page), page])))
+  }
+
+  /** The readable leaves of a tree, in order. `saved` pages replace those of the file. */
+  *leavesBelow(root: number, saved: ReadonlyMap<number, Buffer> = new Map()): Generator<Leaf> {
+    const visited = new Set<number>()
+    const waiting = [root]
+    for (let number = waiting.pop(); number !== undefined; number = waiting.pop()) {
+      if (visited.has(number)) continue
+      visited.add(number)
+      const page = saved.get(number) ?? this.#page(number)
+      if (page === undefined) continue
+      const leaf = leafOf(page)
+      if (leaf !== undefined) yield leaf
+      waiting.push(...childrenOf(page).reverse())
+    }
+  }
+
+  /** Every page that looks like a leaf, whether or not a tree leads to it. */
+  *allLeaves(): Generator<Leaf> {
+    const lastInFile = Math.floor(this.#fileBytes / this.pageBytes) - 1
+    // A reused file has the pages of an earlier environment after the last one of this.
+    const lastPage = Math.min(this.metas[0]?.lastPage ?? lastInFile, lastInFile)
+    for (let number = 2; number <= lastPage; number++) {
+      const leaf = this.leaf(number)
+      if (leaf !== undefined) yield leaf
+    }
+  }
+
+  leaf(number: number): Leaf | undefined {
+    const page = this.#page(number)
+    return page && leafOf(page)
+  }
+
+  /** Undefined when it lies beyond the end of the file. */
+  valueOf({ value }: Entry): Buffer | undefined {
+    if (value instanceof Uint8Array) return value
+    return this.#read(value.page * this.pageBytes + pageHeaderBytes, value.bytes)
+  }
+
+  /** The pages that hold nothing but the value of an entry. */
+  overflowPagesOf({ value }: Entry): number[] {
+    if (value instanceof Uint8Array) return []
+    const length = Math.ceil((pageHeaderBytes + value.bytes) / this.pageBytes)
+    return Array.from({ length }, (_, i) => value.page + i)
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#descriptor)
+  }
+
+  #page(number: number): Buffer | undefined {
+    const page = this.#read(number * this.pageBytes, this.pageBytes)
+    return page !== undefined && numberOf(page) === number ? page : undefined
+  }
+
+  #read(at: number, length: number): Buffer | undefined {
+    if (at < 0 || at + length > this.#fileBytes) return undefined
+    const bytes = Buffer.allocUnsafeSlow(length)
+    return readSync(this.#descriptor, bytes, 0, length, at) === length ? bytes : undefined
+  }
+}
+
+function numberOf(page: Buffer): number {
+  return Number(page.readBigUInt64LE(0))
+}
+
+/** Where the nodes begin, if the page is of this kind. */
+function nodesOf(page: Buffer, kind: keyof typeof pageFlag): number[] {
+  if ((page.readUInt16LE(18) & 0xff) !== pageFlag[kind]) return []
+  const end = Math.min(pageHeaderBytes + page.readUInt16LE(20), page.length)
+  const nodes: number[] = []
+  for (let at = pageHeaderBytes; at + 2 <= end; at += 2) {
+    const node = pageHeaderBytes + page.readUInt16LE(at)
+    if (node >= end && node + nodeHeaderBytes <= page.length) nodes.push(node)
+  }
+  return nodes
+}
+
+function childrenOf(page: Buffer): number[] {
+  return nodesOf(page, 'branch').map(node => page.readUIntLE(node, 6))
+}
+
+function leafOf(page: Buffer): Leaf | undefined {
+  const entries: Entry[] = []
+  for (const node of nodesOf(page, 'leaf')) {
+    const bytes = page.readUInt32LE(node)
+    const isOverflow = (page.readUInt16LE(node + 4) & overflowFlag) !== 0
+    const valueAt = node + nodeHeaderBytes + page.readUInt16LE(node + 6)
+    if (valueAt + (isOverflow ? 8 : bytes) > page.length) continue
+    const value = isOverflow
+      ? { page: Number(page.readBigUInt64LE(valueAt)), bytes }
+      : page.subarray(valueAt, valueAt + bytes)
+    entries.push({ key: page.subarray(node + nodeHeaderBytes, valueAt), value })
+  }
+  return entries.length === 0 ? undefined : { page: numberOf(page), entries }
+}

@@ -1,0 +1,55 @@
+// A cluster with durability 'os' is killed, and started again after a reboot.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { klamm } from './klamm-command.ts'
+import { testCluster } from './test-cluster.ts'
+
+const topic = 'letters'
+
+/** The directory was last used in another run of the operating system. */
+function reboot(directory: string): void {
+  const path = join(directory, '.unsynced')
+  const marker: object = JSON.parse(readFileSync(path, 'utf8'))
+  writeFileSync(path, JSON.stringify({ ...marker, bootId: 'an earlier one' }))
+}
+
+test.each([1, 3])('%i brokers start with their topics and records', async count => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const brokerIds = [1, 2, 3].slice(0, count)
+  const zones = brokerIds.map(id => `zone-${id}`)
+  const spec = { dataDirectory, zones, durability: 'os' } as const
+  const values = ['first', 'second', 'third']
+  {
+    await using cluster = await testCluster({ ...spec, mode: 'process' })
+    {
+      await using admin = cluster.client().admin()
+      await admin.createTopics({ topics: [{ topic, numPartitions: 1 }] })
+      await using producer = cluster.client().producer()
+      for (const value of values) await producer.send({ topic, messages: [{ value }] })
+    }
+    await Promise.all(brokerIds.map(id => cluster.kill(id)))
+  }
+  for (const id of brokerIds) reboot(join(dataDirectory, `broker-${id}`))
+
+  const checked = await klamm('log', 'check', dataDirectory)
+  expect([checked.code, checked.err]).toEqual([0, ''])
+  expect([JSON.parse(checked.out)].flat()).toMatchObject(
+    brokerIds.map(brokerId => ({ brokerId, batches: values.length, problems: [] })),
+  )
+
+  await using cluster = await testCluster({ ...spec, mode: 'inline' })
+  await using producer = cluster.client().producer()
+  await producer.send({ topic, messages: [{ value: 'last' }] })
+  await using consumer = cluster
+    .client()
+    .consumer({ groupId: 'readers', topics: [topic], fromBeginning: true })
+  const read: string[] = []
+  for await (const { value } of consumer.messages()) {
+    if (read.push(String(value)) > values.length) break
+  }
+  expect(read).toEqual([...values, 'last'])
+})

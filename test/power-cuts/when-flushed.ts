@@ -1,0 +1,46 @@
+// With durability 'os' an acknowledgement survives a power cut only once its segment is flushed, so
+// the writer's promises are held back until then.
+
+import type { StorageEngine } from '@klamm/base/env'
+
+type Say = (line: string) => void
+
+export function sayingWhenFlushed(
+  engine: StorageEngine,
+  sayNow: Say,
+): { readonly engine: StorageEngine; readonly say: Say } {
+  /** With the newest segment that the line may be about. */
+  const held = new Set<{ readonly segment: string; line: string }>()
+  let segment = ''
+  const open = engine.open.bind(engine)
+  engine.open = (name, options) => {
+    const environment = open(name, options)
+    if (options?.appendOnly !== true) return environment
+    const [commit, sync] = [
+      environment.commit.bind(environment),
+      environment.sync.bind(environment),
+    ]
+    environment.commit = puts => {
+      segment = name
+      return commit(puts)
+    }
+    environment.sync = async () => {
+      const covered = [...held].filter(each => each.segment <= name)
+      await sync()
+      for (const each of covered) if (held.delete(each)) sayNow(each.line)
+    }
+    return environment
+  }
+  const say: Say = line => {
+    const [what = '', id, offset] = line.split(' ')
+    if (!what.endsWith('Soon')) held.add({ segment, line })
+    else sayNow(line)
+    if (what !== 'cutSoon') return
+    for (const each of held) {
+      const [kind, of, end] = each.line.split(' ')
+      if (kind === 'end' && of === id && Number(end) > Number(offset))
+        each.line = `end ${id} ${offset}`
+    }
+  }
+  return { engine, say }
+}

@@ -1,0 +1,117 @@
+// Power cuts under load with durability 'os'. Every partition gets a leader and a full ISR again,
+// the replicas agree, and an acknowledged record is lost only if all its replicas lost power before
+// they had flushed it.
+
+import { present } from '@klamm/base'
+import { Kafka } from '@klamm/client'
+import { SimWorld } from '@klamm/sim'
+import { expect, test } from 'vitest'
+import type { Partition } from '../../packages/broker/src/partition/partition.ts'
+import { SegmentFlusher } from '../../packages/broker/src/storage/segment-flusher.ts'
+import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
+import { method } from './mutations/mutation.ts'
+
+const topic = 'orders'
+const partitions = [0, 1, 2]
+const limitMs = 120_000
+/** The delay of a flush, and time for the flush itself. */
+const tailMs = 1_100
+
+interface Case {
+  readonly brokerCount: number
+  /** How many of them lose power together. */
+  readonly cutCount: number
+  readonly seed: number
+}
+
+/** For each acknowledged record that was lost, how long before the power cut that was, in ms. */
+async function agesOfLost({ brokerCount, cutCount, seed }: Case): Promise<number[]> {
+  const world = new SimWorld({ seed, disk: { durability: 'os' } })
+  const { scheduler } = world
+  const random = world.random('cuts')
+  const brokerIds = [1, 2, 3].slice(0, brokerCount)
+  const cluster = new SimCluster({ world, brokerIds, config: new Map() })
+  for (const id of brokerIds) cluster.start(id)
+  expect(await scheduler.runUntilTrue(() => cluster.isReady(), limitMs)).toBe(true)
+  const brokers = brokerIds.map(id => `broker-${id}:9092`)
+  const kafka = new Kafka({ brokers, env: world.node('client').start() })
+  const topics = [{ topic, numPartitions: partitions.length, replicationFactor: brokerCount }]
+  await scheduler.settle(kafka.admin().createTopics({ topics }), limitMs)
+  // The same one throughout: brokers forget its newest sequence numbers with the tail.
+  const producer = kafka.producer()
+  const ages: number[] = []
+  for (let round = 0; round < 3; round++) {
+    const ackedAtMs = new Map<string, number>()
+    for (let i = 0, count = 20 + random.below(10); i < count; i++) {
+      const value = `<${round} ${i}>`
+      const messages = [{ partition: random.pick(partitions), value }]
+      await scheduler.settle(producer.send({ topic, messages }), limitMs)
+      ackedAtMs.set(value, scheduler.nowMs)
+      await scheduler.runFor(random.below(200))
+    }
+    const cutAtMs = scheduler.nowMs
+    const first = random.below(brokerCount)
+    const victims = [...brokerIds, ...brokerIds].slice(first, first + cutCount)
+    for (const id of victims) cluster.crash(id, 'power')
+    for (const id of victims) {
+      await scheduler.runFor(random.pick([0, 100, 5_000]))
+      cluster.start(id)
+    }
+    expect(await scheduler.runUntilTrue(() => isHealed(cluster), limitMs)).toBe(true)
+    const [stored = '', ...others] = brokerIds.map(id => contentOf(cluster, id))
+    for (const other of others) expect(other).toBe(stored)
+    for (const [value, atMs] of ackedAtMs) if (!stored.includes(value)) ages.push(cutAtMs - atMs)
+  }
+  expect(cluster.failures).toEqual([])
+  return ages
+}
+
+function replicasOf(cluster: SimCluster, brokerId: number): Partition[] {
+  const all = present(cluster.broker(brokerId), 'the broker runs').partitions.all
+  return all
+    .filter(each => each.topicName === topic)
+    .sort((a, b) => a.partitionIndex - b.partitionIndex)
+}
+
+function isHealed(cluster: SimCluster): boolean {
+  if (!cluster.isReady()) return false
+  return cluster.running.every(({ quorum }) => {
+    return quorum.image.topics.byName(topic)?.partitions.every(({ leader, isr, replicas }) => {
+      return leader > 0 && isr.length === replicas.length
+    })
+  })
+}
+
+function contentOf(cluster: SimCluster, brokerId: number): string {
+  const chunks = replicasOf(cluster, brokerId).flatMap(({ log }) => {
+    return log.read(0, 1_000_000, log.logEndOffset, true).chunks
+  })
+  return Buffer.concat(chunks).toString('latin1')
+}
+
+const seeds = Array.from({ length: Number(process.env.POWER_CUT_SEEDS ?? 2) }, (_, i) => i + 1)
+
+test.each([1, 3])(
+  'when all of %i brokers lose power, only the last second is lost',
+  async count => {
+    const ages: number[] = []
+    for (const seed of seeds)
+      ages.push(...(await agesOfLost({ brokerCount: count, cutCount: count, seed })))
+    expect(ages.length).toBeGreaterThan(0)
+    expect(Math.max(...ages)).toBeLessThan(tailMs)
+  },
+)
+
+test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async cutCount => {
+  for (const seed of seeds) expect(await agesOfLost({ brokerCount: 3, cutCount, seed })).toEqual([])
+})
+
+test('a store that does not flush by time is caught', async () => {
+  const undo = method(SegmentFlusher.prototype, 'committed', () => () => {})
+  try {
+    const ages = await agesOfLost({ brokerCount: 1, cutCount: 1, seed: 1 })
+    expect(Math.max(...ages)).toBeGreaterThan(tailMs)
+  } finally {
+    undo()
+  }
+})
