@@ -9,6 +9,7 @@ import {
   CreateTopics,
   encodeRequest,
   errorCodes,
+  errorNameOf,
   Fetch,
   IncrementalAlterConfigs,
   Metadata,
@@ -100,15 +101,14 @@ test('quota.window.* sets the burst that a quota allows and the longest throttle
 test('controller.quota.window.* sets the burst of partition changes', async () => {
   await setQuota('controller_mutation_rate', 0.01)
   using client = new RawClient(server)
-  const topic = {
-    name: 'five',
-    numPartitions: 5,
-    replicationFactor: 1,
-    assignments: [],
-    configs: [],
+  const errors: unknown[] = []
+  // The window allows 10 partitions; the request that exceeds them is the last to succeed.
+  for (const name of ['a', 'b', 'c', 'd']) {
+    const topic = { name, numPartitions: 4, replicationFactor: 1, assignments: [], configs: [] }
+    const { topics } = await client.ask(CreateTopics, 6, { topics: [topic], timeoutMs: 10_000 })
+    errors.push(errorNameOf(topics[0]?.errorCode ?? -1))
   }
-  const response = await client.ask(CreateTopics, 6, { topics: [topic], timeoutMs: 10_000 })
-  expect(response).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: errorCodes.NONE }] })
+  expect(errors).toEqual(['NONE', 'NONE', 'NONE', 'THROTTLING_QUOTA_EXCEEDED'])
   await setQuota('controller_mutation_rate')
 })
 

@@ -55,8 +55,12 @@ export interface ConfigDefinition {
   /** Accepted and described, but no code reads it. */
   readonly ignored?: true
   readonly rejected?: Rejection
+  /** The described value is one that Klamm fills in, so it is true although it cannot be set. */
+  readonly derived?: true
   /** For broker configs. */
   readonly update?: UpdateMode
+  /** With `clusterOnly`: Kafka accepts a value for one broker, so it is stored, without effect. */
+  readonly storedPerBroker?: true
   /** For topic configs: broker configs that hold the value for topics without one. */
   readonly synonyms?: readonly string[]
   readonly doc?: string

@@ -79,7 +79,7 @@ export function topicValue(
   if (own !== undefined) return own
   const definition = topicDefinitions.get(name)
   for (const synonym of definition?.synonyms ?? []) {
-    const value = brokerValue(synonym, layers)
+    const value = brokerValue(synonym, layersForTopics(synonym, layers))
     if (value !== undefined) return inMs(synonym, value)
   }
   return definition?.default
@@ -95,7 +95,8 @@ export function topicEntries(
     const synonyms: ConfigSynonym[] = []
     const own = values.get(name)
     if (own !== undefined) synonyms.push({ name, value: own, source: 'dynamicTopic' })
-    for (const synonym of definition.synonyms ?? []) addLayers(synonym, layers, synonyms)
+    for (const synonym of definition.synonyms ?? [])
+      addLayers(synonym, layersForTopics(synonym, layers), synonyms)
     return entry(name, definition, topicValue(name, values, layers), synonyms, false)
   })
 }
@@ -154,6 +155,11 @@ function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
 
+/** Topics do not inherit a value that is only stored for one broker. */
+function layersForTopics(name: string, layers: BrokerLayers): BrokerLayers {
+  return brokerDefinitions.get(name)?.storedPerBroker ? { ...layers, broker: new Map() } : layers
+}
+
 function addLayers(name: string, layers: BrokerLayers, synonyms: ConfigSynonym[]): void {
   add(name, layers.broker.get(name), 'dynamicBroker', synonyms)
   add(name, layers.brokerDefault.get(name), 'dynamicDefaultBroker', synonyms)
@@ -192,7 +198,11 @@ function entry(
 }
 
 function documentationOf(definition: ConfigDefinition, source: ConfigSource): string | undefined {
-  const { doc, update, rejected } = definition
+  const { doc, update, rejected, derived, storedPerBroker } = definition
+  if (derived) return doc
+  if (storedPerBroker && source === 'dynamicBroker') {
+    return `${noEffectNote} when set for one broker: set it for the cluster or the topic.`
+  }
   if (rejected !== undefined) return `${noEffectNote}: ${rejected.instead}.`
   if (!isInEffect(definition)) return `${noEffectNote}.${doc === undefined ? '' : ` ${doc}`}`
   const isDynamic = source === 'dynamicBroker' || source === 'dynamicDefaultBroker'

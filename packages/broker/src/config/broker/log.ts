@@ -119,7 +119,7 @@ export const logConfigs = {
     update: 'clusterWide',
     doc: 'With less room on the disk of the data directory the broker takes nothing from producers.',
   },
-  'log.dirs': { type: 'list', rejected: rejections.dataLocation },
+  'log.dirs': { type: 'list', rejected: rejections.dataLocation, derived: true },
   'log.flush.interval.messages': {
     type: 'long',
     default: '9223372036854775807',
@@ -251,5 +251,10 @@ export const logConfigs = {
     min: 1,
     update: 'clusterWide',
   },
-  'unclean.leader.election.enable': { type: 'boolean', default: 'false', update: 'clusterOnly' },
+  'unclean.leader.election.enable': {
+    type: 'boolean',
+    default: 'false',
+    update: 'clusterOnly',
+    storedPerBroker: true,
+  },
 } as const satisfies ConfigTable

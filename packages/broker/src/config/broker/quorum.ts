@@ -10,7 +10,7 @@ export const quorumConfigs = {
     default: '2000',
     doc: 'Time between the heartbeats of a broker.',
   },
-  'broker.id': { type: 'int', default: '-1', ignored: true },
+  'broker.id': { type: 'int', default: '-1', ignored: true, derived: true },
   'broker.session.timeout.ms': {
     type: 'int',
     default: '9000',
@@ -73,6 +73,6 @@ export const quorumConfigs = {
   'metadata.max.idle.interval.ms': { type: 'int', default: '500', min: 0, ignored: true },
   'metadata.max.retention.bytes': { type: 'long', default: '104857600', ignored: true },
   'metadata.max.retention.ms': { type: 'long', default: '604800000', ignored: true },
-  'node.id': { type: 'int', min: 0, doc: 'The id of this broker.', ignored: true },
-  'process.roles': { type: 'list', oneOf: ['broker', 'controller'], ignored: true },
+  'node.id': { type: 'int', min: 0, doc: 'The id of this broker.', ignored: true, derived: true },
+  'process.roles': { type: 'list', oneOf: ['broker', 'controller'], ignored: true, derived: true },
 } as const satisfies ConfigTable

@@ -28,6 +28,7 @@ export const serverConfigs = {
     type: 'string',
     doc: 'The zone of the broker; replicas are spread over zones.',
     rejected: rejections.rack,
+    derived: true,
   },
   'client.quota.callback.class': { type: 'class', rejected: rejections.quotaCallback },
   'config.providers': {

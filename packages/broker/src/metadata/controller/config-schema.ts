@@ -47,7 +47,7 @@ export function problemWithConfigName(
     const advice = definition.rejected === undefined ? '' : `; ${definition.rejected.instead}`
     return refused('INVALID_CONFIG', `Cannot update these configs dynamically: ${name}${advice}`)
   }
-  if (definition.update === 'clusterOnly' && resource.name !== '') {
+  if (definition.update === 'clusterOnly' && resource.name !== '' && !definition.storedPerBroker) {
     return refused('INVALID_CONFIG', `${name} can only be set for the whole cluster`)
   }
   return undefined

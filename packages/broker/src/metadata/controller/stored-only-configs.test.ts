@@ -1,7 +1,12 @@
 // Broker configs that Kafka can change at run time and Klamm does not act on.
 
 import { expect, test } from 'vitest'
-import { brokerDefaultEntries, brokerEntries, noEffectNote } from '../../config/effective.ts'
+import {
+  brokerDefaultEntries,
+  brokerEntries,
+  noEffectNote,
+  topicEntries,
+} from '../../config/effective.ts'
 import { brokerLayers } from '../image/effective-config.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 
@@ -47,10 +52,26 @@ test.each([
   }
 })
 
-test('a config that is in effect is not marked', () => {
+test('unclean leader election set for one broker is stored, and topics do not inherit it', () => {
+  const c = cluster()
+  const name = 'unclean.leader.election.enable'
+  expect(set(c, '1', name, 'true')?.error).toBe('NONE')
+  expect(described(c, '1', name)?.doc).toContain(noEffectNote)
+  const ofTopic = topicEntries(new Map(), brokerLayers(c.image, 1, new Map()))
+  expect(ofTopic.find(entry => entry.name === name)).toMatchObject({
+    value: 'false',
+    source: 'default',
+  })
+})
+
+test('a config that is in effect, or that Klamm fills in, is not marked', () => {
   const c = cluster()
   set(c, '1', 'listener.name.client.max.connections', '5')
-  for (const name of ['listener.name.client.max.connections', 'ssl.keystore.location']) {
+  for (const name of [
+    'listener.name.client.max.connections',
+    'ssl.keystore.location',
+    'log.dirs',
+  ]) {
     expect(described(c, '1', name)).toMatchObject({ name, doc: undefined })
   }
 })
