@@ -53,7 +53,11 @@ async function set(name: string, value: Value, brokerId = ''): Promise<void> {
 
 async function described(): Promise<ReadonlyMap<string, ConfigEntry>> {
   const resources = [{ type: 'broker', name: '1' }] as const
-  const [found] = await admin.describeConfigs({ resources, includeSynonyms: true })
+  const [found] = await admin.describeConfigs({
+    resources,
+    includeSynonyms: true,
+    includeDocumentation: true,
+  })
   return found?.configs ?? new Map()
 }
 
@@ -227,12 +231,16 @@ const shownElsewhere = [
   'super.users',
 ]
 
-test('nothing else can be changed, but for logs and defaults of topics', async () => {
+test('every other changeable config is for logs, a default of topics, or without effect', async () => {
   const resources = [{ type: 'topic', name: 'there' }] as const
   const [topic] = await admin.describeConfigs({ resources, includeSynonyms: true })
   const ofTopics = [...(topic?.configs.values() ?? [])].flatMap(({ synonyms }) => synonyms)
   const known = [...ofTopics, ...probes.map(([name]) => ({ name }))].map(({ name }) => name)
-  const changeable = [...(await described()).values()].filter(({ isReadOnly }) => !isReadOnly)
+  const changeable = [...(await described()).values()].filter(
+    ({ isReadOnly, documentation }) => !isReadOnly && !documentation?.startsWith('No effect'),
+  )
   const names = changeable.map(({ name }) => name).filter(name => !name.startsWith('log.'))
-  expect(names.filter(name => !known.includes(name))).toEqual(shownElsewhere)
+  // Passwords of stores are read at start, and marked once they are set at run time.
+  const others = names.filter(name => !known.includes(name) && !name.endsWith('.password'))
+  expect(others).toEqual(shownElsewhere)
 })

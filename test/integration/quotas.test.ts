@@ -11,7 +11,10 @@ let cluster: Cluster
 
 beforeAll(async () => {
   // A second's worth may be used at once: then a test need not use up ten.
-  cluster = await testCluster({ zones: 1, config: { 'quota.window.num': 2 } })
+  cluster = await testCluster({
+    zones: 1,
+    config: { 'quota.window.num': 2, 'controller.quota.window.num': 2 },
+  })
 })
 
 afterAll(() => cluster?.close())

@@ -1,6 +1,8 @@
 // Broker configs that limit sizes and rates take effect, and admin requests with extreme values are
 // answered.
 
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { zeroUuid } from '@klamm/base'
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
@@ -155,4 +157,17 @@ test('klamm config get marks a value without effect', async () => {
   const { out } = await klamm('config', 'get', 'broker', '-b', server, '--format', 'table')
   expect(out).toMatch(/num\.io\.threads .*no effect/)
   expect(out).toMatch(/num\.partitions .*broker\s*$/m)
+})
+
+test('a cluster of three brokers logs one warning about configs without effect', async () => {
+  const program = `
+    const { startCluster } = await import('@klamm/cluster')
+    const config = { 'num.io.threads': 3, 'num.partitions': 2 }
+    await (await startCluster({ mode: 'inline', config })).close()`
+  const args = ['--input-type=module', '-e', program]
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })
+  const warnings = stdout.split('\n').filter(line => line.includes('no effect'))
+  expect(warnings.map(line => JSON.parse(line))).toMatchObject([
+    { level: 'warn', configs: ['num.io.threads'] },
+  ])
 })
