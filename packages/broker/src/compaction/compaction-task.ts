@@ -141,13 +141,15 @@ export class CompactionTask implements AsyncDisposable {
       offset = piece.nextOffset
       await this.#rest(piece, signal)
     }
+    if (!isSame()) return false
+    const lastHeaders = log.lastProducerHeaders()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
         batches: concatBytes(piece.batches),
         keys,
-        isNeeded: neededOf(piece, log.neededHeaders()),
+        isNeeded: neededOf(piece, [log.neededHeaders(), lastHeaders]),
         wallMs: clock.wallMs(),
         deleteRetentionMs: partition.config.deleteRetentionMs,
       })
@@ -187,8 +189,11 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
 }
 
 /** The last batch of a piece stays in any case: the store wants a piece to end where it did. */
-function neededOf({ infos }: Piece, needed: ReadonlySet<number>): boolean[] {
-  return infos.map(({ baseOffset }, i) => i === infos.length - 1 || needed.has(baseOffset))
+function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
+  return infos.map(
+    ({ baseOffset }, i) =>
+      i === infos.length - 1 || needed.some(offsets => offsets.has(baseOffset)),
+  )
 }
 
 /** False when the log is not what it was. */

@@ -169,13 +169,14 @@ function problemWithLeader(
 /** Undefined: append it. A retry is answered with what the first try was given (IDEM-2). */
 function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome | undefined {
   if (header.producerId < 0) return undefined
-  const verdict = partition.log.producers.check({
+  const batch = {
     producerId: header.producerId,
     producerEpoch: header.producerEpoch,
     baseSequence: header.baseSequence,
     lastOffsetDelta: header.lastOffsetDelta,
     isTransactional: isTransactionalBatch(header),
-  })
+  }
+  const verdict = partition.log.producers.check(batch, 'verified', partition.mayHaveLostProducers)
   switch (verdict.kind) {
     case 'accept':
       return undefined

@@ -17,6 +17,7 @@ import {
 import { type TopicCounts, TopicTraffics } from '../observe/topic-traffic.ts'
 import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
 import type { SegmentStore } from '../storage/segment-store.ts'
+import { DeletedTopics } from './deleted-topics.ts'
 import { HeldReplicas, type HeldReplicasOptions } from './held-replicas.ts'
 import { type BrokersView, Partition, type PartitionOptions } from './partition.ts'
 import { logIdOf, type ReplicaId } from './replica-id.ts'
@@ -50,6 +51,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   readonly #partitions = new Map<string, Map<number, Partition>>()
   #all: readonly Partition[] | undefined
   readonly #held: HeldReplicas
+  readonly #deletedTopics = new DeletedTopics()
   readonly #traffics = new TopicTraffics()
   /** By the name of the topic, for all of its partitions; as `#image` has them. */
   readonly #configs = new Map<string, TopicConfig>()
@@ -109,6 +111,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
 
   publish(latest: MetadataChanges): void {
     const { brokerId, incarnationId } = this.#options
+    this.#deletedTopics.update(latest)
     const me = latest.after.cluster.broker(brokerId)
     // What the metadata say of an earlier incarnation of this broker is not for this one: it may
     // have lost the tail that it led with. One that was forgotten while it runs leads no more.
@@ -258,6 +261,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       topicId,
       topicName,
       partitionIndex,
+      isRecreated: this.#deletedTopics.has(topicName),
       brokerId,
       log: new ReplicaLog(store.log(logIdOf({ topicId, partitionIndex })), clock),
       config: this.#configOf(topicName),

@@ -28,6 +28,8 @@ export interface PartitionOptions {
   readonly topicId: string
   readonly topicName: string
   readonly partitionIndex: number
+  /** A topic of the same name was deleted before this one was created. */
+  readonly isRecreated?: boolean
   readonly brokerId: number
   readonly log: ReplicaLog
   readonly config: TopicConfig
@@ -106,6 +108,11 @@ export class Partition {
 
   get config(): TopicConfig {
     return this.#config
+  }
+
+  /** Whether a producer without state here may have written to this partition name before. */
+  get mayHaveLostProducers(): boolean {
+    return this.log.logEndOffset > 0 || this.#options.isRecreated === true
   }
 
   /** The machine while this broker leads the partition. */

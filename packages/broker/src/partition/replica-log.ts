@@ -174,6 +174,24 @@ export class ReplicaLog {
     return offsets
   }
 
+  /**
+   * Base offsets of the last batch of each producer that has an earlier one, expired producers
+   * included. Compaction leaves these headers: recovery and followers would otherwise rebuild an
+   * outdated sequence from the earlier batch and reject the producer's next one. Scans the log.
+   */
+  lastProducerHeaders(): ReadonlySet<number> {
+    const seen = new Set<number>()
+    const lastOffsets = new Map<number, number>()
+    for (const batches of [this.remembered(), this.#allBatches()]) {
+      for (const { producerId, baseOffset } of batches) {
+        if (producerId < 0) continue
+        if (seen.has(producerId)) lastOffsets.set(producerId, baseOffset)
+        else seen.add(producerId)
+      }
+    }
+    return new Set(lastOffsets.values())
+  }
+
   /** Forgets producers that have not been here for so long. */
   expireProducers(expirationMs: number): void {
     this.#producers.expire(this.#clock.wallMs(), expirationMs)

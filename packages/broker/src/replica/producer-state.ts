@@ -75,8 +75,15 @@ export class ProducerStates {
     return entries.sort((a, b) => a.producerId - b.producerId)
   }
 
-  /** Judges a batch that a client wants appended. Changes nothing. */
-  check(batch: ProducedBatch, verification: Verification = 'verified'): SequenceVerdict {
+  /**
+   * Judges a batch that a client wants appended. Changes nothing. `mayHaveLostState`: a producer
+   * that is unknown here may have written to this partition before.
+   */
+  check(
+    batch: ProducedBatch,
+    verification: Verification = 'verified',
+    mayHaveLostState = this.#endOffset > 0,
+  ): SequenceVerdict {
     if (batch.producerId < 0) return accept
     const producer = this.#producers.get(batch.producerId)
     const original = producer?.find(batch)
@@ -85,7 +92,8 @@ export class ProducerStates {
       return { kind: 'duplicate', baseOffset, lastOffset, timestamp }
     }
     const error =
-      problemWithSequence(producer, batch) ?? problemWithTransaction(producer, batch, verification)
+      problemWithSequence(producer, batch, mayHaveLostState) ??
+      problemWithTransaction(producer, batch, verification)
     return error === undefined ? accept : { kind: 'error', error }
   }
 
@@ -189,21 +197,20 @@ export class ProducerStates {
 }
 
 /**
- * Sequences begin at 0 in every epoch and have no gaps. For a producer that is not known here,
- * another first sequence means that an earlier batch of it failed and will be retried (appending
- * this one now would shut that one out for ever, KAFKA-14920), or that its state is gone: expired,
- * or the topic is a new one of the same name. Clients cannot tell either, and need not: told
- * UNKNOWN_PRODUCER_ID, they raise their epoch and send again from sequence 0 (KIP-360). Within a
- * transaction they would have to abort, so there it is OUT_OF_ORDER_SEQUENCE_NUMBER, as in Kafka:
- * tried again until the earlier batch is in.
+ * Sequences start at 0 in every epoch and have no gaps. An unknown producer may continue at any
+ * sequence if its state can have been lost, for example by expiry. Otherwise a first sequence above
+ * 0 means that an earlier batch failed and will be retried; appending this one would make that
+ * retry fail permanently (KAFKA-15591). The same holds for the first batch of a transaction
+ * (KAFKA-14920), whose producer starts at 0 under a new epoch (KIP-890).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,
   batch: ProducedBatch,
+  mayHaveLostState: boolean,
 ): ErrorName | undefined {
   if (producer === undefined) {
-    if (batch.baseSequence === 0) return undefined
-    return batch.isTransactional ? 'OUT_OF_ORDER_SEQUENCE_NUMBER' : 'UNKNOWN_PRODUCER_ID'
+    const isAccepted = batch.baseSequence === 0 || (mayHaveLostState && !batch.isTransactional)
+    return isAccepted ? undefined : 'OUT_OF_ORDER_SEQUENCE_NUMBER'
   }
   if (batch.producerEpoch < producer.producerEpoch) return 'INVALID_PRODUCER_EPOCH'
   const isNewEpoch = batch.producerEpoch > producer.producerEpoch

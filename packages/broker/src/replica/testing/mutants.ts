@@ -98,7 +98,7 @@ const forgetsProducers: Partial<Parts> = {
   },
 }
 
-/** KAFKA-14920: a producer that is not known here may begin with any sequence. */
+/** KAFKA-15591: an unknown producer may start at any sequence, even in an empty log. */
 class WelcomingProducers extends ProducerStates {
   override check(batch: ProducedBatch): SequenceVerdict {
     if (this.producer(batch.producerId) === undefined) return { kind: 'accept' }

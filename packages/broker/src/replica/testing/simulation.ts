@@ -138,7 +138,13 @@ export class Simulation {
     const common = { world: this.#world, checker: this.#checker, brokers: this.#brokers }
     return Array.from(
       { length: producerCount },
-      (_, index) => new ToyProducer({ producerId: index + 1, ...common, maxInFlight }),
+      (_, index) =>
+        new ToyProducer({
+          producerId: index + 1,
+          ...common,
+          maxInFlight,
+          isOnlyProducer: producerCount === 1,
+        }),
     )
   }
 

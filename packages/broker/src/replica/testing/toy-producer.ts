@@ -20,17 +20,15 @@ export interface ToyProducerOptions {
   readonly checker: Checker
   readonly brokers: readonly ToyBroker[]
   readonly maxInFlight: number
+  /** Otherwise the log may not be empty, and its second batch could overtake its first. */
+  readonly isOnlyProducer: boolean
 }
 
 const timeoutMs = 150
 const backoffMs = 40
 
 /** Told for the oldest batch that is not acknowledged, a client can only give up. */
-const fatalErrors = new Set([
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'UNKNOWN_PRODUCER_ID',
-  'INVALID_PRODUCER_EPOCH',
-])
+const fatalErrors = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'INVALID_PRODUCER_EPOCH'])
 
 export class ToyProducer implements Endpoint {
   readonly name: string
@@ -39,6 +37,7 @@ export class ToyProducer implements Endpoint {
   #pending: Pending[] = []
   #nextSequence = 0
   #nextId: number
+  #isKnown = false
   #leader = -1
   #leaderEpoch = -1
 
@@ -60,7 +59,8 @@ export class ToyProducer implements Endpoint {
   }
 
   produce(): void {
-    const { world, maxInFlight } = this.#options
+    const { world, isOnlyProducer } = this.#options
+    const maxInFlight = isOnlyProducer || this.#isKnown ? this.#options.maxInFlight : 1
     // Counted from the oldest, as answers on a connection come in order.
     const oldest = this.#pending[0]?.id ?? this.#nextId
     if (this.#nextId - oldest >= maxInFlight) return
@@ -107,6 +107,7 @@ export class ToyProducer implements Endpoint {
   #answered(batch: Pending, wasOldest: boolean, answer: ToyProduceAnswer | undefined): void {
     const { checker, producerId } = this.#options
     if (answer?.error === 'NONE') {
+      this.#isKnown = true
       checker.told(batch.id, answer.baseOffset)
       this.#pending = this.#pending.filter(each => each !== batch)
       return
