@@ -65,6 +65,7 @@ export class Checkers {
   readonly #options: CheckersOptions
   readonly #durable: ReadonlyMap<number, DurableBatches>
   readonly #partitions = new Map<string, PartitionChecker>()
+  readonly #firstTopicIds = new Map<string, string>()
   readonly #seen = new WeakMap<Replica, Seen>()
   #running: readonly Broker[] = []
   #watched: readonly Watched[] = []
@@ -270,7 +271,9 @@ export class Checkers {
     const key = `${topicId}-${partitionIndex}`
     let checker = this.#partitions.get(key)
     if (checker === undefined) {
+      if (!this.#firstTopicIds.has(topicName)) this.#firstTopicIds.set(topicName, topicId)
       checker = new PartitionChecker({
+        isRecreated: this.#firstTopicIds.get(topicName) !== topicId,
         name: nameOf(replica),
         topicId,
         partitionIndex,
@@ -309,7 +312,7 @@ export class Checkers {
         checker.mustHaveSeenAll()
         checker.mustHoldCommitted(who, replica)
         checker.mustHoldAnew('STO-1', broker.brokerId)
-        checkDerivedState(who, replica)
+        checkDerivedState(who, replica, this.#options.ghost.expiredProducerIds)
       }
     }
   }

@@ -6,11 +6,16 @@ import type { Broker } from '@klamm/broker'
 import { Offsets } from '../../packages/broker/src/coordinator/groups/offsets.ts'
 import { groupCodec } from '../../packages/broker/src/coordinators/group-codec.ts'
 import { EpochCache, epochCacheOf } from '../../packages/broker/src/replica/epoch-cache.ts'
+import type { ProducerEntry } from '../../packages/broker/src/replica/producer-record.ts'
 import { ProducerStates } from '../../packages/broker/src/replica/producer-state.ts'
 import { batchesOf, type Replica } from './log-reading.ts'
 import { demand } from './violation.ts'
 
-export function checkDerivedState(who: string, { log, topicName, partitionIndex }: Replica): void {
+export function checkDerivedState(
+  who: string,
+  { log, topicName, partitionIndex }: Replica,
+  expiredProducerIds: ReadonlySet<number>,
+): void {
   const where = `${who}, ${topicName}-${partitionIndex}`
   const batches = [...log.batches(log.logStartOffset, log.logEndOffset)]
   const epochs = epochCacheOf(batches, log.logStartOffset)
@@ -24,7 +29,13 @@ export function checkDerivedState(who: string, { log, topicName, partitionIndex 
   for (const batch of [...log.remembered(), ...batches]) {
     if (batch.producerId >= 0) producers.applied({ ...batch, isTransactional: false }, 0)
   }
-  const [live, rebuilt] = [textOf(log.producers), textOf(producers)]
+  const expected = producers.producers().flatMap(entry => {
+    if (!expiredProducerIds.has(entry.producerId)) return [entry]
+    // Batches from before the expiry are in the log, but need not be in memory.
+    const count = log.producers.producer(entry.producerId)?.batches.length ?? 0
+    return count === 0 ? [] : [{ ...entry, batches: entry.batches.slice(-count) }]
+  })
+  const [live, rebuilt] = [textOf(log.producers.producers()), textOf(expected)]
   demand('STO-4', live === rebuilt, () => {
     return `${where}: the producers are not those of the log\nlive ${live}\nlog  ${rebuilt}`
   })
@@ -69,8 +80,8 @@ function describe({ entries }: EpochCache): string {
 }
 
 /** Without times: compaction takes away the newest record of a batch like any other. */
-function textOf(producers: ProducerStates): string {
-  const entries = producers.producers().map(({ producerId, producerEpoch, batches }) => {
+function textOf(producers: readonly ProducerEntry[]): string {
+  const entries = producers.map(({ producerId, producerEpoch, batches }) => {
     const sequences = batches.map(batch => {
       return `${batch.firstSequence}-${batch.lastSequence}@${batch.baseOffset}`
     })

@@ -43,6 +43,8 @@ export class Ghost {
   readonly #producerIds = new Set<number>()
   /** By topic id and partition. */
   readonly #deletions = new Map<string, Deletion>()
+  /** Producers whose state the brokers have expired once. */
+  readonly expiredProducerIds = new Set<number>()
   /** Told of every promise of a broker, in the moment it reaches the client. */
   onPromise: ((moment: 'ack' | 'deletion') => void) | undefined
 

@@ -3,7 +3,7 @@
 // and asks for what they must have left behind.
 
 import type { Env } from '@klamm/base/env'
-import { Kafka } from '@klamm/client'
+import { type Admin, Kafka } from '@klamm/client'
 import type { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
 import type { Checkers } from './checkers.ts'
 import { ChangingTopic } from './clients/changing-topic.ts'
@@ -17,11 +17,13 @@ import { Tuning } from './clients/tuning.ts'
 import { Watching } from './clients/watching.ts'
 import type { Ghost } from './ghost.ts'
 import { GroupGhost } from './group-ghost.ts'
+import { expireProducers, IdleProducer } from './idle-producers.ts'
 import { agePartitions, type KnownProducer } from './old-partitions.ts'
 import { RawLeaver } from './raw/raw-leaver.ts'
 import { RawProducer } from './raw/raw-producer.ts'
 import { RawReader } from './raw/raw-reader.ts'
 import { RawZombie } from './raw/raw-zombie.ts'
+import { stalledPauseMs } from './stalled-links.ts'
 import { type ProgramSpec, programsOf, type SwarmOptions } from './swarm.ts'
 import { demand } from './violation.ts'
 
@@ -87,7 +89,7 @@ export class Load {
   }
 
   async start(): Promise<void> {
-    const { partitionCount, cleanup, rarities } = this.#options.swarm
+    const { partitionCount, cleanup, rarities, hasIdleProducers } = this.#options.swarm
     await using admin = this.#kafka(this.#auditor).admin()
     const topic = {
       topic: this.#topic,
@@ -97,6 +99,8 @@ export class Load {
     }
     const created = await admin.createTopics({ topics: [topic] })
     this.#topicId = created[0]?.topicId ?? ''
+    // The producer of old partitions must stay known.
+    if (hasIdleProducers && !rarities?.isOld) await this.#addIdleProducers(admin)
     this.#addRawClients(rarities?.isOld === true ? await this.#age() : undefined)
     this.#addPrograms()
     await this.#addGroupChanges()
@@ -176,17 +180,40 @@ export class Load {
     return this.#options.checkers.committedEnd(this.#topicId, partition)
   }
 
+  /** Resolves when they have written and their state has expired. */
+  async #addIdleProducers(admin: Admin): Promise<void> {
+    const { cluster, swarm, ghost } = this.#options
+    const { env, random, topic } = this.#raw('idle-producer')
+    const where = { topic, topicId: this.#topicId, partitionCount: swarm.partitionCount }
+    const producers = [
+      new IdleProducer({
+        kafka: new Kafka({ brokers: this.#bootstrap, env, requestTimeoutMs: 3_000 }),
+        clock: env.clock,
+        random,
+        ghost,
+        ...where,
+      }),
+      this.#rawProducer('idle-raw-producer', undefined),
+    ]
+    for (const producer of producers) await producer.sendThenIdle()
+    await expireProducers(cluster, admin, this.#auditor.clock, ghost)
+    this.#writers.push(...producers)
+  }
+
+  #rawProducer(name: string, known: ReadonlyMap<number, KnownProducer> | undefined): RawProducer {
+    const { swarm, ghost } = this.#options
+    const { meanPauseMs, maxRecordsPerBatch, maxInFlight } = swarm
+    const { isCompacted, isDeleted } = swarm.cleanup
+    const sending = { meanPauseMs, maxRecordsPerBatch, maxInFlight, isCompacted, isDeleted }
+    return new RawProducer({ ...this.#raw(name), ...sending, name, known, ghost })
+  }
+
   /** The first producer is who is `known` already. */
   #addRawClients(known: ReadonlyMap<number, KnownProducer> | undefined): void {
-    const { swarm, ghost } = this.#options
-    const { meanPauseMs, maxRecordsPerBatch, maxInFlight, cleanup } = swarm
-    const { isCompacted, isDeleted } = cleanup
+    const { swarm } = this.#options
     const raw = (name: string) => this.#raw(name)
     for (let i = 1; i <= swarm.rawProducerCount; i++) {
-      const name = `raw-producer-${i}`
-      const sending = { meanPauseMs, maxRecordsPerBatch, maxInFlight, isCompacted, isDeleted }
-      const identity = { name, known: i === 1 ? known : undefined }
-      this.#writers.push(new RawProducer({ ...raw(name), ...sending, ...identity, ghost }))
+      this.#writers.push(this.#rawProducer(`raw-producer-${i}`, i === 1 ? known : undefined))
     }
     if (swarm.hasZombie && swarm.memberCount > 0) {
       this.#writers.push(
@@ -260,8 +287,9 @@ export class Load {
         return new Producing(process, {
           ...used,
           ghost,
-          meanPauseMs,
+          meanPauseMs: swarm.hasStalledLinks ? stalledPauseMs : meanPauseMs,
           maxRecordsPerCall,
+          hasStalledLinks: swarm.hasStalledLinks ?? false,
           isCompacted,
         })
       },

@@ -13,6 +13,8 @@ export interface PartitionCheckerOptions extends CommittedLogOptions {
   readonly name: string
   readonly topicId: string
   readonly partitionIndex: number
+  /** An earlier topic had the same name. */
+  readonly isRecreated: boolean
   readonly ghost: Ghost
   /** Whether its records are those of the ghost, not of a coordinator. */
   readonly hasSentRecords: boolean
@@ -33,6 +35,7 @@ interface Before {
 }
 
 interface LastSequence {
+  readonly producerEpoch: number
   /** What the next batch begins with. */
   readonly next: number
   /** Of its last batch. */
@@ -44,8 +47,8 @@ export class PartitionChecker {
   readonly #committed: CommittedLog
   #lastEpoch = -1
   readonly #offsetOf = new Map<string, number>()
-  /** By producer and epoch. */
-  readonly #lastSequences = new Map<string, LastSequence>()
+  /** By producer id. */
+  readonly #lastSequences = new Map<number, LastSequence>()
   readonly #lastOrder = new Map<string, number>()
   /** Leader by epoch: broker and incarnation. */
   readonly #leaders = new Map<number, string>()
@@ -283,18 +286,27 @@ export class PartitionChecker {
     this.#checkRecords(committed)
   }
 
-  /** A producer of which everything was deleted may be forgotten, and begin again. */
-  #checkSequence({ header, endOffset }: ReadBatch): void {
+  /**
+   * Sequences have no gaps and start at 0 in each new epoch. The exceptions (decision 8): a
+   * producer's first batch, unless the partition and the topic name are new; and a producer whose
+   * records are all deleted, which a replica that started after them cannot know.
+   */
+  #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
     const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = header
     if (producerId < 0) return
-    const key = `${producerId}/${producerEpoch}`
-    const last = this.#lastSequences.get(key) ?? { next: 0, endOffset: 0 }
-    const isForgotten = baseSequence === 0 && last.endOffset <= this.#committed.start
-    demand('IDEM-1', baseSequence === last.next || isForgotten, () => {
-      return `producer ${key}: sequence ${baseSequence} where ${last.next} is next`
+    const last = this.#lastSequences.get(producerId)
+    const expected = last?.producerEpoch === producerEpoch ? last.next : 0
+    const isNext = baseSequence === expected && producerEpoch >= (last?.producerEpoch ?? 0)
+    const mayBeAny =
+      last === undefined
+        ? baseOffset > 0 || this.#options.isRecreated
+        : last.endOffset <= this.#committed.start
+    demand('IDEM-1', isNext || mayBeAny, () => {
+      const found = `epoch ${producerEpoch}, sequence ${baseSequence}`
+      return `producer ${producerId}: ${found} where ${expected} of epoch ${last?.producerEpoch ?? 0} is next`
     })
     const next = addToSequence(baseSequence, lastOffsetDelta + 1)
-    this.#lastSequences.set(key, { next, endOffset })
+    this.#lastSequences.set(producerId, { producerEpoch, next, endOffset })
   }
 
   #checkRecords({ records }: CommittedBatch): void {

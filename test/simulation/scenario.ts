@@ -3,6 +3,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { type Harm, harmOf } from '../../packages/cluster/src/simulation/faults.ts'
+import { stalledLinks } from './stalled-links.ts'
 import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
 
 export interface Scenario extends Harm {
@@ -20,5 +21,9 @@ export function scenarioOf(seed: number, durationMs: number): Scenario {
   const swarm = swarmOptions(random.fork('swarm'), brokerIds.length)
   const clients = programsOf(swarm).map(({ name }) => name)
   const harm = harmOf(random.fork('harm'), { settings: swarm, brokerIds, clients, durationMs })
-  return { seed, durationMs, swarm, ...harm }
+  const stalled = programsOf(swarm)
+    .filter(({ kind }) => kind === 'producer' && swarm.hasStalledLinks)
+    .map(({ name }) => name)
+  const stalls = stalledLinks(random.fork('stalls'), stalled, brokerIds, durationMs)
+  return { seed, durationMs, swarm, ...harm, clientFaults: [...harm.clientFaults, ...stalls] }
 }

@@ -25,6 +25,7 @@ const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> 
   ({ hasTopicChurn }) => (hasTopicChurn ? { hasTopicChurn: false } : undefined),
   ({ hasChangingTopic }) => (hasChangingTopic ? { hasChangingTopic: false } : undefined),
   ({ hasLeaver }) => (hasLeaver ? { hasLeaver: false } : undefined),
+  ({ hasIdleProducers }) => (hasIdleProducers ? { hasIdleProducers: false } : undefined),
   ({ hasOperator }) => (hasOperator ? { hasOperator: false } : undefined),
   ({ rarities = {} }) => (Object.keys(rarities).length > 0 ? { rarities: {} } : undefined),
   ({ hasZombie }) => (hasZombie ? { hasZombie: false } : undefined),

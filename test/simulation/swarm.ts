@@ -40,6 +40,10 @@ export interface SwarmOptions extends HarmSettings, Conditions {
   readonly hasChangingTopic?: boolean
   /** Whether group members leave just before their coordinator fails. */
   readonly hasLeaver?: boolean
+  /** Whether the producers' links stall for longer than their delivery timeout. */
+  readonly hasStalledLinks?: boolean
+  /** Whether producers continue after their state has expired. */
+  readonly hasIdleProducers?: boolean
   readonly rarities?: Rarities
 }
 
@@ -100,6 +104,8 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
     hasOperator: random.fork('operator').chance(0.3),
     hasChangingTopic: random.fork('changing topic').chance(0.3),
     hasLeaver: random.fork('leaver').chance(0.2),
+    hasStalledLinks: random.fork('stalled links').chance(0.15),
+    hasIdleProducers: random.fork('idle producers').chance(0.2),
     rarities: rarities(random.fork('rarities')),
     meanFaultMs: 300 + random.below(5_000),
     maxFaultMs: random.chance(0.5) ? 20_000 : 500 + random.below(5_000),

@@ -5,6 +5,7 @@
 import { KafkaError, type Producer } from '@klamm/client'
 import type { Ghost, SentRecord } from '../ghost.ts'
 import { idHeader } from '../log-reading.ts'
+import { stalledDeliveryTimeoutMs } from '../stalled-links.ts'
 import { demand } from '../violation.ts'
 import type { ClientProcess, Program } from './machine.ts'
 
@@ -17,6 +18,7 @@ export interface ProducingOptions {
   readonly maxRecordsPerCall: number
   /** Every record has a key, and some only tell that theirs is deleted. */
   readonly isCompacted: boolean
+  readonly hasStalledLinks: boolean
 }
 
 /** What a program has to live with while brokers come and go. Anything else is somebody's bug. */
@@ -54,6 +56,9 @@ export class Producing implements Program {
       deliveryTimeoutMs: random.pick([2_000, 10_000, 120_000]),
       maxBufferedBytes: random.pick([2_000, 1_000_000]),
       onFull: random.pick(['wait', 'throw']),
+      ...(options.hasStalledLinks
+        ? { maxInFlight: 5, deliveryTimeoutMs: stalledDeliveryTimeoutMs }
+        : {}),
     })
   }
 

@@ -1,6 +1,7 @@
 // Bugs in the client: what it commits and when, what it hands out, how it sends again, how it ends.
 
 import { zeroUuid } from '@klamm/base'
+import { Accumulator } from '../../../packages/client/src/accumulator/accumulator.ts'
 import { PartitionQueue } from '../../../packages/client/src/accumulator/partition-queue.ts'
 import { Assignment } from '../../../packages/client/src/consumer/assignment.ts'
 import { AutoCommit } from '../../../packages/client/src/consumer/auto-commit.ts'
@@ -103,6 +104,19 @@ export const clientMutations: readonly Mutation[] = [
           original.call(this, batch, retryAtMs)
           batch.followsGap = true
           batch.mayBeStored = false
+        }
+      }),
+  },
+  {
+    name: 'cli-renumbers-unanswered-batch',
+    what: 'a sequence error is taken as proof that no earlier attempt of the batch can be stored',
+    apply: () =>
+      method(Accumulator.prototype, 'answered', original => {
+        return function (queue, batch, answer, nowMs) {
+          if (answer.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && !batch.isAbandoned) {
+            for (const each of queue.batches()) each.ambiguity = undefined
+          }
+          return original.call(this, queue, batch, answer, nowMs)
         }
       }),
   },

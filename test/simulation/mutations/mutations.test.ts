@@ -23,6 +23,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'idem-no-duplicate-check',
   'idem-duplicate-gets-new-offset',
   'idem-state-lost-on-failover',
+  'idem-idle-producer-rejected',
   'idem-producer-ids-given-twice',
   'acl-deny-is-ignored',
   'acl-change-is-not-noticed',

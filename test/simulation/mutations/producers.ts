@@ -20,8 +20,8 @@ export const producerMutations: readonly Mutation[] = [
     what: 'a retry is answered with where it would go now',
     apply: () =>
       method(ProducerStates.prototype, 'check', original => {
-        return function (batch, verification) {
-          const verdict = original.call(this, batch, verification)
+        return function (batch, ...rest) {
+          const verdict = original.call(this, batch, ...rest)
           if (verdict.kind !== 'duplicate') return verdict
           return { ...verdict, baseOffset: verdict.lastOffset + 1 }
         }
@@ -55,12 +55,22 @@ export const producerMutations: readonly Mutation[] = [
   },
   {
     name: 'idem-second-inflight-first',
-    what: 'a producer that is not known may begin with any sequence (KAFKA-14920)',
+    what: 'an unknown producer may start at any sequence, even in a new partition (KAFKA-15591)',
+    apply: () =>
+      method(ProducerStates.prototype, 'check', original => {
+        return function (batch, ...rest) {
+          if (this.producer(batch.producerId) === undefined) return { kind: 'accept' }
+          return original.call(this, batch, ...rest)
+        }
+      }),
+  },
+  {
+    name: 'idem-idle-producer-rejected',
+    what: 'a producer whose state has expired must start at sequence 0 again',
     apply: () =>
       method(ProducerStates.prototype, 'check', original => {
         return function (batch, verification) {
-          if (this.producer(batch.producerId) === undefined) return { kind: 'accept' }
-          return original.call(this, batch, verification)
+          return original.call(this, batch, verification, false)
         }
       }),
   },
@@ -69,8 +79,8 @@ export const producerMutations: readonly Mutation[] = [
     what: 'a batch may begin with any sequence that is not too old',
     apply: () =>
       method(ProducerStates.prototype, 'check', original => {
-        return function (batch, verification) {
-          const verdict = original.call(this, batch, verification)
+        return function (batch, ...rest) {
+          const verdict = original.call(this, batch, ...rest)
           const isGap = verdict.kind === 'error' && verdict.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER'
           return isGap ? { kind: 'accept' } : verdict
         }

@@ -10,6 +10,7 @@ import {
   Produce,
 } from '@klamm/protocol'
 import type { Ghost, SentRecord } from '../ghost.ts'
+import { maxIdleMs } from '../idle-producers.ts'
 import type { KnownProducer } from '../old-partitions.ts'
 import { demand } from '../violation.ts'
 import {
@@ -45,12 +46,15 @@ interface Batch {
 /** Of becoming another producer before a few batches. */
 const renewProbability = 0.1
 
-/** Errors that tell of a gap before the batch. */
-const gaps: ReadonlySet<string> = new Set(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID'])
+/** Of sending the first batches of a producer id in reverse order. */
+const reverseProbability = 0.2
+
+const outOfOrder = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
 
 /** Errors that a producer alone with its id never meets. */
 const fatal: ReadonlySet<string> = new Set([
-  ...gaps,
+  outOfOrder,
+  'UNKNOWN_PRODUCER_ID',
   'INVALID_PRODUCER_EPOCH',
   'PRODUCER_FENCED',
   'INVALID_RECORD',
@@ -65,6 +69,10 @@ export class RawProducer {
   readonly #nextSequence = new Map<number, number>()
   #counter = 0
   readonly #orders = new Map<number, number>()
+  /** By partition: how many batches were dropped. One of them may still be stored late. */
+  readonly #dropCounts = new Map<number, number>()
+  /** Partitions that have expired its state, and have not acknowledged a batch since. */
+  readonly #idle = new Set<number>()
   #isStopped = false
   readonly #loops: Promise<void>[] = []
   /** Failures of this client itself: a bug, of it or of what it talked to. */
@@ -76,6 +84,16 @@ export class RawProducer {
     for (const [partitionIndex, { producerId, nextSequence }] of options.known ?? []) {
       this.#producerIds.set(partitionIndex, producerId)
       this.#nextSequence.set(partitionIndex, nextSequence)
+    }
+  }
+
+  /** Writes to each partition. After `start` it continues with the same producer ids. */
+  async sendThenIdle(): Promise<void> {
+    await this.#refresh()
+    for (let index = 0; index < (this.#topic?.partitionCount ?? 0); index++) {
+      do await this.#sendBatches(index)
+      while (!this.#producerIds.has(index))
+      this.#idle.add(index)
     }
   }
 
@@ -99,7 +117,8 @@ export class RawProducer {
     await this.#refresh()
     await Promise.all(
       Array.from({ length: this.#topic?.partitionCount ?? 0 }, async (_, partitionIndex) => {
-        while (!this.#isStopped) {
+        if (this.#idle.has(partitionIndex)) await env.clock.sleep(random.below(maxIdleMs))
+        while (!this.#isStopped || this.#idle.has(partitionIndex)) {
           await this.#sendBatches(partitionIndex)
           await env.clock.sleep(-Math.log(1 - random.float()) * meanPauseMs)
         }
@@ -109,35 +128,56 @@ export class RawProducer {
 
   /** A few batches at once; those that failed are sent again, in order, when all are answered. */
   async #sendBatches(partitionIndex: number): Promise<void> {
-    const { env, random, maxInFlight } = this.#options
-    if (!this.#producerIds.has(partitionIndex) || random.chance(renewProbability)) {
+    const { random, maxInFlight, isDeleted } = this.#options
+    const wasIdle = this.#idle.delete(partitionIndex)
+    const isNew =
+      !wasIdle && (!this.#producerIds.has(partitionIndex) || random.chance(renewProbability))
+    if (isNew) {
       this.#producerIds.set(partitionIndex, await this.#newProducerId())
       this.#nextSequence.set(partitionIndex, 0)
     }
-    const count = 1 + random.below(maxInFlight)
+    // After idling one batch alone, which nothing can overtake: it must be stored.
+    const count = wasIdle ? 1 : 1 + random.below(maxInFlight)
+    // A log that does not know the producer takes any of its batches as the first (decision 8).
+    const mayBeOvertaken = !wasIdle && (isDeleted || (isNew && count > 1))
     let waiting = Array.from({ length: count }, () => this.#newBatch(partitionIndex))
+    let isReversed = isNew && random.chance(reverseProbability)
+    let hasDropped = false
     for (;;) {
-      // Apart, so that the first may be refused and the second taken.
-      const gapMs = random.chance(0.5) ? 0 : random.float() * 50
-      const answers = await Promise.all(
-        waiting.map(async ({ bytes }, i) => {
-          if (i > 0 && gapMs > 0) await env.clock.sleep(i * gapMs)
-          return this.#produce(partitionIndex, bytes)
-        }),
-      )
+      const answers = await this.#produceAll(partitionIndex, waiting, isReversed)
       const failed = waiting.filter((batch, i) => {
         return !this.#settled(partitionIndex, batch, answers[i])
       })
-      if (failed.length === 0) return
-      if (this.#options.isDeleted && answers[0]?.error === 'UNKNOWN_PRODUCER_ID') {
-        this.#producerIds.delete(partitionIndex)
-        return
-      }
-      this.#checkRefusals(waiting, answers)
+      if (mayBeOvertaken && answers[0]?.error === outOfOrder) {
+        failed.shift()
+        hasDropped = true
+      } else this.#checkRefusals(waiting, answers)
+      if (failed.length === 0) break
       waiting = failed
+      isReversed = false
       await this.#client.pause()
       await this.#refresh()
     }
+    if (!hasDropped) return
+    this.#producerIds.delete(partitionIndex)
+    this.#dropCounts.set(partitionIndex, (this.#dropCounts.get(partitionIndex) ?? 0) + 1)
+  }
+
+  /** Apart in time, so that the first may be rejected and the second accepted. */
+  #produceAll(
+    partitionIndex: number,
+    batches: readonly Batch[],
+    isReversed: boolean,
+  ): Promise<Answer[]> {
+    const { env, random } = this.#options
+    const gapMs = !isReversed && random.chance(0.5) ? 0 : random.float() * 50
+    return Promise.all(
+      batches.map(async ({ bytes }, i) => {
+        const delayMs = (isReversed ? batches.length - 1 - i : i) * gapMs
+        if (delayMs > 0) await env.clock.sleep(delayMs)
+        return this.#produce(partitionIndex, bytes)
+      }),
+    )
   }
 
   #newBatch(partitionIndex: number): Batch {
@@ -159,7 +199,7 @@ export class RawProducer {
       value: `${name}/${this.#counter}`,
       topicId: this.#topic?.topicId ?? '',
       partitionIndex,
-      producer: name,
+      producer: `${name}.${this.#dropCounts.get(partitionIndex) ?? 0}`,
       order,
     }
   }
@@ -192,7 +232,7 @@ export class RawProducer {
   /** Before the first one nothing is open, so it has no gap; nothing else is refused for good. */
   #checkRefusals(sent: readonly Batch[], answers: readonly Answer[]): void {
     for (const [i, { error }] of answers.entries()) {
-      demand('IDEM-3', !fatal.has(error) || (i > 0 && gaps.has(error)), () => {
+      demand('IDEM-3', !fatal.has(error) || (i > 0 && error === outOfOrder), () => {
         const { name } = this.#options
         return `${name}, sequence ${sent[i]?.sequence}: ${error} with all before it acknowledged`
       })
