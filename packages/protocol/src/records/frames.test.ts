@@ -2,7 +2,7 @@
 // was checked against an Apache Kafka 4.4 broker.
 
 import { Buffer } from 'node:buffer'
-import { gzipSync } from 'node:zlib'
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import type { CompressionName } from './batch-header.ts'
 import { compress, decompress } from './compression.ts'
@@ -63,6 +63,31 @@ test.each([
 test.each(['gzip', 'snappy'] as const)('a truncated second %s frame is an error', codec => {
   const truncated = frame(codec, 'cd').subarray(0, -1)
   expect(errorNameOf(() => read(codec, frame(codec, 'ab'), truncated))).toBe('INVALID_RECORD')
+})
+
+// Node.js 24.11 decodes a truncated zstd frame without an error.
+test('a zstd frame is truncated wherever it ends early, even within its checksum', () => {
+  const params = { [constants.ZSTD_c_checksumFlag]: 1 }
+  // A block of literals and matches, then blocks of one repeated byte.
+  const whole = zstdCompressSync('abc'.padEnd(300_000, 'x'), { params })
+  expect(read('zstd', whole).text).toHaveLength(300_000)
+  for (const next of [whole, skippable]) {
+    for (let end = 1; end < next.length; end++) {
+      const truncated = next.subarray(0, end)
+      expect(() => read('zstd', truncated)).toThrow('zstd: a frame is truncated')
+      expect(read('zstd', frame('zstd', 'ab'), truncated).javaCanRead).toBe(false)
+    }
+  }
+})
+
+test('a zstd frame counts by its window, which the decoder allocates', () => {
+  const withWindow = (descriptor: string) => hex(`28b52ffd00${descriptor}09000061`)
+  // The windows of a streaming encoder at the levels 3 and 22: 2 MiB and 128 MiB.
+  const [usual, largest] = [withWindow('58'), withWindow('88')]
+  expect(read('zstd', ...Array(100).fill(usual)).text).toHaveLength(100)
+  expect(decompress('zstd', largest, 1)).toHaveLength(1)
+  expect(errorNameOf(() => read('zstd', ...Array(10).fill(largest)))).toBe('MESSAGE_TOO_LARGE')
+  expect(errorNameOf(() => read('zstd', withWindow('f8')))).toBe('INVALID_RECORD')
 })
 
 test('a gzip member may have extra data, a name and a comment; its checksum must match', () => {

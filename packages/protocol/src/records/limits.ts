@@ -9,6 +9,12 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 /** Setting up a decoder for one frame costs about as much as producing this many bytes. */
 export const frameCostBytes = 4 * 1024
 
+/**
+ * A zstd frame also costs by the window that it declares. V8 collects garbage when a decoder
+ * allocates 64 MiB or more, so such a frame takes milliseconds, however little it holds.
+ */
+export const zstdWindowBytesPerCostByte = 256
+
 /** By how much the cost of the frames may exceed the size limit, so that small limits work. */
 export const freeFrameCostBytes = 512 * 1024
 

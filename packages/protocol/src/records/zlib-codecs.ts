@@ -5,7 +5,9 @@ import type { Buffer } from 'node:buffer'
 import { crc32, inflateRawSync, zstdDecompressSync } from 'node:zlib'
 import { maxCompressionRatios } from './batch-header.ts'
 import { asBuffer, type DecompressedOutput, isMalformed } from './decompressed-output.ts'
+import { frameCostBytes, zstdWindowBytesPerCostByte } from './limits.ts'
 import { RecordsError } from './records-error.ts'
+import { zstdFrameAt } from './zstd-frame.ts'
 
 /** Flags of a gzip member header (RFC 1952). */
 const gzipFlag = { headerCrc: 0x02, extra: 0x04, name: 0x08, comment: 0x10 } as const
@@ -18,6 +20,7 @@ export function gzipDecompress(bytes: Uint8Array, output: DecompressedOutput): v
   let at = gzipBodyAt(view, 0)
   if (at === undefined) throw malformed('gzip', 'the header is missing or truncated')
   while (at !== undefined) {
+    output.beginFrame()
     const { part, readBytes } = decodeFrame('gzip', view.subarray(at), output)
     output.add(part)
     const trailerAt = at + readBytes
@@ -54,12 +57,14 @@ function gzipBodyAt(view: Buffer, start: number): number | undefined {
 
 /** All frames, skippable ones included. Bytes after a frame that do not decode end the data. */
 export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
+  const view = asBuffer(bytes)
   let at = 0
   try {
     do {
-      const { part, readBytes } = decodeFrame('zstd', bytes.subarray(at), output)
-      output.add(part)
-      at += readBytes
+      const { end, windowBytes } = zstdFrameAt(view, at)
+      output.beginFrame(Math.max(frameCostBytes, windowBytes / zstdWindowBytesPerCostByte))
+      output.add(decodeFrame('zstd', view.subarray(at, end), output).part)
+      at = end
     } while (at < bytes.length)
   } catch (error) {
     if (at === 0 || !isMalformed(error)) throw error
@@ -74,7 +79,6 @@ interface Decoded {
 }
 
 function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: DecompressedOutput) {
-  output.beginFrame()
   const decode: (bytes: Uint8Array, options: object) => unknown =
     codec === 'gzip' ? inflateRawSync : zstdDecompressSync
   try {

@@ -1,0 +1,61 @@
+// Finds the end of a zstd frame (RFC 8878) from its headers, without decoding it. Some releases of
+// Node.js 24 decode a truncated frame without an error, which Kafka's consumers cannot do.
+
+import type { Buffer } from 'node:buffer'
+import { RecordsError } from './records-error.ts'
+
+const frameMagic = 0xfd2fb528
+/** The low four bits of a skippable frame's magic are free. */
+const skippableMagic = 0x184d2a50
+
+const flag = { singleSegment: 0x20, checksum: 0x04 } as const
+/** The type of a block that holds one byte; its size is the number of repetitions. */
+const repeatedByteBlock = 1
+
+/** The decoder rejects a larger window before it allocates one. */
+const maxWindowBytes = 2 ** 27
+
+export interface ZstdFrame {
+  /** Exclusive. */
+  readonly end: number
+  /** At most what the decoder allocates for the window; 0 if the output serves as the window. */
+  readonly windowBytes: number
+}
+
+/** The frame, skippable or not, that begins at `start`. Throws RecordsError INVALID_RECORD. */
+export function zstdFrameAt(view: Buffer, start: number): ZstdFrame {
+  const magic = uintAt(view, start, 4)
+  if ((magic & ~0xf) === skippableMagic) {
+    return { end: within(view, start + 8 + uintAt(view, start + 4, 4)), windowBytes: 0 }
+  }
+  if (magic !== frameMagic) throw new RecordsError('INVALID_RECORD', 'zstd: no frame header')
+  const flags = uintAt(view, start + 4, 1)
+  const isSingleSegment = (flags & flag.singleSegment) !== 0
+  let at = start + 5
+  const windowBytes = isSingleSegment ? 0 : windowBytesOf(uintAt(view, at++, 1))
+  const dictionaryIdBytes = (1 << (flags & 3)) >> 1
+  const contentSizeBytes = isSingleSegment || flags >> 6 > 0 ? 1 << (flags >> 6) : 0
+  at += dictionaryIdBytes + contentSizeBytes
+  for (let isLast = false; !isLast; ) {
+    const header = uintAt(view, at, 3)
+    isLast = (header & 1) !== 0
+    at += 3 + (((header >> 1) & 3) === repeatedByteBlock ? 1 : header >> 3)
+  }
+  if ((flags & flag.checksum) !== 0) at += 4
+  return { end: within(view, at), windowBytes }
+}
+
+function windowBytesOf(descriptor: number): number {
+  const base = 2 ** (10 + (descriptor >> 3))
+  return Math.min(base + (base / 8) * (descriptor & 7), maxWindowBytes)
+}
+
+function uintAt(view: Buffer, at: number, byteLength: number): number {
+  within(view, at + byteLength)
+  return view.readUIntLE(at, byteLength)
+}
+
+function within(view: Buffer, end: number): number {
+  if (end > view.length) throw new RecordsError('INVALID_RECORD', 'zstd: a frame is truncated')
+  return end
+}
