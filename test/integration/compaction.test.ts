@@ -2,7 +2,7 @@
 // had; deleted keys are gone; and groups go on where they were.
 
 import type { Cluster } from '@klamm/cluster'
-import { type Admin, Kafka, logLevel } from 'kafkajs'
+import { type Admin, CompressionTypes, Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
@@ -143,6 +143,53 @@ test('with compact,delete old records go as well, though they are the last of th
   }, 'the old records are gone')
   expect(await readAll('sessions')).toEqual(expected)
   expect(await admin.fetchTopicOffsets('sessions')).toMatchObject([{ low: '3', high: '8' }])
+})
+
+test.each(['9007199254740991', '9223372036854775807'])(
+  'with delete.retention.ms=%s a tombstone is compacted and stays readable',
+  async never => {
+    const topic = `tombstones-${never}`
+    await makeTopic(topic, { 'cleanup.policy': 'compact', 'delete.retention.ms': never })
+    await send(topic, [
+      ['a', 'old'],
+      ['a', null],
+      ['last', 'stays'],
+    ])
+    await eventually(async () => {
+      return (await readAll(topic)).length < 3 ? true : undefined
+    }, 'the old value is gone')
+    const expected = [
+      { offset: 1, key: 'a', value: null },
+      { offset: 2, key: 'last', value: 'stays' },
+    ]
+    expect(await readAll(topic)).toEqual(expected)
+    expect(await readByKafkaJs(topic, 2)).toEqual(expected)
+  },
+)
+
+test('gzip batches of 1,500 similar JSON values of 4 kB are stored, read and compacted', async () => {
+  const topic = 'documents'
+  await makeTopic(topic, { 'cleanup.policy': 'compact' })
+  const documents = (by: string, firstKey: number) =>
+    Array.from({ length: 1_500 }, (_, i) => {
+      return { key: `${firstKey + i}`, value: JSON.stringify({ by, i, text: 'x'.repeat(4_000) }) }
+    })
+  const [first, second] = [documents('kafkajs', 0), documents('klamm', 500)]
+  const producer = kafka.producer()
+  await producer.connect()
+  await producer.send({ topic, compression: CompressionTypes.GZIP, messages: first })
+  await producer.disconnect()
+  await using own = cluster.client().producer({ compression: 'gzip' })
+  await own.send({ topic, messages: second })
+  await send(topic, [['last', 'stays']])
+  const expected = [...first, ...second, { key: 'last', value: 'stays' }]
+    .map((message, offset) => ({ offset, ...message }))
+    .filter(({ offset }) => offset < 500 || offset >= 1_500)
+  const read = await eventually(async () => {
+    const all = await readAll(topic)
+    return all.length <= expected.length ? all : undefined
+  }, 'the replaced values are gone')
+  expect(read).toEqual(expected)
 })
 
 test('groups are where they were when their offsets were compacted and another broker loads them', async () => {

@@ -1,12 +1,15 @@
 // Batches that are expensive to decompress: where the work runs, in which order they are appended,
 // and what limits one request.
 
-import { stampProducer } from '@klamm/protocol'
+import { errorCodes, maxOpenedBatchBytes, stampProducer } from '@klamm/protocol'
 import { type RawBatch, rawBatch } from '@klamm/protocol/testing'
 import { expect, test, vi } from 'vitest'
 import { maxQueuedProduceBytes, maxRecordWorkMs } from '../limits.ts'
 import { brokers, partitionImage, storeUnvalidated } from '../partition/testing/replica.ts'
+import { runRecordTask } from '../records/record-tasks.ts'
 import { settled } from '../testing/turns.ts'
+import { listOffsets } from './list-offsets.ts'
+import { ask } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'
 import { finish, type LedTopic, lookUp, send } from './testing/records.ts'
 
@@ -116,6 +119,22 @@ test('the bytes that wait for validation are limited over all connections', asyn
   expect(errors.slice(1)).toEqual(Array(16).fill('INVALID_RECORD'))
 })
 
+test('a waiting batch counts with its size after recompression', async () => {
+  const configs = { 'compression.type': 'uncompressed', 'max.message.bytes': '100000000' }
+  const topic = await ledTopic(configs)
+  // The clock does not advance, so the worker finishes nothing. These leave room for 1.5 MiB.
+  const body = new Uint8Array((maxQueuedProduceBytes - 1.5 * 2 ** 20) / 16)
+  const filler = rawBatch({ compression: 'gzip', body })
+  const [small, errors] = [rawBatch(inflating(1)), [] as string[]]
+  const budget = topic.services.recordWork.budget(1, 0)
+  const options = { acks: 1, origin: 'client', zstdIsAllowed: true, wallMs: 0, budget } as const
+  for (const batch of [...Array(16).fill(filler), small, small]) {
+    const done = ({ error }: { error: string }) => errors.push(error)
+    void topic.services.produceQueue.append(topic.partition, batch, options, done)
+  }
+  expect(errors).toEqual(['REQUEST_TIMED_OUT'])
+})
+
 /** Batches of 5 MiB with the timestamps 1, 2, 3…, whose headers all declare 9,000. */
 async function withFalseMaxTimestamps(count: number) {
   const topic = await ledTopic()
@@ -137,6 +156,29 @@ test.each([60, -3])(
     expect(await finish(topic, lookUp(topic, timestamp))).toEqual(found)
     expect(await finish(topic, lookUp(topic, timestamp))).toEqual(found)
     expect(run).toHaveBeenCalledTimes(61)
+  },
+)
+
+// KafkaJS does not retry the partitions that failed.
+test.each([1, -3])(
+  'one ListOffsets for %i finds large batches in many partitions',
+  async timestamp => {
+    const topic = await ledTopic()
+    storeUnvalidated(topic.partition, large)
+    await settled()
+    const { services, worker } = topic
+    vi.spyOn(worker, 'run').mockImplementation(async task => {
+      return { ...runRecordTask(task), decompressedBytes: maxOpenedBatchBytes }
+    })
+    const located = services.partitions.find(undefined, 'orders', 0)
+    vi.spyOn(services.partitions, 'find').mockReturnValue(located)
+    const partitions = Array.from({ length: 8 }, (_, partitionIndex) => {
+      return { partitionIndex, currentLeaderEpoch: -1, timestamp }
+    })
+    const request = { replicaId: -1, topics: [{ name: 'orders', partitions }] }
+    const { topics } = await finish(topic, ask(listOffsets, services, { apiVersion: 8 }, request))
+    const found = { errorCode: errorCodes.NONE, offset: 0 }
+    expect(topics[0]?.partitions).toMatchObject(partitions.map(() => found))
   },
 )
 

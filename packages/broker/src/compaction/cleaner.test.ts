@@ -33,13 +33,14 @@ interface Options {
   readonly dirty?: readonly Uint8Array[]
   readonly isNeeded?: readonly boolean[]
   readonly wallMs?: number
+  readonly deleteRetentionMs?: number
 }
 
 function compacted(batches: readonly Uint8Array[], options: Options = {}): readonly Cleaned[] {
-  const { dirty = batches, isNeeded = [], wallMs = 5_000 } = options
+  const { dirty = batches, isNeeded = [], wallMs = 5_000, deleteRetentionMs = 100 } = options
   const keys = new ArrayBuffer(KeyOffsets.bytesFor(1_000))
   noteKeys({ batches: concatBytes(dirty), keys })
-  const task = { keys, isNeeded, wallMs, deleteRetentionMs: 100 }
+  const task = { keys, isNeeded, wallMs, deleteRetentionMs }
   return clean({ ...task, batches: concatBytes(batches) })
 }
 
@@ -92,6 +93,15 @@ test('a batch that is needed for its header stays without records', () => {
   // Once is enough.
   expect(compacted([first as Uint8Array], { isNeeded: [true] })).toEqual(['same'])
   expect(compacted([first as Uint8Array])).toEqual(['gone'])
+})
+
+test('an unlimited delete.retention.ms gives a horizon that every reader holds exactly', () => {
+  const batches = [batchOf(0, [['a', null]])]
+  const first = after(batches, compacted(batches, { deleteRetentionMs: Number.MAX_SAFE_INTEGER }))
+  const [batch = new Uint8Array()] = first
+  expect(readBatchHeader(batch).baseTimestamp).toBe(2 ** 52)
+  expect([...readRecords(batch)]).toMatchObject([{ timestamp: 1_000, value: null }])
+  expect(compacted(first, { dirty: [], wallMs: Date.UTC(9999) })).toEqual(['same'])
 })
 
 test('a tombstone stays for its time after it was first compacted, then it goes', () => {

@@ -16,6 +16,12 @@ import {
 } from '@klamm/protocol'
 import { KeyOffsets } from './key-offsets.ts'
 
+/**
+ * Stands for "never", in 140,000 years. Timestamps are stored relative to the horizon, and earlier
+ * releases reject a batch in which either exceeds 2^53.
+ */
+const maxDeleteHorizonMs = 2 ** 52
+
 /** Batches, back to back, and the memory of a KeyOffsets. */
 export interface NoteKeysTask {
   readonly batches: Uint8Array
@@ -96,10 +102,11 @@ function cleanBatch(
   if (keptCount === 0 && !isNeeded) return 'gone'
   const isFirstTime = hasTombstones && !hasDeleteHorizon(header)
   if (keptCount === header.recordCount && !isFirstTime) return 'same'
+  const horizonMs = Math.min(wallMs + deleteRetentionMs, maxDeleteHorizonMs)
   let next = 0
   return filterBatch(batch, header, {
     keeps: () => isKept[next++] === 1,
-    deleteHorizonMs: isFirstTime ? wallMs + deleteRetentionMs : undefined,
+    deleteHorizonMs: isFirstTime ? horizonMs : undefined,
   })
 }
 

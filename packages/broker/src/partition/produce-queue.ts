@@ -57,7 +57,8 @@ export class ProduceQueue {
     if (validated !== undefined && !this.#mustWait(admitted, budget)) {
       return finish(appendAdmitted(admitted, validated, options.wallMs))
     }
-    const bytes = records.byteLength + queuedBatchOverheadBytes
+    const recompressed = validated?.error === 'NONE' ? validated.recompressed : undefined
+    const bytes = records.byteLength + (recompressed?.byteLength ?? 0) + queuedBatchOverheadBytes
     if (this.#queuedBytes + bytes > maxQueuedProduceBytes) {
       return finish(retryLater('too many batches are waiting for validation'))
     }

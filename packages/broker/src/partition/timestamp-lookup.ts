@@ -140,6 +140,7 @@ export class TimestampLookup {
     if (this.#maxTimestampOf(batch) < timestamp) return undefined
     while (!work.mayRunInline) await this.#yield()
     const makeTask = () => this.#taskFor(batch, timestamp)
+    const { remainingBytes } = budget
     const isSmall = batch.sizeInBytes <= inlineRecordBytes.perTask
     const inline = isSmall ? work.runInline(makeTask(), budget) : undefined
     const outcome = inline ?? (await work.runLater(makeTask, budget))
@@ -147,6 +148,8 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
+    // The batch with the result is free, so the budget does not limit the partitions of a request.
+    else budget.remainingBytes = remainingBytes
     return record
   }
 
