@@ -78,6 +78,16 @@ test.each<TextOptions>([{}, { partitions: 'all' }])(
     }),
 )
 
+test('a partition added to an empty topic while no consumer runs is read from its beginning', () =>
+  GroupBench.run(1, async bench => {
+    await bench.recreate(1, 0)
+    await (await bench.consume()).close()
+    await bench.grow(2)
+    await bench.send(1, 'new')
+    await bench.consume()
+    expect(await bench.settled()).toEqual(['new'])
+  }))
+
 test('a rebalance before the first manual commit skips nothing', () =>
   GroupBench.run(1, async bench => {
     const consumer = await bench.consume({ assignors: ['range'], autoCommit: false })

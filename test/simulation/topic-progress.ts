@@ -8,7 +8,7 @@ import { demand } from './violation.ts'
 
 export class TopicProgress {
   readonly topicId: string
-  /** As requested so far. */
+  /** As far as known. */
   partitionCount: number
   hasDelivered = false
   readonly #rule: 'REP-15' | 'GRP-9'

@@ -195,6 +195,8 @@ export class ChangingTopic {
     const found = await this.#raw.topic(topic)
     if (progress === undefined || found?.topicId !== progress.topicId) return this.#raw.pause()
     const { topicId } = progress
+    // A late copy of an earlier request may have created or added partitions.
+    progress.partitionCount = Math.max(progress.partitionCount, found.partitionCount)
     const index = random.chance(0.5) ? found.partitionCount - 1 : random.below(found.partitionCount)
     const leader = found.leaders.get(index)
     if (leader === undefined) return this.#raw.pause()

@@ -53,7 +53,9 @@ export class AutoCommit {
       [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
     )
     const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
-      const { topicId, position: offset, positionEpoch: leaderEpoch } = fetch
+      const { topicId, position: offset, positionEpoch } = fetch
+      // An empty partition has no epoch yet; `NewPartitions.infer` recognizes consumers by one.
+      const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
       return { topic, topicId, partition, offset, leaderEpoch }
     })
     await this.#commits.commit(offsets, ({ topic, partition }) => due.get(`${topic}-${partition}`))

@@ -227,7 +227,8 @@ export class Positions {
   #validate(partition: FetchPartition): void {
     const isKnown = partition.fetchEpoch >= 0 && partition.leaderEpoch >= 0
     if (partition.phase !== 'fetching' || !isKnown) return
-    if (partition.fetchEpoch === partition.leaderEpoch) return
+    // At offset 0 there is nothing that could have been truncated.
+    if (partition.fetchEpoch === partition.leaderEpoch || partition.fetchOffset === 0) return
     partition.phase = 'validating'
     partition.isAsked = false
   }
