@@ -48,6 +48,23 @@ test.each([
   expect((PrincipalRules.parse(rules) as PrincipalRules).userOf(bothForms)).toEqual(user)
 })
 
+test.each([
+  ['CN=bob,OU=cn\\=admin', 'CN=bob,OU=cn=admin'],
+  ['CN=bob,O=x\\,CN\\=admin', 'CN=bob,O=x\\,CN=admin'],
+  ['CN=bob,1.2.840.113549.1.9.1=#160a636e3d61646d696e4078', 'CN=bob,emailAddress=cn=admin@x'],
+])('text in a value of %s is not taken for another attribute', (name, alias) => {
+  const userOf = (rules: string) =>
+    (PrincipalRules.parse(rules) as PrincipalRules).userOf({ name, alias })
+  expect(userOf(documented)).toEqual({ name: 'bob' })
+  expect(userOf('RULE:(.*)/$1/')).toEqual({ name, alias })
+  expect(userOf('DEFAULT')).toEqual({ name, alias })
+})
+
+test('a rule may match an equals sign in a value', () => {
+  const rules = PrincipalRules.parse('RULE:CN=role=(.*)/$1/') as PrincipalRules
+  expect(rules.userOf({ name: 'CN=role\\=a', alias: 'CN=role=a' })).toEqual({ name: 'a' })
+})
+
 test('a backslash escapes the next character of a replacement', () => {
   expect(nameOf('RULE:CN=(.*)/\\$1\\/$1/', 'CN=a')).toBe('$1/a')
 })

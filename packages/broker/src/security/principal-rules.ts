@@ -16,6 +16,15 @@ interface Rule {
 /** One rule at a time, up to the comma behind it. */
 const form = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y
 
+/** One attribute of a subject in OpenSSL's form: its type with the equals sign, and its value. */
+const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
+
+/** An attribute type that rules look for, followed by an equals sign. */
+const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l|st))=/gi
+
+/** Stands in for an equals sign. OpenSSL's form has control characters only as escapes. */
+const maskedEquals = '\x01'
+
 export class PrincipalRules {
   /** Undefined: the name as it is. */
   readonly #rules: readonly (Rule | undefined)[]
@@ -52,16 +61,29 @@ export class PrincipalRules {
    * the subject. Kafka's form does not fall through to a rule after the one that matches the other:
    * that would give the client the rights of a catch-all rule as well.
    */
-  userOf({ name: subject, alias: otherForm = subject }: UserNames): UserNames | undefined {
+  userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
+    const masked = otherForm === undefined ? subject : maskValues(otherForm)
     let name: string | undefined
     for (const rule of this.#rules) {
       name ??= mapped(rule, subject, 'unescaped')
-      const alias = mapped(rule, otherForm, 'replacement')
-      if (alias === undefined) continue
+      const found = mapped(rule, masked, 'replacement')
+      if (found === undefined) continue
+      const alias = otherForm === undefined ? found : found.replaceAll(maskedEquals, '=')
       return name === undefined || name === alias ? { name: alias } : { name, alias }
     }
     return name === undefined ? undefined : { name }
   }
+}
+
+/**
+ * Unlike Java, OpenSSL does not escape `=` in a value, so a rule such as `.*CN=([a-z]*).*` would
+ * map `CN=bob,OU=CN=admin` to admin.
+ */
+function maskValues(subject: string): string {
+  return subject.replaceAll(
+    attribute,
+    (_, type: string, value: string) => type + value.replaceAll(attributeType, `$1${maskedEquals}`),
+  )
 }
 
 function mapped(
