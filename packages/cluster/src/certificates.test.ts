@@ -94,6 +94,7 @@ test.each<[string, Config]>([
     },
   ],
   ['PKCS12', keystore('server.p12', { 'ssl.keystore.type': 'PKCS12' })],
+  ['PKCS12 with Camellia', keystore('server-camellia.p12')],
   ['PKCS12 with legacy ciphers and no type', keystore('server-legacy.p12')],
   [
     'PKCS12 with only a key password',
@@ -260,6 +261,7 @@ test.each<[string, Config]>([
     keystore('server.p12', { 'ssl.keystore.password': 'x-secret' }),
   ],
   ['check ssl.key.password', keystore('server.jks')],
+  ['only RSA and EC keys are supported in JKS', keystore('ed25519.jks')],
   ['check ssl.key.password', keystore('server.p12', { 'ssl.key.password': 'x-secret' })],
   ['set ssl.truststore.location', keystore('server.p12', { 'ssl.truststore.location': '' })],
   ['ssl.truststore.password must be set', truststore('trust.p12')],

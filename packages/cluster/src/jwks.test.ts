@@ -130,3 +130,10 @@ test('an issuer that fails is retried with backoff', async () => {
   issuer.status = 200
   expect(await accepts(old, 1_500)).toBe(true)
 })
+
+test('credentials in the URL of the endpoint are ignored, and never logged', async () => {
+  const issuer = await issuing(setOf(old))
+  const { accepts, warn } = checking(issuer.url.replace('//', '//user:hunter2@'))
+  expect(await accepts(old)).toBe(true)
+  expect(warn).not.toHaveBeenCalled()
+})

@@ -71,7 +71,8 @@ export class RemoteJwks implements Jwks {
   #fetching: Promise<void> | undefined
 
   constructor(url: URL, options: RemoteJwksOptions, log: Logger) {
-    this.#url = url
+    // Java ignores credentials in a URL. `fetch` rejects them, and its error quotes the password.
+    this.#url = Object.assign(new URL(url), { username: '', password: '' })
     this.#refreshMs = options.refreshMs
     this.#log = log
     this.#failures = new Backoff(options)
@@ -111,7 +112,7 @@ export class RemoteJwks implements Jwks {
   }
 
   async #download(nowMs: number): Promise<void> {
-    // Without credentials or a query, which may be secret.
+    // Without the query, which may be secret.
     const name = `${this.#url.origin}${this.#url.pathname}`
     try {
       this.#keys = parseJwks(decodeText(await download(this.#url), { name }), name)

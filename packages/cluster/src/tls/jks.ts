@@ -1,6 +1,7 @@
 // Reads Java's own key store format, JKS.
 
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { ConfigError } from '@klamm/base/env'
 import { decrypt, parseJks } from 'jks-js'
 import { type StoreContents, StorePasswordError, stored } from './store-contents.ts'
 
@@ -18,8 +19,18 @@ export function readJks(bytes: Buffer, password: string | undefined): StoreConte
     return chain.map(({ value }, index) => stored(new X509Certificate(value), index === 0))
   })
   const key = entries.find(entry => 'chain' in entry)?.protectedPrivateKey
-  return {
-    certificates,
-    privateKey: key && ((keyPassword = '') => createPrivateKey(decrypt(key, keyPassword))),
+  return { certificates, privateKey: key && (keyPassword => keyOf(key, keyPassword)) }
+}
+
+function keyOf(protectedKey: Buffer, password = ''): KeyObject {
+  try {
+    return createPrivateKey(decrypt(protectedKey, password))
+  } catch (error) {
+    // The library sets `context` when the password is right and it cannot export the key.
+    if (!(error instanceof Error && 'context' in error)) throw error
+    throw new ConfigError(
+      'only RSA and EC keys are supported in JKS; convert the store with: keytool ' +
+        '-importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12',
+    )
   }
 }

@@ -1,8 +1,17 @@
 // Reads PKCS12 stores (RFC 7292). Node's `pfx` option is no substitute: it trusts the CAs in the
 // store, needs a private key, and lacks RC2, which keytool used up to Java 11. node-forge supplies
-// ASN.1 and the ciphers; its own PKCS12 reader has one password and re-encodes certificates.
+// ASN.1 and the old ciphers; its own PKCS12 reader has one password and re-encodes certificates.
 
-import { createHmac, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import {
+  createDecipheriv,
+  createHmac,
+  createPrivateKey,
+  getCipherInfo,
+  hash,
+  type KeyObject,
+  pbkdf2Sync,
+  X509Certificate,
+} from 'node:crypto'
 import forge from 'node-forge'
 import { type StoreContents, StorePasswordError, stored } from './store-contents.ts'
 
@@ -33,8 +42,29 @@ const macDigests: ReadonlyMap<string, 'sha1' | 'sha256' | 'sha384' | 'sha512'> =
   ['2.16.840.1.101.3.4.2.3', 'sha512'],
 ])
 
-/** node-forge has the same limit for ciphers. keytool uses 10,000 to 100,000. */
-const maxMacIterations = 1_000_000
+const hmacWithSha1 = '1.2.840.113549.2.7'
+
+/** The digests and ciphers of PBES2 (RFC 8018), by Node's names. */
+const pbes2Algorithms: ReadonlyMap<string, string> = new Map([
+  [hmacWithSha1, 'sha1'],
+  ['1.2.840.113549.2.8', 'sha224'],
+  ['1.2.840.113549.2.9', 'sha256'],
+  ['1.2.840.113549.2.10', 'sha384'],
+  ['1.2.840.113549.2.11', 'sha512'],
+  ['1.2.840.113549.3.7', 'des-ede3-cbc'],
+  ['2.16.840.1.101.3.4.1.2', 'aes-128-cbc'],
+  ['2.16.840.1.101.3.4.1.22', 'aes-192-cbc'],
+  ['2.16.840.1.101.3.4.1.42', 'aes-256-cbc'],
+  ['1.2.392.200011.61.1.1.1.2', 'camellia-128-cbc'],
+  ['1.2.392.200011.61.1.1.1.3', 'camellia-192-cbc'],
+  ['1.2.392.200011.61.1.1.1.4', 'camellia-256-cbc'],
+  ['1.2.410.200046.1.1.2', 'aria-128-cbc'],
+  ['1.2.410.200046.1.1.7', 'aria-192-cbc'],
+  ['1.2.410.200046.1.1.12', 'aria-256-cbc'],
+])
+
+/** node-forge has the same limit for the old ciphers. keytool uses 10,000 to 100,000. */
+const maxIterations = 1_000_000
 
 /** Without a password the MAC is not verified, as in Java. */
 export function readPkcs12(bytes: Buffer, password: string | undefined): StoreContents {
@@ -60,14 +90,16 @@ function verifyMac(macData: Asn1, content: string, password: string): void {
   // With another MAC, such as PBMAC1, decryption alone detects a wrong password.
   if (digest === undefined) return
   const [, salt, count] = childrenOf(macData)
-  const iterations = count === undefined ? 1 : forge.asn1.derToInteger(octetsOf(count))
-  if (iterations > maxMacIterations) {
-    throw new Error(`its MAC has ${iterations} iterations; the limit is ${maxMacIterations}`)
-  }
+  const iterations = count === undefined ? 1 : iterationsOf(count)
   const md = forge.md[digest].create()
   const saltBytes = forge.util.createBuffer(octetsOf(salt))
-  const key = forge.pkcs12.generateKey(password, saltBytes, 3, iterations, md.digestLength, md)
-  const mac = createHmac(digest, bufferOf(key.getBytes())).update(bufferOf(content)).digest()
+  // The key is one digest long, so each further iteration hashes the result of the one before.
+  // Node does that several times faster than node-forge, and a reload runs on the event loop.
+  let key = bufferOf(
+    forge.pkcs12.generateKey(password, saltBytes, 3, 1, md.digestLength, md).getBytes(),
+  )
+  for (let i = 1; i < iterations; i++) key = hash(digest, key, 'buffer')
+  const mac = createHmac(digest, key).update(bufferOf(content)).digest()
   if (!mac.equals(bufferOf(octetsOf(at(macData, 0, 1))))) throw new StorePasswordError()
 }
 
@@ -76,18 +108,55 @@ function bagsOf(info: Asn1, password: string): readonly Asn1[] {
   if (oidOf(at(info, 0)) === oids.data) return childrenOf(parse(octetsOf(at(info, 1, 0))))
   const encrypted = at(info, 1, 0, 1)
   const scheme = oidOf(at(encrypted, 1, 0))
-  // PBES2 derives its key from UTF-8, the older schemes from UTF-16.
-  const secret = scheme === oids.pbes2 ? forge.util.encodeUtf8(password) : password
-  const cipher = pbe.getCipher(scheme, at(encrypted, 1, 1), secret)
-  cipher.update(forge.util.createBuffer(octetsOf(at(encrypted, 2))))
+  const parameters = at(encrypted, 1, 1)
+  const decrypt =
+    scheme === oids.pbes2
+      ? pbes2Cipher(parameters, password)
+      : oldCipher(scheme, parameters, password)
+  const ciphertext = octetsOf(at(encrypted, 2))
   try {
-    if (!cipher.finish()) throw new Error('bad padding')
-    const bags = parse(cipher.output.getBytes())
+    const bags = parse(decrypt(ciphertext))
     if (bags.type !== forge.asn1.Type.SEQUENCE) throw new Error('not a sequence')
     return childrenOf(bags)
   } catch (error) {
     throw new StorePasswordError(undefined, { cause: error })
   }
+}
+
+/** Throws when the padding is wrong. */
+type Decrypt = (ciphertext: string) => string
+
+/** With Node's PBKDF2, which is much faster than that of node-forge. */
+function pbes2Cipher(parameters: Asn1, password: string): Decrypt {
+  const [salt, count, ...optional] = childrenOf(at(parameters, 0, 1))
+  const prf = optional.find(({ type }) => type === forge.asn1.Type.SEQUENCE)
+  const digest = algorithmOf(prf === undefined ? hmacWithSha1 : oidOf(at(prf, 0)))
+  const name = algorithmOf(oidOf(at(parameters, 1, 0)))
+  const length = getCipherInfo(name)?.keyLength ?? 0
+  const key = pbkdf2Sync(password, bufferOf(octetsOf(salt)), iterationsOf(count), length, digest)
+  const cipher = createDecipheriv(name, key, bufferOf(octetsOf(at(parameters, 1, 1))))
+  return text => Buffer.concat([cipher.update(bufferOf(text)), cipher.final()]).toString('latin1')
+}
+
+function oldCipher(scheme: string, parameters: Asn1, password: string): Decrypt {
+  const cipher = pbe.getCipher(scheme, parameters, password)
+  return text => {
+    cipher.update(forge.util.createBuffer(text))
+    if (!cipher.finish()) throw new Error('bad padding')
+    return cipher.output.getBytes()
+  }
+}
+
+function algorithmOf(oid: string): string {
+  const name = pbes2Algorithms.get(oid)
+  if (name === undefined) throw new Error(`the encryption algorithm ${oid} is not supported`)
+  return name
+}
+
+function iterationsOf(count: Asn1 | undefined): number {
+  const iterations = forge.asn1.derToInteger(octetsOf(count))
+  if (iterations <= maxIterations) return iterations
+  throw new Error(`its key derivation has ${iterations} iterations; the limit is ${maxIterations}`)
 }
 
 function keyOf(bag: Asn1, passphrase = ''): KeyObject {

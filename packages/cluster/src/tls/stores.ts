@@ -94,6 +94,7 @@ function privateKeyOf({ name, privateKey, password }: Store, config: SslConfig):
   try {
     return privateKey(config('ssl.key.password') ?? password)
   } catch (error) {
+    if (error instanceof ConfigError) throw new ConfigError(`${name}: ${error.message}`)
     const advice = `check ${nameOf(config, 'ssl.key.password')}`
     const message = `${name}: the private key is malformed or cannot be decrypted; ${advice}`
     throw new ConfigError(message, { cause: error })

@@ -29,6 +29,8 @@ cat alice.key alice.crt team-ca.crt > alice.pem
 cat bob.key bob.crt other-ca.crt > bob.pem
 
 openssl pkcs12 -export -in server.pem -name server -out server.p12 -passout pass:store-secret
+openssl pkcs12 -export -in server.pem -certpbe camellia-256-cbc -out server-camellia.p12 \
+  -passout pass:store-secret
 openssl pkcs12 -export -in alice.pem -out alice.p12 -passout pass:gehéim
 openssl pkcs12 -export -nokeys -in team-ca.crt -out trust-openssl.p12 -passout pass:
 openssl pkcs8 -topk8 -in server.key -out server-encrypted.key -passout pass:key-secret
@@ -38,6 +40,8 @@ convert="-importkeystore -srckeystore server.p12 -srcstorepass store-secret -src
 keytool $convert -destkeystore server.jks -deststoretype JKS -deststorepass store-secret \
   -destkeypass key-secret
 keytool $convert -destkeystore server-legacy.p12 -deststorepass store-secret $legacy
+keytool -genkeypair -keyalg Ed25519 -alias server -dname CN=localhost -validity 36500 \
+  -keystore ed25519.jks -storetype JKS -storepass store-secret -keypass store-secret
 trust="-importcert -noprompt -file team-ca.crt -storepass trust-secret"
 keytool $trust -keystore trust.jks -storetype JKS
 keytool $trust -keystore trust.p12
