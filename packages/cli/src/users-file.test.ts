@@ -21,6 +21,14 @@ test.each(['name:password', 'User : Password', '"username":"password"'])(
   },
 )
 
+test('user:password is an account when it is the only line, or follows another user', () => {
+  const user = { name: 'user', password: 'password' }
+  expect(parse('# test\nuser:password\n')).toEqual({ users: [user], warnings: [] })
+  expect(parse('alice:a secret\nuser:password')).toEqual({ users: [alice, user], warnings: [] })
+  expect(parse('alice:a secret\nname:password').users).toEqual([alice])
+  expect(() => parse('name:password')).toThrow('has no users')
+})
+
 test('spaces around names and passwords are trimmed, and reported with the line', () => {
   expect(parse('\n alice :a secret\nbob: hunter two\ndan:pw\u00a0\n')).toEqual({
     users: [alice, { name: 'bob', password: 'hunter two' }, { name: 'dan', password: 'pw' }],

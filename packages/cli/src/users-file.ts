@@ -20,6 +20,9 @@ const comment = /^(?:#|;|\/\/)/
 /** A column header left over from a spreadsheet. As the first user it would be the super user. */
 const header = /^"?(?:name|user|user ?name|login)"?\s*:\s*"?(?:password|pass|passwd|pwd?)"?$/i
 
+/** It may be a header, but it is also a common account in test setups. */
+const testAccount = /^user:/
+
 /** Invisible characters, which arrive with copied text and make a name impossible to type. */
 const invisible = /[\p{Cc}\p{Cf}]/u
 
@@ -30,11 +33,14 @@ const invisible = /[\p{Cc}\p{Cf}]/u
 export function parseUsersFile(text: string, path: string): UsersFile {
   const users = new Map<string, { readonly password: string; readonly lineNumber: number }>()
   const warnings: string[] = []
-  for (const [i, rawLine] of text.split('\n').entries()) {
+  const entries = [...text.split('\n').entries()].filter(
+    ([, line]) => line.trim() !== '' && !comment.test(line.trim()),
+  )
+  for (const [position, [i, rawLine]] of entries.entries()) {
     const line = rawLine.trim()
-    if (line === '' || comment.test(line)) continue
+    const isFirstOfSeveral = position === 0 && entries.length > 1
     const at = `${path}: line ${i + 1}`
-    if (header.test(line)) {
+    if (header.test(line) && (isFirstOfSeveral || !testAccount.test(line))) {
       warnings.push(`${at} is a column header and is skipped; begin it with # or remove it`)
       continue
     }

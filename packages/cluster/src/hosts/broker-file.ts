@@ -8,6 +8,7 @@ import { replicationDefaults } from '../config-defaults.ts'
 import { checkedConfig } from '../config-names.ts'
 import { checkedListeners, isLoopback } from '../listeners.ts'
 import type { Durability } from '../spec.ts'
+import { configs } from '../yaml/configs.ts'
 import { readYaml } from '../yaml/read-yaml.ts'
 import { validationError } from '../yaml/validation-error.ts'
 
@@ -83,7 +84,7 @@ const brokerFile = z.strictObject({
    * write everything. `metrics`: only those are open.
    */
   allowUnauthenticated: z.union([z.boolean(), z.literal('metrics')]).default(false),
-  config: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
+  config: configs,
 })
 
 export interface BrokerSettings {

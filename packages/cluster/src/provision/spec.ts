@@ -9,6 +9,7 @@ import { stringify } from 'yaml'
 import { z } from 'zod'
 import { checkedConfig, checkTopicConfig } from '../config-names.ts'
 import { checkSpec } from '../spec.ts'
+import { configs } from '../yaml/configs.ts'
 import { readYaml } from '../yaml/read-yaml.ts'
 import { validationError } from '../yaml/validation-error.ts'
 import { type BrokerTypeName, brokerTypes } from './broker-types.ts'
@@ -38,8 +39,6 @@ const namePattern = /^[a-z0-9][a-z0-9-]{0,62}$/
 const nameRule = 'must be 1 to 63 lowercase letters, digits and hyphens'
 
 const anyNetwork = z.union([z.cidrv4(), z.cidrv6()], 'must be a CIDR block such as 10.0.0.0/8')
-
-const configs = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({})
 
 const listener = z.strictObject({
   protocol: z.enum(securityProtocols),

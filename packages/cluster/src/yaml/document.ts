@@ -24,6 +24,7 @@ const maxYamlTokens = 250_000
 export const maxYamlDepth = 32
 
 export interface YamlDocument {
+  readonly text: string
   /** Undefined: the file is empty or has only comments. */
   readonly root: ParsedNode | undefined
   /** The error for a problem at an offset of the text. */
@@ -77,7 +78,7 @@ export function parseYamlDocument(text: string): YamlDocument {
     }
     root = contents
   }
-  return { root, errorAt }
+  return { text, root, errorAt }
 }
 
 function* tokens(

@@ -42,6 +42,12 @@ test.each([
   ['users: [a:hunter2]', 'users.0 must be a map'],
   ['config:\n  ssl.key.password=hunter2', 'config must be a map'],
   ['config:\n  ssl.key.password: !hunter2', 'line 9'],
+  ['config:\n  ssl.key.password=hunter2:', 'config.ssl.key.password=… has no value'],
+  ['config:\n  sasl.jaas.config=M password="hunter2": []', 'must be a string, number or boolean'],
+  ['config:\n  num.partitions: 5\n    ssl.key.password=hunter2', 'line 10, column 5'],
+  ['config:\n  super.users: User:a\n    ssl.key.password:hunter2', 'line 10, column 5'],
+  ['logLevel: info\n  metricsToken:hunter2', 'line 9, column 3: this line continues the value'],
+  ['logLevel: info metricsToken:hunter2', "got 'info metricsToken:…'"],
   ['metricsToken: hunter2', 'metricsToken must have a length of at least 16'],
 ])('the error for %j does not contain the password', (lines, message) => {
   const error = errorOf(() => readBrokerFile(`${broker}${lines}\n`))
@@ -83,6 +89,14 @@ users:
   })
 })
 
+test('a value may continue on the next line', () => {
+  const text = 'config:\n  a: User:a;\n    User:b\n  b: Module required\n    password="x";'
+  expect(parseProvision(text).config).toEqual({
+    a: 'User:a; User:b',
+    b: 'Module required password="x";',
+  })
+})
+
 test('an anchor may be used by many topics, and merged', () => {
   const others = Array.from({ length: 500 }, (_, i) => `  - { <<: *first, name: t${i} }\n`)
   const { topics } = parseProvision(
@@ -100,6 +114,12 @@ const manyKeys = Array.from({ length: 1_000 }, (_, i) => `key${i}: 1`)
 
 test.each([
   ['nested aliases', `a0: &a0 [x]\n${aliasLevels.join('\n')}`, 'more than 200000 values'],
+  [
+    'aliases of a long string',
+    `a: [&a ${'x'.repeat(1e5)}${', *a'.repeat(99)}]`,
+    '4000000 characters',
+  ],
+  ['an ordered map', 'topics: !!omap [a: b]', 'line 1, column 16: the tags !!omap and !!pairs'],
   ['an alias inside its anchor', 'a: &a [*a]', 'limit of 32 levels'],
   ['a map merged into itself', 'a: &a { <<: *a }', 'limit of 32 levels'],
   ['nested brackets', `a: ${'['.repeat(20_000)}${']'.repeat(20_000)}`, 'limit of 32 levels'],

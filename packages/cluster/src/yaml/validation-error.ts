@@ -24,6 +24,9 @@ const typeNames: Readonly<Record<string, string>> = {
 /** Settings whose values may be, or contain, a secret. */
 const secretKeys = new Set<PropertyKey>(['users', 'config', 'metricsToken'])
 
+/** With a wrong separator, a secret becomes part of a key or of another setting's value. */
+const secretAssignment = /((?:password|secret|token|jaas\.config|\.key) ?[:=]).+/is
+
 /** One line. `input` is what was validated against `schema`. */
 export function validationError(
   issues: readonly z.core.$ZodIssue[],
@@ -81,6 +84,6 @@ function pathText(path: readonly PropertyKey[]): string {
 }
 
 function shortened(text: string): string {
-  const line = text.replaceAll('\n', '\\n')
+  const line = text.replace(secretAssignment, '$1…').replaceAll('\n', '\\n')
   return line.length > maxQuoted ? `${line.slice(0, maxQuoted)}…` : line
 }

@@ -6,6 +6,7 @@ import {
   type Alias,
   isAlias,
   isMap,
+  isPair,
   isScalar,
   isSeq,
   type ParsedNode,
@@ -20,6 +21,9 @@ export type JsonSchema = z.core.JSONSchema.BaseSchema
 
 /** Values after aliases are expanded. Ten lines of aliases can stand for billions. */
 const maxYamlValues = 200_000
+
+/** Characters of keys and values after aliases are expanded. */
+const maxYamlCharacters = 4_000_000
 
 const booleans = new Map([
   ...['true', 'yes', 'on'].map(word => [word, true] as const),
@@ -48,15 +52,21 @@ export function memberSchema(schema: JsonSchema, key: PropertyKey): JsonSchema {
 }
 
 class ValueReader {
+  readonly #text: string
   readonly #errorAt: YamlDocument['errorAt']
   readonly #targets = new Map<Alias, ParsedNode | undefined>()
   #count = 0
+  #characters = 0
 
-  constructor({ errorAt }: YamlDocument, root: ParsedNode) {
+  constructor({ text, errorAt }: YamlDocument, root: ParsedNode) {
+    this.#text = text
     this.#errorAt = errorAt
     const anchors = new Map<string, ParsedNode>()
     visit(root, {
       Node: (_key, node) => {
+        if (isSeq(node) && node.items.some(isPair)) {
+          throw errorAt(node.range?.[0] ?? 0, 'the tags !!omap and !!pairs are not supported')
+        }
         if (isAlias(node)) this.#targets.set(node, anchors.get(node.source))
         else if (node.anchor !== undefined) anchors.set(node.anchor, node as ParsedNode)
       },
@@ -87,7 +97,29 @@ class ValueReader {
     if (node.anchor !== undefined && node.source === '') {
       throw this.#errorAt(offset, 'a value that begins with & is a YAML anchor; put it in quotes')
     }
+    this.#countCharacters(node)
     return scalarValue(node, position)
+  }
+
+  #countCharacters({ range: [start, end] }: ParsedNode): void {
+    this.#characters += end - start
+    if (this.#characters > maxYamlCharacters) {
+      throw this.#errorAt(start, `aliases expand to more than ${maxYamlCharacters} characters`)
+    }
+  }
+
+  /** YAML appends an indented `key:value` without a space to the value on the line above. */
+  #rejectSwallowedSetting(node: ParsedNode | null, { properties = {} }: JsonSchema): void {
+    if (!isScalar(node) || node.type !== 'PLAIN') return
+    const [start, end] = node.range
+    for (const match of this.#text.slice(start, end).matchAll(/(\n *)([\w.]+)[:=]/g)) {
+      const [, indent = '', name = ''] = match
+      if (!Object.hasOwn(properties, name) && !name.endsWith('.password')) continue
+      throw this.#errorAt(
+        start + match.index + indent.length,
+        "this line continues the value above; indent it like that line and write 'key: value'",
+      )
+    }
   }
 
   #readMap(map: YAMLMap.Parsed, { schema, key: mapKey, depth }: Position): object {
@@ -101,6 +133,7 @@ class ValueReader {
       }
       const key = spelledAsIn(Object.keys(schema.properties ?? {}), written)
       if (entries.has(key)) throw this.#errorAt(pair.key.range[0], 'this key is already set above')
+      this.#rejectSwallowedSetting(pair.value, schema)
       const member = memberSchema(schema, key)
       const value = this.read(pair.value, { schema: member, key, depth: depth + 1 })
       entries.set(key, value ?? emptyValue(member))
@@ -126,6 +159,7 @@ class ValueReader {
       const problem = "expected 'key: value'; put a value that contains a comma in quotes"
       throw this.#errorAt(key.range[0], problem)
     }
+    this.#countCharacters(target)
     return target.source ?? ''
   }
 }
