@@ -3,6 +3,7 @@
 import { KafkaError, type ProducerRecord } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { LineSender } from './line-sender.ts'
+import { sizeLimits } from './target-topic.ts'
 
 async function afterFirstLine() {
   const sends: PromiseWithResolvers<never[]>[] = []
@@ -13,7 +14,7 @@ async function afterFirstLine() {
       return response.promise
     },
   }
-  const options = { safeBytes: 2 ** 21, maxSafeBytes: 0, onFailure() {} }
+  const options = { safeBytes: 2 ** 21, maxSafeBytes: 0, presumedBytes: 0, onFailure() {} }
   const sender = new LineSender(producer, options)
   const send = (line: number, bytes = 1) => sender.send(line, { topic: 't', value: '' }, bytes)
   const first = send(1)
@@ -55,4 +56,28 @@ test.each([
   let line = 2
   while (line < 20_000 && send(line, bytes) === undefined) line += 1
   expect(sender.pending).toBe(expected)
+})
+
+/** How many of the lines waited for their own acknowledgement. */
+async function sentAlone(limitBytes: number | undefined, sizes: readonly number[]) {
+  const options = { ...sizeLimits(limitBytes, false), onFailure() {} }
+  const sender = new LineSender({ send: () => Promise.resolve([]) }, options)
+  let count = 0
+  for (const [i, bytes] of sizes.entries()) {
+    const waiting = sender.send(i + 1, { topic: 't', value: '' }, bytes)
+    if (waiting !== undefined) count += 1
+    await waiting
+  }
+  return count
+}
+
+test('lines that keep growing are pipelined when the size limit is unknown', async () => {
+  const sizes = Array.from({ length: 3_000 }, (_, i) => i + 1)
+  expect(await sentAlone(undefined, sizes.slice(0, 20))).toBe(20)
+  expect(await sentAlone(undefined, sizes)).toBeLessThan(50)
+})
+
+test('growing lines close to a known size limit are all sent alone', async () => {
+  const sizes = Array.from({ length: 100 }, (_, i) => 900 + i)
+  expect(await sentAlone(1_000, sizes)).toBe(100)
 })

@@ -12,6 +12,8 @@ export interface SenderOptions {
   readonly safeBytes: number
   /** An acknowledged record raises `safeBytes` to its own size, but not beyond this. */
   readonly maxSafeBytes: number
+  /** Records up to this size probably fit the topic; see `maxExactSends`. */
+  readonly presumedBytes: number
   readonly onFailure: () => void
 }
 
@@ -24,6 +26,12 @@ export interface LineFailure {
 const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
+/**
+ * Lines that keep growing would each cost a round trip. After this many were sent alone, twice the
+ * acknowledged size counts as safe, up to `presumedBytes`. Sizes in random order stay well below it.
+ */
+const maxExactSends = 32
+
 export class LineSender {
   /** Of the earliest line that failed. */
   failure: LineFailure | undefined
@@ -33,6 +41,7 @@ export class LineSender {
   readonly #producer: Pick<Producer, 'send'>
   readonly #options: SenderOptions
   #safeBytes = -1
+  #sentAlone = 0
   #pendingBytes = 0
   /** Sent without a response that tells whether they were stored. */
   #inDoubt = 0
@@ -69,12 +78,14 @@ export class LineSender {
   }
 
   async #sendAlone(line: number, record: SingleRecord, bytes: number): Promise<void> {
-    const { safeBytes, maxSafeBytes } = this.#options
+    const { safeBytes, maxSafeBytes, presumedBytes } = this.#options
     await this.drained()
     if (this.failure !== undefined) return
     this.#start(line, record, bytes)
     await this.drained()
-    this.#safeBytes = Math.max(this.#safeBytes, safeBytes, Math.min(bytes, maxSafeBytes))
+    this.#sentAlone += 1
+    const presumed = this.#sentAlone < maxExactSends ? 0 : Math.min(2 * bytes, presumedBytes)
+    this.#safeBytes = Math.max(this.#safeBytes, safeBytes, presumed, Math.min(bytes, maxSafeBytes))
   }
 
   #start(line: number, record: SingleRecord, bytes: number): void {

@@ -133,11 +133,12 @@ export class Producing {
       await autoCreate(this.#kafka, this.#admin, topic)
       await this.#learnLimits()
     }
-    const { batchBytes, safeBytes, maxSafeBytes } = this.#limits
+    const { batchBytes, safeBytes, maxSafeBytes, presumedBytes } = this.#limits
     this.#producer = this.#kafka.producer({ acks, compression, batchBytes, deliveryTimeoutMs })
     this.#sender = new LineSender(this.#producer, {
       safeBytes,
       maxSafeBytes,
+      presumedBytes,
       onFailure: () => this.#failed.abort(),
     })
     return this.#sender

@@ -20,6 +20,7 @@ export interface SizeLimits {
   /** See `SenderOptions`. */
   readonly safeBytes: number
   readonly maxSafeBytes: number
+  readonly presumedBytes: number
 }
 
 /** `limitBytes` is the topic's max.message.bytes, which applies to a batch after compression. */
@@ -33,6 +34,7 @@ export function sizeLimits(limitBytes: number | undefined, isCompressed: boolean
     batchBytes: Math.min(fittingBytes, usualLimitBytes),
     safeBytes: limitBytes === undefined ? 0 : fittingBytes,
     maxSafeBytes: isCompressed ? fittingBytes : Number.POSITIVE_INFINITY,
+    presumedBytes: fittingBytes,
   }
 }
 
