@@ -122,6 +122,15 @@ test('on a terminal it says that it waits, and --timeout-ms ends the wait', asyn
   })
 })
 
+test('--timeout-ms does not count the time that joining the group takes', async () => {
+  const delay = (ms: number) =>
+    klamm(...brokers, 'config', 'set', 'broker', '', `group.initial.rebalance.delay.ms=${ms}`)
+  await delay(2_500)
+  onTestFinished(async () => void (await delay(0)))
+  const flags = ['-g', 'slow', '--from', 'start', '-n', '3', '--timeout-ms', '2000']
+  expect(await consume('letters', ...flags)).toMatchObject({ code: 0, out: 'a\nb\nc\n' })
+})
+
 test('a missing topic gets a suggestion, and is read from its start once it exists', async () => {
   const started = startKlamm(['consume', ...brokers, 'lettres', '-g', 'early', '-n', '1'])
   await expect.poll(started.err, soon).toContain('lettres (did you mean letters?); waiting for it')
@@ -138,7 +147,9 @@ test.each([
   ['-t letters -o beginning -e --property print.key=true', '\ta\n\tb\n\tc\n'],
   ['letters --partition 0 --offset 1 -e', 'b\nc\n'],
   ['letters -o -1 -e', 'c\n'],
+  ['letters -o -0 -e', ''],
   ['letters -o 7 -e', ''],
+  ['letters --from 1969-12-31T23:00Z -e', 'a\nb\nc\n'],
   ['spread -p 2 --offset earliest -e', 'w\nz\n'],
 ])('consume %s prints %j', async (line, out) => {
   expect(await consume(...line.split(' '))).toMatchObject({ code: 0, out })

@@ -79,7 +79,8 @@ export function time(text: string, nowMs: number): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return epochMs(Number(text))
   // Without a year Date.parse assumes 2001, even for `-5`.
   const value = /\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : Number.NaN
-  if (Number.isFinite(value)) return value
+  // Negative timestamps have special meanings in ListOffsets.
+  if (Number.isFinite(value)) return Math.max(0, value)
   throw new InvalidArgumentError(
     `a time is wanted, such as 2026-01-31T12:00, 15m (ago) or ms since 1970; got '${text}'`,
   )

@@ -45,6 +45,7 @@ export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal):
           count,
           stopsAtEnd,
           idleMs,
+          joinTimeoutMs: globals.timeout * 1_000,
           closeTimeoutMs: Math.max(minCloseTimeoutMs, globals.timeout * 1_000),
           checkCluster: clusterCheck(admin, source, globals, keepsWaiting),
         }).run(signal)

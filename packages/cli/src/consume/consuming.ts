@@ -15,6 +15,8 @@ export interface ConsumeSettings {
   readonly stopsAtEnd: boolean
   /** Stop when no record has arrived for this long. */
   readonly idleMs: number | undefined
+  /** Up to this much time for joining the group does not count as idle. */
+  readonly joinTimeoutMs: number
   /** How long the last commit and leaving the group may take. */
   readonly closeTimeoutMs: number
   /** Called while no records arrive; rejects when the command must give up on the cluster. */
@@ -112,8 +114,13 @@ export class Consuming {
   }
 
   async #watchIdleness(signal: AbortSignal): Promise<void> {
-    const { idleMs } = this.#settings
+    const { idleMs, joinTimeoutMs } = this.#settings
     if (idleMs === undefined) return
+    // A new group waits three seconds for more members, and no record can arrive meanwhile.
+    if (this.#consumer.groupId !== undefined) {
+      await Promise.race([this.#consumer.joined(), nodeClock.sleep(joinTimeoutMs, signal)])
+      this.#idleSinceMs = Math.max(this.#idleSinceMs, nodeClock.monotonicMs())
+    }
     for (let leftMs = idleMs; leftMs > 0; ) {
       await nodeClock.sleep(Math.min(leftMs, checkIntervalMs), signal)
       leftMs = this.#idleSinceMs + idleMs - nodeClock.monotonicMs()

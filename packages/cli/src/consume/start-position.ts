@@ -10,6 +10,7 @@ export type Start = Place | { readonly offset: number }
 
 /** The value of --offset, as Kafka's console consumer and kcat write it. */
 export function offsetStart(text: string, nowMs: number): Start {
+  if (/^-0+$/.test(text)) return 'latest'
   if (/^-?\d{1,15}$/.test(text)) return { offset: Number(text) }
   const start = /^s@\d+$/.test(text) ? time(text.slice(2), nowMs) : namedPlace(text)
   if (start !== undefined) return start
