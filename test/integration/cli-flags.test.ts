@@ -86,3 +86,16 @@ test.each([
 ])('%s is a usage error', async (line, message) => {
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
 })
+
+test('setting a config without effect gets a notice', async () => {
+  const notice = /^flush\.messages: No effect in Klamm\. The durability setting .*$/m
+  for (const line of [
+    'topic create flushed -c flush.messages=1',
+    'topic alter flushed -c flush.messages=2',
+    'config set topic flushed flush.messages=3',
+  ]) {
+    expect(await run(line)).toMatchObject({ code: 0, err: expect.stringMatching(notice) })
+  }
+  const { err } = await run('config set topic flushed retention.ms=1000 flush.messages=')
+  expect(err).toBe('topic flushed is changed\n')
+})

@@ -146,6 +146,20 @@ test.each(['server.p12', 'server-legacy.p12', 'server.jks'])(
   },
 )
 
+test.each<[Config, RegExp[]]>([
+  [keystore('server.p12'), []],
+  [keystore('server.p12', { 'ssl.keystore.type': 'pkcs12', 'ssl.truststore.type': 'PEM' }), []],
+  [keystore('server.p12', { 'ssl.keystore.type': 'JKS' }), []],
+  [keystore('server.p12', { 'ssl.keystore.type': 'PEM' }), [/^ssl.keystore.type is PEM.* PKCS12/]],
+  [{ 'listener.name.ssl.ssl.truststore.type': 'JKS' }, [/^ssl.truststore.type is JKS.* PEM/]],
+])('a store is read whatever its type, with a warning if Kafka would fail: %#', (config, texts) => {
+  const warn = vi.fn()
+  expect(sourceOf(config, { ...silentLogger, warn }).options.ca).toHaveLength(1)
+  expect(warn.mock.calls.map(([message]) => message)).toEqual(
+    texts.map(text => expect.stringMatching(text)),
+  )
+})
+
 test('a key store without its chain is completed from the trust store, if there is one', async () => {
   const [key] = storeText('alice.pem').split('-----BEGIN CERT')
   const path = written('leaf.pem', key + storeText('alice.crt'))

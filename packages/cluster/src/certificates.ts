@@ -15,6 +15,7 @@ import {
   maxStoreBytes,
   negotiationOptions,
   type SslConfig,
+  storeTypeWarnings,
   trustOptions,
 } from './tls/index.ts'
 
@@ -104,6 +105,7 @@ function optionsOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOp
         'ssl.keystore.certificate.chain',
     )
   }
+  for (const warning of storeTypeWarnings(ssl)) warn(warning)
   return { ...identity, ...clientAuthOf(ssl, warn), ...negotiationOptions(ssl, warn) }
 }
 

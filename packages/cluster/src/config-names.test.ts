@@ -94,3 +94,27 @@ test('one warning names the configs without effect, and prefixes that match no l
   expect(warningsOf({ ...inEffect, ...ignored })).toEqual([Object.keys(ignored)])
   expect(warningsOf(inEffect)).toEqual([])
 })
+
+test('the store types of an ordinary TLS setup get no warning', () => {
+  const config = {
+    listeners: 'SSL://127.0.0.1:0',
+    'ssl.keystore.location': 'server.p12',
+    'ssl.keystore.type': 'PKCS12',
+    'listener.name.ssl.ssl.truststore.type': 'JKS',
+  }
+  expect(warningsOf(config)).toEqual([])
+})
+
+test('the warning names TLS and SASL configs that no listener reads', () => {
+  const tls = { 'ssl.client.auth': 'required' }
+  const sasl = { 'connections.max.reauth.ms': 1_000, 'sasl.enabled.mechanisms': 'PLAIN' }
+  const warned = (listeners: string, more = {}) =>
+    warningsOf({ ...sasl, ...tls, ...more, listeners }).flat()
+  expect(warned('PLAINTEXT://127.0.0.1:0')).toEqual(Object.keys({ ...sasl, ...tls }))
+  expect(warned('SASL_PLAINTEXT://127.0.0.1:0')).toEqual(Object.keys(tls))
+  expect(warned('SSL://127.0.0.1:0')).toEqual(Object.keys(sasl))
+  const misplaced = { 'listener.name.plaintext.ssl.client.auth': 'required' }
+  expect(warned('PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0', misplaced)).toEqual(
+    Object.keys(misplaced),
+  )
+})

@@ -8,8 +8,7 @@ export function warnOfIgnoredConfigs(
   listeners: readonly ListenerPlan[],
   openLog: () => Logger,
 ): void {
-  const listenerNames = listeners.map(({ name }) => name)
-  const configs = [...config.keys()].filter(name => isIgnoredAtStart(name, listenerNames)).sort()
+  const configs = [...config.keys()].filter(name => isIgnoredAtStart(name, listeners)).sort()
   if (configs.length > 0) openLog().warn(noEffectWarning(configs), { configs })
 }
 

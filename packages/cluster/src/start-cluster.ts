@@ -5,7 +5,7 @@ import { Cluster } from './cluster.ts'
 import { warnOfIgnoredConfigs } from './ignored-configs.ts'
 import type { Launcher } from './launcher.ts'
 import { Members } from './members.ts'
-import { type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
+import { type CheckedSpec, type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
 import { sweepTemporaryDirectories } from './temporary-directory.ts'
 
 /** How long a start waits for large abandoned directories to be removed, in ms. */
@@ -15,19 +15,29 @@ const sweepWaitMs = 1_000
  * Starts a cluster. Resolves when every broker listens; `ready` tells when they serve. Rejects with
  * ConfigError when the operator can mend the reason: a port in use, a directory of another cluster.
  */
-export function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
-  return startWith(newLauncher, spec)
-}
-
-/** The same for whoever launches the brokers himself. The launcher is closed with the cluster. */
-export async function startWith(
-  openLauncher: (mode: ClusterMode) => Promise<Launcher>,
-  spec: ClusterSpec,
-): Promise<Cluster> {
+export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
   const checked = checkSpec(spec)
   warnOfIgnoredConfigs(checked.config, checked.listeners, () =>
     createLogger({ level: checked.logLevel }),
   )
+  return await start(newLauncher, checked)
+}
+
+/**
+ * The same with the caller's launcher, which is closed with the cluster. The caller warns of configs
+ * without effect, because it knows which of them the user wrote.
+ */
+export async function startWith(
+  openLauncher: (mode: ClusterMode) => Promise<Launcher>,
+  spec: ClusterSpec,
+): Promise<Cluster> {
+  return await start(openLauncher, checkSpec(spec))
+}
+
+async function start(
+  openLauncher: (mode: ClusterMode) => Promise<Launcher>,
+  checked: CheckedSpec,
+): Promise<Cluster> {
   await using stack = new AsyncDisposableStack()
   await sweep(stack)
   const launcher = stack.use(await openLauncher(checked.mode))

@@ -46,5 +46,8 @@ function forListener(
   if (base === 'connections.max.idle.ms') {
     return { ...definition, update: 'storedOnly', ignored: true }
   }
-  return { ...definition, update: definition.update ?? 'unchangedOnly' }
+  const update = definition.update ?? 'unchangedOnly'
+  // As in Kafka, a listener looks up its name in lower case only.
+  if (listener !== listener.toLowerCase()) return { ...definition, update, ignored: true }
+  return { ...definition, update }
 }

@@ -25,7 +25,8 @@ export function changesListener(
   })
 }
 
-function reads(protocol: SecurityProtocol, name: string): boolean {
+/** Whether a listener with this protocol uses the config, given without a prefix. */
+export function reads(protocol: SecurityProtocol, name: string): boolean {
   if (name.startsWith('ssl.')) return protocol.endsWith('SSL')
   const isSasl = name.startsWith('sasl.') || name === 'connections.max.reauth.ms'
   return !isSasl || protocol.startsWith('SASL')

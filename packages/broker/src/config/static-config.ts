@@ -9,6 +9,7 @@ export { voterCount } from './voter-count.ts'
 import { brokerKey } from './broker-key.ts'
 import { isInEffect, isSecret, problemWith, rejectionOf } from './definition.ts'
 import { staticBrokerDefinitions, topicDefinitions } from './definitions.ts'
+import { type RunningListener, reads } from './listener-changes.ts'
 
 export function staticConfigNames(): readonly string[] {
   return [...staticBrokerDefinitions.keys()]
@@ -32,13 +33,15 @@ export function staticConfigRejection(name: string, value: string): string | und
 }
 
 /** Whether a broker with these listeners never reads the config. */
-export function isIgnoredAtStart(name: string, listenerNames: readonly string[]): boolean {
+export function isIgnoredAtStart(name: string, listeners: readonly RunningListener[]): boolean {
   const key = brokerKey(name)
   if (key === undefined) return false
-  const { listener, definition } = key
+  const { base, listener, definition } = key
   // As in Kafka, a prefix has the name of the listener in lower case.
-  const isRead = listener === undefined || listenerNames.some(n => n.toLowerCase() === listener)
-  return !isRead || !isInEffect(definition)
+  const addressed = listeners.filter(
+    each => listener === undefined || each.name.toLowerCase() === listener,
+  )
+  return !addressed.some(({ protocol }) => reads(protocol, base)) || !isInEffect(definition)
 }
 
 export function isSecretConfigName(name: string): boolean {

@@ -3,6 +3,7 @@
 import type { ConfigResourceType } from '@klamm/client'
 import { Argument, Command } from 'commander'
 import { pair } from '../arguments.ts'
+import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
 import { printRows, say } from '../output.ts'
 
@@ -68,6 +69,7 @@ function set(): Command {
         )
         await admin.alterConfigs({ resources: [{ type, name, configs }] })
         say(name === '' ? 'all brokers are changed' : `${type} ${name} is changed`)
+        await noticeIgnoredConfigs(admin, { type, name }, values)
       }),
     )
 }

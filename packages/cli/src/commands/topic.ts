@@ -3,6 +3,7 @@
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { pair, place, whole, wholes } from '../arguments.ts'
+import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
 import { type Column, counted, printRows, say, sayEach } from '../output.ts'
 
@@ -71,6 +72,7 @@ function create(): Command {
         }))
         const request = { topics, ifNotExists: options.ifNotExists === true }
         sayEach(await admin.createTopics(request, { failures: 'return' }), 'is there')
+        await noticeIgnoredConfigs(admin, { type: 'topic', name: names[0] ?? '' }, config)
       }),
     )
 }
@@ -140,6 +142,7 @@ function alter(): Command {
         )
         await admin.alterConfigs({ resources: [{ type: 'topic', name, configs }] })
         say(`${name} is changed`)
+        await noticeIgnoredConfigs(admin, { type: 'topic', name }, config)
       })
     })
 }

@@ -55,3 +55,15 @@ test('a config that is only stored is passed at start, which an older controller
   expect(revision['num.io.threads']).toBe('4')
   expect(live['num.io.threads']).toBeUndefined()
 })
+
+test('a TLS config gets a warning only if no listener of the cluster uses TLS', () => {
+  const warningsWith = (protocol: 'SSL' | 'SASL_PLAINTEXT') =>
+    configWarnings({
+      ...spec,
+      topics: [],
+      config: { 'ssl.client.auth': 'required' },
+      access: { listeners: [{ protocol, port: 9094 }] },
+    })
+  expect(warningsWith('SSL')).toEqual([])
+  expect(warningsWith('SASL_PLAINTEXT')).toEqual([expect.stringContaining('ssl.client.auth')])
+})

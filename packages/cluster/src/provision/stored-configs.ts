@@ -5,6 +5,7 @@ import {
   isIgnoredAtStart,
   isIgnoredTopicConfig,
   isSecretConfigName,
+  planListeners,
   staticConfigRejection,
 } from '@klamm/broker/config'
 import type { ConfigValues } from '../config-names.ts'
@@ -41,11 +42,14 @@ export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): 
 /** All warnings about the configs of a spec that `plan` or `apply` has accepted. */
 export function configWarnings(spec: ProvisionSpec): string[] {
   const { config = {}, topics = [], access } = spec
-  const listenerNames = `${config.listeners ?? ''}`.match(/[\w-]+(?=:\/\/)/g) ??
-    access?.listeners.map(({ protocol }) => protocol) ?? ['PLAINTEXT']
+  const texts = new Map(Object.entries(config).map(([name, value]) => [name, `${value}`]))
+  const own = texts.has('listeners') ? planListeners(texts) : undefined
+  const protocols = access?.listeners.map(({ protocol }) => protocol) ?? ['PLAINTEXT' as const]
+  const listeners =
+    typeof own === 'object' ? own : protocols.map(protocol => ({ name: protocol, protocol }))
   const ignored = new Set([
     ...Object.entries(config)
-      .filter(([name, value]) => !isRejected(name, value) && isIgnoredAtStart(name, listenerNames))
+      .filter(([name, value]) => !isRejected(name, value) && isIgnoredAtStart(name, listeners))
       .map(([name]) => name),
     ...topics.flatMap(topic => Object.keys(topic.config ?? {}).filter(isIgnoredTopicConfig)),
   ])

@@ -2,4 +2,10 @@
 // dynamically: the libraries that read key stores take tens of ms to load.
 
 export { negotiationOptions } from './negotiation.ts'
-export { identityOptions, maxStoreBytes, type SslConfig, trustOptions } from './stores.ts'
+export {
+  identityOptions,
+  maxStoreBytes,
+  type SslConfig,
+  storeTypeWarnings,
+  trustOptions,
+} from './stores.ts'

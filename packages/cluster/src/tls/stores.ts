@@ -72,6 +72,31 @@ export function trustOptions(
   )
 }
 
+/** One message for each store whose file contradicts its configured type. */
+export function storeTypeWarnings(config: SslConfig): string[] {
+  return (['ssl.keystore.type', 'ssl.truststore.type'] as const).flatMap(key => {
+    const type = config(key)?.trim().toUpperCase()
+    const path = config(
+      key === 'ssl.keystore.type' ? 'ssl.keystore.location' : 'ssl.truststore.location',
+    )
+    if (type === undefined || path === undefined) return []
+    const format = formatOfFile(path) ?? type
+    // Java opens either of its formats under either name.
+    if (format === type || [format, type].every(each => ['JKS', 'PKCS12'].includes(each))) return []
+    return [`${key} is ${type}, but ${path} is read as ${format}; correct the type or remove it`]
+  })
+}
+
+/** Undefined for a file that cannot be read; loading the store reports the reason. */
+function formatOfFile(path: string): string | undefined {
+  try {
+    return formatOf(readUserFile(path, maxStoreBytes))
+  } catch (error) {
+    if (error instanceof ConfigError) return undefined
+    throw error
+  }
+}
+
 function either(
   config: SslConfig,
   textKey: `ssl.${string}`,
@@ -154,19 +179,27 @@ function fileStore(
   }
 }
 
-function contentsOf(bytes: Buffer, path: string, password: string | undefined): StoreContents {
+function formatOf(bytes: Buffer): 'JKS' | 'JCEKS' | 'PKCS12' | 'DER' | 'PEM' {
   const start = bytes.toString('hex', 0, 8)
-  if (start.startsWith('feedfeed')) return readJks(bytes, password)
-  if (start.startsWith('cececece')) {
+  if (start.startsWith('feedfeed')) return 'JKS'
+  if (start.startsWith('cececece')) return 'JCEKS'
+  // An ASN.1 sequence and its length; PKCS12 continues with version 3.
+  if (/^30(?:[0-7].|80|81..|82.{4}|83.{6})020103/.test(start)) return 'PKCS12'
+  // One certificate in DER, as Windows and `keytool -exportcert` write it.
+  return /^3082.{4}30/.test(start) ? 'DER' : 'PEM'
+}
+
+function contentsOf(bytes: Buffer, path: string, password: string | undefined): StoreContents {
+  const format = formatOf(bytes)
+  if (format === 'JKS') return readJks(bytes, password)
+  if (format === 'JCEKS') {
     throw new ConfigError(
       `${path} is a JCEKS store, which is not supported; convert it with: keytool -importkeystore ` +
         `-srckeystore "${path}" -srcstoretype JCEKS -destkeystore "${path}.p12" -deststoretype PKCS12`,
     )
   }
-  // An ASN.1 sequence and its length; PKCS12 continues with version 3.
-  if (/^30(?:[0-7].|80|81..|82.{4}|83.{6})020103/.test(start)) return readPkcs12(bytes, password)
-  // One certificate in DER, as Windows and `keytool -exportcert` write it.
-  if (/^3082.{4}30/.test(start)) {
+  if (format === 'PKCS12') return readPkcs12(bytes, password)
+  if (format === 'DER') {
     return { certificates: [stored(new X509Certificate(bytes), true)], privateKey: undefined }
   }
   return readPem(decodeText(bytes, { name: path, fallback: 'latin1' }))

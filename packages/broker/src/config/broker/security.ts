@@ -4,14 +4,12 @@
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'
 
-/** The format of a store is detected from its content. */
 const storeType = {
   type: 'string',
-  default: 'PEM',
   oneOf: ['PEM', 'PKCS12', 'JKS'],
   ignoreCase: true,
-  ignored: true,
   update: 'storedOnly',
+  doc: 'The expected format. The format is detected from the file; a contradiction is logged.',
 } as const
 
 export const securityConfigs = {

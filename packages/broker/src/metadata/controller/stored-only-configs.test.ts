@@ -40,6 +40,7 @@ test.each([
   ['replica.alter.log.dirs.io.max.bytes.per.second', '1000'],
   ['group.consumer.assignor.offload.enable', 'false'],
   ['listener.name.client.num.network.threads', '2'],
+  ['listener.name.CLIENT.max.connections', '5'],
   ['listener.name.client.ssl.keystore.location', '/keys/broker.pem'],
   ['listener.name.other.ssl.keystore.location', '/keys/other.pem'],
   ['listener.name.client.sasl.enabled.mechanisms', 'PLAIN'],

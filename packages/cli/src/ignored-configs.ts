@@ -1,0 +1,25 @@
+// A broker stores some configs without acting on them, such as flush.messages. The commands that
+// set configs report this, so that the user does not rely on one.
+
+import type { Admin, ConfigResourceType } from '@klamm/client'
+import { say } from './output.ts'
+
+/** The change has succeeded by then, so the notice is skipped rather than waited for, in ms. */
+const timeoutMs = 3_000
+
+/** An empty value in `configs` restores the default. */
+export async function noticeIgnoredConfigs(
+  admin: Admin,
+  resource: { readonly type: ConfigResourceType; readonly name: string },
+  configs: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const names = Object.keys(configs).filter(name => configs[name] !== '')
+  if (names.length === 0) return
+  const { noEffectNote } = await import('@klamm/broker/config')
+  const query = { resources: [resource], includeDocumentation: true }
+  const [outcome] = await admin.describeConfigs(query, { failures: 'return', timeoutMs })
+  for (const name of names) {
+    const documentation = outcome?.value?.configs.get(name)?.documentation
+    if (documentation?.startsWith(noEffectNote)) say(`${name}: ${documentation}`)
+  }
+}
