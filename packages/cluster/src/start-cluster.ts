@@ -24,8 +24,8 @@ export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
 }
 
 /**
- * The same with the caller's launcher, which is closed with the cluster. The caller warns of configs
- * without effect, because it knows which of them the user wrote.
+ * The same with the caller's launcher, which is closed with the cluster. The caller warns of
+ * configs without effect, because it knows which of them the user wrote.
  */
 export async function startWith(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,

@@ -28,7 +28,7 @@ const maxPendingBytes = 8 * 1024 * 1024
 
 /**
  * Lines that keep growing would each cost a round trip. After this many were sent alone, twice the
- * acknowledged size counts as safe, up to `presumedBytes`. Sizes in random order stay well below it.
+ * acknowledged size counts as safe, up to `presumedBytes`. Sizes in random order rarely reach it.
  */
 const maxExactSends = 32
 
