@@ -135,8 +135,8 @@ const trusting = { ca: ca.cert }
 const mismatches: readonly [string, string, Pick<KafkaOptions, 'ssl' | 'sasl'>, string][] = [
   ['SSL', 'without TLS', {}, 'set the option `ssl`'],
   ['SASL_SSL', 'with a login without TLS', { sasl: scram }, 'set the option `ssl`'],
-  ['PLAINTEXT', 'with TLS', { ssl: trusting }, 'speaks no TLS'],
-  ['SASL_PLAINTEXT', 'with TLS', { ssl: trusting, sasl: scram }, 'speaks no TLS'],
+  ['PLAINTEXT', 'with TLS', { ssl: trusting }, 'does not use TLS'],
+  ['SASL_PLAINTEXT', 'with TLS', { ssl: trusting, sasl: scram }, 'does not use TLS'],
   ['SASL_PLAINTEXT', 'without a login', {}, 'PLAIN or SCRAM-SHA-256 or SCRAM-SHA-512 or OAUTH'],
   ['SASL_SSL', 'without a login', { ssl: trusting }, 'set the option `sasl`'],
   ['PLAINTEXT', 'with a login', { sasl: scram }, 'leave out the option `sasl`'],

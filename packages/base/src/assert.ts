@@ -1,12 +1,14 @@
-// Truths stated in code. Always on: a broker that stops is safer than one that goes on in a state
-// nobody reasoned about.
+// Runtime assertions. They are always enabled: it is safer for a broker to stop than to continue in
+// an unexpected state.
 
-/** A broken invariant: a bug in this program. Never caught to carry on; the node stops. */
+/** A violated invariant, which is a bug in this program. Never recovered from: the node stops. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }
 
-/** States what must be true here, in words. `detail` runs only on failure. */
+/**
+ * Throws unless `condition` holds. `invariant` describes it; `detail` is called only on failure.
+ */
 export function assert(
   condition: boolean,
   invariant: string,
@@ -16,13 +18,13 @@ export function assert(
   throw new InvariantError(detail === undefined ? invariant : `${invariant}: ${detail()}`)
 }
 
-/** The value, which cannot be absent here. */
+/** Asserts that the value is neither null nor undefined, and returns it. */
 export function present<T>(value: T | null | undefined, invariant: string): T {
   if (value === null || value === undefined) throw new InvariantError(invariant)
   return value
 }
 
-/** Closes a switch over a union: does not compile when a member was forgotten. */
+/** Exhaustiveness check for a switch over a union: fails to compile if a member is not handled. */
 export function unreachable(value: never): never {
   throw new InvariantError(`unreachable: ${JSON.stringify(value)}`)
 }

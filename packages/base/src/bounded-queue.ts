@@ -1,12 +1,11 @@
-// A first-in-first-out queue with a bound by count and by bytes. Full means refused:
-// whoever pushes stops reading its socket, or answers with an error. Nothing grows and
-// nothing is dropped silently.
+// A FIFO queue bounded by count and by bytes. A full queue rejects new items, and the caller
+// applies backpressure or returns an error. It never grows without bound or drops items silently.
 
 import { assert } from './assert.ts'
 
 export interface QueueBounds {
   readonly maxCount: number
-  /** Infinity when left out. */
+  /** Default: Infinity. */
   readonly maxBytes?: number
 }
 
@@ -23,7 +22,7 @@ export class BoundedQueue<T> {
   #bytes = 0
 
   constructor(bounds: QueueBounds) {
-    assert(bounds.maxCount >= 1, 'a queue holds at least one item')
+    assert(bounds.maxCount >= 1, 'maxCount must be at least 1')
     this.#maxCount = bounds.maxCount
     this.#maxBytes = bounds.maxBytes ?? Number.POSITIVE_INFINITY
   }
@@ -32,7 +31,7 @@ export class BoundedQueue<T> {
     return this.#items.length - this.#head
   }
 
-  /** Bytes of everything queued. */
+  /** Total size of the queued items. */
   get bytes(): number {
     return this.#bytes
   }
@@ -42,8 +41,8 @@ export class BoundedQueue<T> {
   }
 
   /**
-   * Whether one more item of `bytes` would be accepted. An empty queue accepts an item of any size:
-   * a single one that is larger than the bound could otherwise never pass.
+   * Whether one more item of `bytes` would be accepted. An empty queue accepts an item of any size;
+   * otherwise an item larger than the bound could never be queued.
    */
   accepts(bytes = 0): boolean {
     if (this.isEmpty) return true
@@ -52,7 +51,7 @@ export class BoundedQueue<T> {
 
   /** Returns false, and does nothing, when the queue is full. */
   push(value: T, bytes = 0): boolean {
-    assert(bytes >= 0, 'an item has a size')
+    assert(bytes >= 0, 'an item size must not be negative')
     if (!this.accepts(bytes)) return false
     this.#items.push({ value, bytes })
     this.#bytes += bytes
@@ -69,7 +68,7 @@ export class BoundedQueue<T> {
     this.#items[this.#head] = undefined
     this.#head += 1
     this.#bytes -= item.bytes
-    // Moves the rest down only when most of the array is behind us: constant on average.
+    // Compact only when at least half of the array is consumed, for amortized constant time.
     if (this.#head >= 32 && this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head)
       this.#head = 0
@@ -77,7 +76,7 @@ export class BoundedQueue<T> {
     return item.value
   }
 
-  /** Takes everything out, in order. */
+  /** Removes and returns all items, in order. */
   drain(): T[] {
     const values: T[] = []
     for (let i = this.#head; i < this.#items.length; i++) {

@@ -1,11 +1,11 @@
-// A named number of bytes shared by many: request memory, fetches in flight. Whoever does not get
-// its bytes at once waits its turn, first come first served.
+// A named, shared memory budget, such as for requests or in-flight fetches. Callers that cannot
+// acquire their bytes immediately wait in FIFO order.
 
 import { assert } from './assert.ts'
 
-/** Somebody who waits for bytes. */
+/** A pending `acquire`. */
 export interface BudgetWaiter {
-  /** Gives up the place in the line. Harmless when the bytes were already granted. */
+  /** Leaves the wait queue. Does nothing if the bytes were already granted. */
   cancel(): void
 }
 
@@ -15,8 +15,8 @@ interface Waiting {
 }
 
 /**
- * Always true: bytes are taken only in the order they were asked for, so a large wish is never
- * starved by small ones. A wish above the whole limit is granted when nothing else is taken.
+ * Invariant: bytes are granted in request order, so small requests never starve a large one. A
+ * request larger than the limit is granted when no other bytes are held.
  */
 export class ByteBudget {
   readonly name: string
@@ -26,7 +26,7 @@ export class ByteBudget {
   #isGranting = false
 
   constructor(name: string, limitBytes: number) {
-    assert(limitBytes > 0, 'a budget has a limit', () => name)
+    assert(limitBytes > 0, 'a budget limit must be positive', () => name)
     this.name = name
     this.limitBytes = limitBytes
   }
@@ -39,17 +39,17 @@ export class ByteBudget {
     return this.#waiting.length
   }
 
-  /** Takes the bytes now or not at all. */
+  /** Acquires the bytes without waiting. Returns false if that is not possible. */
   tryAcquire(bytes: number): boolean {
-    assert(bytes >= 0, 'a wish is not negative', () => this.name)
+    assert(bytes >= 0, 'requested bytes must not be negative', () => this.name)
     if (this.#waiting.length > 0 || !this.#fits(bytes)) return false
     this.#takenBytes += bytes
     return true
   }
 
   /**
-   * Takes the bytes now and returns undefined; or returns a waiter, and `granted` is called (from
-   * within a later `release` or `cancel`) once the bytes are taken.
+   * Acquires the bytes immediately and returns undefined, or else returns a waiter. In that case a
+   * later `release` or `cancel` calls `granted` once the bytes are acquired.
    */
   acquire(bytes: number, granted: () => void): BudgetWaiter | undefined {
     if (this.tryAcquire(bytes)) return undefined
@@ -66,7 +66,7 @@ export class ByteBudget {
   }
 
   release(bytes: number): void {
-    assert(bytes >= 0 && bytes <= this.#takenBytes, 'only taken bytes are released', () => {
+    assert(bytes >= 0 && bytes <= this.#takenBytes, 'only acquired bytes may be released', () => {
       return `${this.name}: ${bytes} of ${this.#takenBytes}`
     })
     this.#takenBytes -= bytes
@@ -77,7 +77,10 @@ export class ByteBudget {
     return this.#takenBytes === 0 || this.#takenBytes + bytes <= this.limitBytes
   }
 
-  /** A callback may release or acquire in turn: the loop below sees it, without recursion. */
+  /**
+   * Grants bytes to waiters. A callback may release or acquire; the loop handles that without
+   * recursion.
+   */
   #grant(): void {
     if (this.#isGranting) return
     this.#isGranting = true

@@ -1,8 +1,8 @@
-// What the language leaves out for Uint8Array: order, equality, joining, and text for people.
+// Uint8Array utilities: comparison, concatenation and conversion to and from text.
 
 import { assert } from './assert.ts'
 
-/** Bytewise order, a prefix first: negative, zero or positive. */
+/** Compares lexicographically (a prefix sorts first). Returns negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
@@ -25,10 +25,10 @@ export function totalBytes(parts: readonly Uint8Array[]): number {
   return length
 }
 
-/** The parts joined, always in new memory. */
+/** Concatenates the parts, always into a new buffer. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const [first] = parts
-  // Not `slice`: that of a Buffer is a view.
+  // Not `slice`: on a Buffer it returns a view, not a copy.
   if (parts.length === 1 && first !== undefined) return new Uint8Array(first)
   const joined = new Uint8Array(totalBytes(parts))
   let offset = 0
@@ -39,7 +39,9 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return joined
 }
 
-/** Fills `target` with `source` from byte `from` on. False: there is not that much. */
+/**
+ * Fills `target` from `source`, starting at byte `from`. Returns false if `source` is too short.
+ */
 export function fillFrom(
   source: Uint8Array | undefined,
   from: number,
@@ -50,13 +52,13 @@ export function fillFrom(
   return true
 }
 
-/** The int32 there, in the order of the wire. Cheaper than a DataView for one number. */
+/** Reads a big-endian int32. Cheaper than creating a DataView for one number. */
 export function int32At(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16)
   return high | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)
 }
 
-/** Writes an int32, or the lower 32 bits of what is more. */
+/** Writes the low 32 bits of `value` as a big-endian int32. */
 export function putInt32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >> 24
   bytes[at + 1] = value >> 16
@@ -75,7 +77,10 @@ export function toHex(bytes: Uint8Array): string {
 /** Spaces are ignored. The text must be hexadecimal: it comes from tests and tools, not peers. */
 export function fromHex(text: string): Uint8Array {
   const digits = text.replaceAll(/\s/g, '').toLowerCase()
-  assert(digits.length % 2 === 0 && /^[0-9a-f]*$/.test(digits), 'pairs of hexadecimal digits')
+  assert(
+    digits.length % 2 === 0 && /^[0-9a-f]*$/.test(digits),
+    'text must be pairs of hexadecimal digits',
+  )
   const bytes = new Uint8Array(digits.length / 2)
   for (let i = 0; i < bytes.length; i++) {
     bytes[i] = Number.parseInt(digits.slice(2 * i, 2 * i + 2), 16)
@@ -84,8 +89,8 @@ export function fromHex(text: string): Uint8Array {
 }
 
 /**
- * Bytes as a line of ASCII, everything else escaped (`\x00`), cut after `maxBytes` with the full
- * length behind it. For logs, traces and test output.
+ * Formats bytes as one line of ASCII, escaping other bytes (`\x00`). Beyond `maxBytes` it truncates
+ * and appends the full length. For logs, traces and test output.
  */
 export function readableBytes(bytes: Uint8Array, maxBytes = 64): string {
   let text = ''

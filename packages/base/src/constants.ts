@@ -1,10 +1,10 @@
-// Tables of numbers that code reads millions of times a second.
+// Tables of numeric constants for hot paths.
 
 /**
- * The same numbers by the same names, in an object with a shape of its own. V8 gives all literals
- * that begin with the same names one shape, and gives it up when one of them holds a number beyond
- * 2^31, such as an offset. A constant that shares it keeps the old one: code that reads it is then
- * optimized, thrown away and optimized again for ever, and is twenty times slower.
+ * Copies the constants into an object with its own V8 hidden class. V8 shares one hidden class
+ * among literals that start with the same keys, and deprecates it when one of them holds a number
+ * above 2^31, such as an offset. A constant table would keep the deprecated class, so code reading
+ * it would be optimized and deoptimized endlessly, and run twenty times slower.
  */
 export function constants<const Numbers extends Readonly<Record<string, number>>>(
   numbers: Numbers,

@@ -1,4 +1,4 @@
-// Durations as people write them.
+// Parses human-readable durations.
 
 const units: readonly (readonly [RegExp, number])[] = [
   [/^(?:ms|msecs?|millis|milliseconds?)$/i, 1],
@@ -14,7 +14,9 @@ const units: readonly (readonly [RegExp, number])[] = [
 /** Rejects `1.500s`, which is one and a half seconds in some countries and 25 minutes in others. */
 const term = /(\d{1,12}(?:\.\d{1,2})?)\s*([a-z]+)\s*/giy
 
-/** `500ms`, `90min`, `6 h`, `1.5 days`, `1h30m` in whole ms; undefined when it is no duration. */
+/**
+ * Parses `500ms`, `90min`, `6 h`, `1.5 days` or `1h30m` to whole ms. Returns undefined if invalid.
+ */
 export function durationMs(text: string): number | undefined {
   const trimmed = text.trim()
   let [totalMs, length] = [0, 0]

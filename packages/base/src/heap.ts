@@ -1,9 +1,9 @@
-// A binary heap by number (a time, an offset) whose equal elements leave in the order they came in:
-// what timers and the simulator's events need to be deterministic.
+// A stable binary min-heap keyed by number (a time, an offset). Equal elements are popped in
+// insertion order, which keeps timers and the simulator's events deterministic.
 
 /**
- * Smallest rank first, then by arrival. Ranks stand beside the values, in an array of their own:
- * whoever compares them does not touch the memory of each value.
+ * Orders by rank, then by insertion. Ranks are in a separate array, so comparisons do not have to
+ * dereference the values.
  */
 export class Heap<T> {
   #ranks: number[] = []
@@ -15,7 +15,7 @@ export class Heap<T> {
     return this.#values.length
   }
 
-  /** The element that leaves next. */
+  /** The element that `pop` would return. */
   peek(): T | undefined {
     return this.#values[0]
   }
@@ -81,7 +81,7 @@ export class Heap<T> {
     this.#put(hole, rank, arrival, value)
   }
 
-  /** Whether the element at `index` leaves after one of this rank and arrival. */
+  /** Whether the element at `index` sorts after one with this rank and arrival. */
   #isAfter(index: number, rank: number, arrival: number): boolean {
     const own = at(this.#ranks, index)
     return own > rank || (own === rank && at(this.#arrivals, index) > arrival)

@@ -1,5 +1,5 @@
-// Randomness as an argument. A seeded generator gives the same numbers for the same seed, and every
-// named sub-stream is independent: removing one consumer does not shift the numbers of another.
+// Injectable randomness. A seeded generator gives the same numbers for the same seed, and each
+// named sub-stream is independent: removing one consumer does not change the numbers of another.
 
 export interface Random {
   /** An integer in [0, 2^32). */
@@ -73,7 +73,7 @@ class Xoshiro implements Random {
 
   pick<T>(items: readonly T[]): T {
     const item = items[this.below(items.length)]
-    if (item === undefined) throw new RangeError('pick from an empty list')
+    if (item === undefined) throw new RangeError('cannot pick from an empty list')
     return item
   }
 

@@ -1,7 +1,9 @@
-// A running hash of everything that happened: two runs with the same seed must end with the same
-// one. Two 32-bit lanes in the manner of FNV-1a. Not for secrets, not against an adversary.
+// A running hash of a run's events: two runs with the same seed must end with the same hash. Uses
+// two 32-bit FNV-1a-style lanes. Not cryptographically secure.
 
-/** Order matters; what is mixed in is not delimited: mix a length or a tag where it could blur. */
+/**
+ * Order matters. Inputs are not delimited, so mix in a length or tag where they could be ambiguous.
+ */
 export class RollingHash {
   #a = 0x811c9dc5
   #b = 0x9e3779b9
@@ -23,7 +25,7 @@ export class RollingHash {
     for (let i = 0; i < value.length; i++) this.#mix(value.charCodeAt(i))
   }
 
-  /** The bytes in [from, to). */
+  /** Mixes in the bytes in [from, to). */
   bytes(value: Uint8Array, from = 0, to = value.length): void {
     this.u32(to - from)
     let i = from
@@ -34,7 +36,7 @@ export class RollingHash {
     for (; i < to; i++) this.#mix(value[i] ?? 0)
   }
 
-  /** 16 hexadecimal digits. The hash can go on. */
+  /** The hash so far, as 16 hexadecimal digits. More input may be mixed in afterwards. */
   digest(): string {
     return finish(this.#a) + finish(this.#b)
   }

@@ -51,5 +51,5 @@ test('a slice includes its start and excludes its end', () => {
 })
 
 test('a key that is no number is refused', () => {
-  expect(() => new SortedMap<string>().set(Number.NaN, '')).toThrow('a key is a number')
+  expect(() => new SortedMap<string>().set(Number.NaN, '')).toThrow('a key must not be NaN')
 })

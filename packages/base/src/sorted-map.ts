@@ -8,7 +8,7 @@ export interface SortedEntry<V> {
   readonly value: V
 }
 
-/** Appending is constant, lookup logarithmic, inserting in the middle linear. */
+/** Appending is O(1), lookup O(log n), and inserting in the middle O(n). */
 export class SortedMap<V> {
   readonly #entries: SortedEntry<V>[] = []
 
@@ -35,7 +35,7 @@ export class SortedMap<V> {
 
   /** Adds the key or replaces its value. */
   set(key: number, value: V): void {
-    assert(!Number.isNaN(key), 'a key is a number')
+    assert(!Number.isNaN(key), 'a key must not be NaN')
     const index = this.#lowerBound(key)
     const isReplaced = this.#entries[index]?.key === key
     if (index === this.#entries.length) this.#entries.push({ key, value })
@@ -72,12 +72,12 @@ export class SortedMap<V> {
     return this.#entries[this.#lowerBound(key) - 1]
   }
 
-  /** Removes every key from `key` on (inclusive). Returns how many there were. */
+  /** Removes every key at or above `key`. Returns the number removed. */
   truncateFrom(key: number): number {
     return this.#entries.splice(this.#lowerBound(key)).length
   }
 
-  /** Removes every key below `key` (exclusive). Returns how many there were. */
+  /** Removes every key below `key`. Returns the number removed. */
   truncateUntil(key: number): number {
     return this.#entries.splice(0, this.#lowerBound(key)).length
   }
@@ -86,7 +86,7 @@ export class SortedMap<V> {
     this.#entries.length = 0
   }
 
-  /** Entries in ascending order. The map must not be changed meanwhile. */
+  /** The entries in ascending order. The map must not be modified while the result is in use. */
   entries(): readonly SortedEntry<V>[] {
     return this.#entries
   }

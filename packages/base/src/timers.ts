@@ -1,5 +1,5 @@
-// Timers as data: a machine keeps its deadlines here, tells its driver when the next one is, and
-// asks which have passed. Nothing in here runs by itself.
+// Passive timers: a state machine stores its deadlines here, reports the next one to its driver,
+// and polls for expired ones. No callbacks are scheduled.
 
 import { Heap } from './heap.ts'
 
@@ -8,10 +8,10 @@ interface Deadline<K> {
   readonly atMs: number
 }
 
-/** One deadline per key. Those that pass together leave by deadline, then in the order set. */
+/** One deadline per key. Expired keys are returned by deadline, then in the order they were set. */
 export class Timers<K = string> {
   readonly #byKey = new Map<K, Deadline<K>>()
-  /** May hold deadlines that were cancelled or moved: those are not the ones in `#byKey`. */
+  /** May contain cancelled or replaced deadlines, recognized by their absence from `#byKey`. */
   readonly #heap = new Heap<Deadline<K>>()
 
   get size(): number {
@@ -33,12 +33,12 @@ export class Timers<K = string> {
     return this.#byKey.has(key)
   }
 
-  /** Sets the key's deadline, in place of an earlier one. */
+  /** Sets the key's deadline, replacing any existing one. */
   set(key: K, atMs: number): void {
     const deadline = { key, atMs }
     this.#byKey.set(key, deadline)
     this.#heap.push(atMs, deadline)
-    // A deadline that is moved again and again (heartbeats) must not fill the heap.
+    // A deadline that is reset often, as for heartbeats, must not fill the heap.
     if (this.#heap.size > 2 * this.#byKey.size + 16) {
       this.#heap.retain(kept => this.#byKey.get(kept.key) === kept)
     }
@@ -49,7 +49,7 @@ export class Timers<K = string> {
     return this.#byKey.delete(key)
   }
 
-  /** Takes out the keys whose deadline is at or before `nowMs`. */
+  /** Removes and returns the keys whose deadline is at or before `nowMs`. */
   expired(nowMs: number): readonly K[] {
     const keys: K[] = []
     for (;;) {

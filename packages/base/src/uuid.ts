@@ -7,7 +7,7 @@ import type { Random } from './random.ts'
 /** 22 characters of base64url. */
 export type Uuid = string
 
-/** "No id": what the wire carries when there is none. */
+/** The zero UUID, which means "no id" on the wire. */
 export const zeroUuid: Uuid = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 /** Reserved by Kafka for the metadata topic; also "a lost directory" (KIP-858). */
@@ -17,33 +17,33 @@ const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 
 const characterCodes = [...alphabet].map(character => character.charCodeAt(0))
 
-/** By character code: what six bits it stands for; 64 for none. */
+/** Maps a character code to its 6-bit value, or to 64 if it is not in the alphabet. */
 const values = new Uint8Array(128).fill(64)
 for (const [value, code] of characterCodes.entries()) values[code] = value
 
-/** How many texts are remembered: as many as a busy broker reads again and again. */
-const rememberedCount = 1_024
-const remembered = {
-  bytes: new Uint8Array(16 * rememberedCount),
-  texts: new Array<Uuid>(rememberedCount).fill(zeroUuid),
+/** The size of the UUID string cache: enough for the ids that a busy broker reads repeatedly. */
+const cacheSize = 1_024
+const cache = {
+  bytes: new Uint8Array(16 * cacheSize),
+  texts: new Array<Uuid>(cacheSize).fill(zeroUuid),
 }
 
 /**
- * The text of the 16 bytes at `offset`. Requests name the same topics again and again: those get
- * the same string each time, whose hash is known to every Map it is looked up in.
+ * Converts the 16 bytes at `offset` to text. Requests repeat the same topic ids, so the strings are
+ * cached, which also lets Map lookups reuse their hash.
  */
 export function uuidFromBytes(bytes: Uint8Array, offset = 0): Uuid {
-  assert(bytes.length >= offset + 16, 'a UUID has 16 bytes')
+  assert(bytes.length >= offset + 16, 'a UUID must be 16 bytes')
   const last = at(bytes, offset + 15) | (at(bytes, offset + 14) << 8)
-  const place = last % rememberedCount
-  const start = 16 * place
+  const slot = last % cacheSize
+  const start = 16 * slot
   let same = 0
-  while (same < 16 && remembered.bytes[start + same] === bytes[offset + same]) same += 1
+  while (same < 16 && cache.bytes[start + same] === bytes[offset + same]) same += 1
   if (same < 16) {
-    for (let i = same; i < 16; i++) remembered.bytes[start + i] = at(bytes, offset + i)
-    remembered.texts[place] = textOf(bytes, offset)
+    for (let i = same; i < 16; i++) cache.bytes[start + i] = at(bytes, offset + i)
+    cache.texts[slot] = textOf(bytes, offset)
   }
-  return remembered.texts[place] ?? zeroUuid
+  return cache.texts[slot] ?? zeroUuid
 }
 
 function textOf(bytes: Uint8Array, offset: number): Uuid {
@@ -56,20 +56,20 @@ function textOf(bytes: Uint8Array, offset: number): Uuid {
       codes.push(characterCodes[(bits >> shift) & 63] ?? 0)
     }
   }
-  // In one piece: what is put together of pieces is slow to compare, each time.
+  // Build a flat string: a concatenated one is slow in every comparison.
   return String.fromCharCode(...codes)
 }
 
-/** The 16 bytes of a UUID. The text must be one: see `isUuid` for text from outside. */
+/** The 16 bytes of a UUID, which must be valid. Check untrusted text with `isUuid` first. */
 export function uuidToBytes(uuid: Uuid): Uint8Array {
   const bytes = new Uint8Array(16)
   writeUuid(uuid, bytes, 0)
   return bytes
 }
 
-/** The same, written into `target` from `offset` on. */
+/** Like `uuidToBytes`, but writes into `target` at `offset`. */
 export function writeUuid(uuid: Uuid, target: Uint8Array, offset: number): void {
-  assert(isUuid(uuid), 'a UUID is 22 characters of base64url', () => uuid)
+  assert(isUuid(uuid), 'a UUID must be 22 characters of base64url', () => uuid)
   let next = offset
   for (let i = 0; i < 20; i += 4) {
     const bits = (valueAt(uuid, i) << 18) | (valueAt(uuid, i + 1) << 12)
@@ -81,11 +81,11 @@ export function writeUuid(uuid: Uuid, target: Uint8Array, offset: number): void 
   target[next] = (valueAt(uuid, 20) << 2) | (valueAt(uuid, 21) >> 4)
 }
 
-/** Whether text from outside is a UUID in the one spelling that `uuidFromBytes` gives. */
+/** Whether `text` is a UUID in the canonical form that `uuidFromBytes` returns. */
 export function isUuid(text: string): boolean {
   if (text.length !== 22) return false
   for (let i = 0; i < 22; i++) if (valueAt(text, i) > 63) return false
-  // The last character carries two bits only: another one would be a second spelling.
+  // The last character carries only two bits. In the canonical form the other four are zero.
   return (valueAt(text, 21) & 0x0f) === 0
 }
 
@@ -94,8 +94,8 @@ function valueAt(text: string, index: number): number {
 }
 
 /**
- * A new random UUID of version 4. Never a reserved one, and never one that starts with `-`, which
- * command lines would take for an option (as Kafka's Uuid.randomUuid).
+ * A new random version 4 UUID. As with Kafka's Uuid.randomUuid, it is never a reserved one and
+ * never starts with `-`, which command lines would parse as an option.
  */
 export function uuidFrom(random: Random): Uuid {
   for (;;) {

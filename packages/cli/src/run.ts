@@ -33,7 +33,7 @@ export async function run(args: readonly string[]): Promise<number> {
     for (const each of error.errors.length > 0 ? error.errors : [error])
       say(`klamm: ${each.message}`)
     // In words of the client's options, which here come from a file.
-    if (/`s(?:as|s)l`|speaks no TLS|certificate/.test(error.message))
+    if (/`s(?:as|s)l`|does not use TLS|certificate/.test(error.message))
       say(
         'klamm: the file of --command-config says how: security.protocol, ssl.truststore.location, …',
       )

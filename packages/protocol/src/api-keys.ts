@@ -1,9 +1,9 @@
-// Every API key that Kafka knows: its name, from which version on it is flexible, and who asks. The
-// header of a request can be told by this alone, also when we do not serve the API.
+// Every Kafka API key, with its name, first flexible version and callers. This is enough to parse a
+// request header, even for an API that Klamm does not support.
 
 const never = Number.POSITIVE_INFINITY
 
-/** `peer`: asked by brokers and controllers only, never by a client. */
+/** `askedBy: 'peer'` marks an API that only brokers and controllers call. */
 interface ApiRow {
   readonly key: number
   /** First flexible version (KIP-482). */
@@ -111,13 +111,13 @@ const table = {
 
 export type ApiName = keyof typeof table
 
-/** By Kafka's name of the API. */
+/** Keyed by Kafka's API name. */
 export const apiKeys: { readonly [N in ApiName]: ApiRow } = table
 
 const byKey = new Map<number, ApiName>()
 for (const name of Object.keys(table) as ApiName[]) byKey.set(table[name].key, name)
 
-/** Undefined for a key that Kafka does not know. */
+/** Returns undefined for an unknown API key. */
 export function apiNameOf(key: number): ApiName | undefined {
   return byKey.get(key)
 }

@@ -1,13 +1,13 @@
-// What a compiled piece of a message is: it reads and writes one value.
+// The interface of a compiled codec, which reads and writes one value of a message.
 
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
 export interface Codec<T> {
-  /** Throws DecodeError when the bytes are no such value. */
+  /** Throws DecodeError if the bytes are malformed. */
   read(reader: Reader): T
-  /** `value` is trusted: an impossible one is an InvariantError. */
+  /** `value` is trusted: one that cannot be encoded throws InvariantError. */
   write(writer: Writer, value: T): void
-  /** Least number of bytes that a value takes: bounds how many an array can hold. */
+  /** The minimum encoded size of a value, used to validate array lengths. */
   readonly minBytes: number
 }

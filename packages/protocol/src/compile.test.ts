@@ -141,14 +141,14 @@ test('a null string is written as an empty one where the version has no null', (
 test('a null array where the version has no null is a bug: it would mean something else', () => {
   const fields = { list: nullableArray(int8(), { nullableSince: 1 }) }
   expect(encode({ list: null }, { fields, version: 1 })).toBe('ffffffff')
-  expect(() => encode({ list: null }, { fields, version: 0 })).toThrow('an array is null only')
+  expect(() => encode({ list: null }, { fields, version: 0 })).toThrow('an array must not be null')
 })
 
 test('a count that the remaining bytes cannot hold is refused before the first element', () => {
   const fields = { list: array({ id: int32(), name: string() }) }
   // Two elements of at least six bytes each, eleven bytes left.
   expect(() => decode(`00000002 ${'00'.repeat(11)}`, { fields })).toThrow(
-    'list: array of 2 elements in 11 bytes',
+    'list: array of 2 elements exceeds the remaining 11 bytes',
   )
   expect(() => decode('7fffffff', { fields })).toThrow(DecodeError)
   expect(() => decode('ffffffff0f', { fields, flexible: true })).toThrow(DecodeError)
@@ -168,7 +168,7 @@ test('an offset beyond exact numbers is clamped where it is only compared', () =
 test('an error deep inside names the way to it', () => {
   const fields = { topics: array({ partitions: array({ isr: bool(), name: string() }) }) }
   expect(() => decode('00000001 00000002 01 0000 01 0005 61', { fields })).toThrow(
-    'topics[0].partitions[1].name: 5 bytes wanted, 1 left at byte 14',
+    'topics[0].partitions[1].name: expected 5 bytes, only 1 left at byte 14',
   )
 })
 

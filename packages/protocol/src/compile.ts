@@ -1,5 +1,5 @@
-// Makes a codec of a table of fields for one version: a tree of small objects, one per field, made
-// once per table and version. Nothing is generated as source text: hosts may forbid `eval`.
+// Compiles a schema into a codec for one version: a tree with one small object per field, built
+// once per schema and version. No source code is generated, because hosts may forbid `eval`.
 
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'
@@ -18,21 +18,21 @@ import {
 import type { Writer } from './writer.ts'
 
 /**
- * The codec of a table in one version. Absent fields are read as their defaults; what the version
- * does not carry is not written.
+ * Builds the codec of a schema for one version. Fields that the version lacks are read as their
+ * defaults and are not written.
  */
 export function compile<F extends Fields>(
   fields: F,
   version: number,
   flexible: boolean,
 ): Codec<Message<F>> {
-  // The one place where the table's type and the codec meet: a struct codec reads what it says.
+  // The cast is safe: the struct codec reads exactly the fields that the schema declares.
   return structCodec(fields, version, flexible) as Codec<Message<F>>
 }
 
 const compiled = new WeakMap<Fields, Codec<unknown>[]>()
 
-/** Like `compile`, but made only once per table and version. */
+/** Like `compile`, but cached per schema and version. */
 export function codecOf<F extends Fields>(
   fields: F,
   version: number,
@@ -94,7 +94,7 @@ function structCodec(fields: Fields, version: number, flexible: boolean): Struct
     names.push(name)
     codecs.push(field.tag === undefined ? codec : undefined)
     if (field.tag === undefined || codec === undefined) continue
-    assert(flexible, `tagged field ${name} is carried by flexible versions only`)
+    assert(flexible, `tagged field ${name} must only be used in flexible versions`)
     tagged.push({ name, tag: field.tag, codec, default: field.default })
   }
   tagged.sort((a, b) => a.tag - b.tag)
@@ -111,10 +111,10 @@ interface TaggedField {
 class StructCodec implements Codec<Struct> {
   readonly minBytes: number
   readonly #names: readonly string[]
-  /** By position in `#names`; undefined for what is not carried or is tagged. */
+  /** Indexed like `#names`. Undefined for fields that are tagged or absent from this version. */
   readonly #codecs: readonly (Codec<unknown> | undefined)[]
   readonly #defaults: Struct
-  /** By ascending tag; undefined when the version is not flexible. */
+  /** Sorted by tag. Undefined if the version is not flexible. */
   readonly #tagged: readonly TaggedField[] | undefined
 
   constructor(
@@ -135,7 +135,7 @@ class StructCodec implements Codec<Struct> {
   read(reader: Reader): Struct {
     const names = this.#names
     const codecs = this.#codecs
-    // Every field is set in the order of the table, so that all structs of a table have one shape.
+    // Set every field in schema order, so that all structs of a schema share one V8 hidden class.
     const struct: Struct = {}
     let i = 0
     try {
@@ -166,7 +166,7 @@ class StructCodec implements Codec<Struct> {
       const tag = reader.uvarint()
       const outerEnd = reader.enter(reader.uvarint())
       const field = tagged.find(candidate => candidate.tag === tag)
-      // An unknown tag is from a newer version, which promises that it may be passed over.
+      // An unknown tag comes from a newer peer, and the protocol allows skipping it.
       if (field === undefined) reader.skip(reader.remaining)
       else readTaggedField(reader, struct, field)
       reader.leave(outerEnd)
@@ -182,7 +182,7 @@ function readTaggedField(reader: Reader, struct: Struct, field: TaggedField): vo
   }
 }
 
-/** Only what differs from its default is written. */
+/** Writes only the tagged fields that differ from their defaults. */
 function writeTagged(writer: Writer, struct: Struct, tagged: readonly TaggedField[]): void {
   let count = 0
   for (const field of tagged) if (!isEqual(struct[field.name], field.default)) count += 1
@@ -198,7 +198,9 @@ function writeTagged(writer: Writer, struct: Struct, tagged: readonly TaggedFiel
   }
 }
 
-/** Whether a value of a tagged field is its default: scalars, empty arrays, structs of these. */
+/**
+ * Whether a tagged field equals its default. Handles scalars, empty arrays, and structs of these.
+ */
 function isEqual(value: unknown, expected: unknown): boolean {
   if (Object.is(value, expected)) return true
   if (typeof value !== 'object' || typeof expected !== 'object') return false
@@ -215,7 +217,7 @@ function isEqual(value: unknown, expected: unknown): boolean {
   return true
 }
 
-/** A byte says whether there is a struct: -1 for null, 1 otherwise. */
+/** A struct prefixed with one byte: -1 for null, 1 otherwise. */
 class NullableStructCodec implements Codec<Struct | null> {
   readonly minBytes = 1
   readonly #codec: Codec<Struct>
@@ -254,12 +256,15 @@ class ArrayCodec implements Codec<readonly unknown[] | null> {
     const count = this.#flexible ? reader.uvarint() - 1 : reader.int32()
     if (count < 0) {
       if (count === -1 && this.#nullable) return null
-      throw new DecodeError(`array of ${count} elements`, start)
+      throw new DecodeError(`invalid array length ${count}`, start)
     }
     const element = this.#element
-    // An element of no bytes at all would let a peer ask for any number of them.
+    // Count at least one byte per element, or a peer could claim any number of empty elements.
     if (count * Math.max(element.minBytes, 1) > reader.remaining) {
-      throw new DecodeError(`array of ${count} elements in ${reader.remaining} bytes`, start)
+      throw new DecodeError(
+        `array of ${count} elements exceeds the remaining ${reader.remaining} bytes`,
+        start,
+      )
     }
     reader.list(this.#hasNumbers ? count / numbersPerItem : count)
     const items: unknown[] = []
@@ -272,7 +277,7 @@ class ArrayCodec implements Codec<readonly unknown[] | null> {
   }
 
   write(writer: Writer, items: readonly unknown[] | null): void {
-    assert(items !== null || this.#nullable, 'an array is null only where the version can say so')
+    assert(items !== null || this.#nullable, 'an array must not be null in this version')
     const count = items === null ? -1 : items.length
     if (this.#flexible) writer.uvarint(count + 1)
     else writer.int32(count)

@@ -121,7 +121,7 @@ test('a group has the layout of its version', () => {
 
 test('a value of a version that is not known is a DecodeError', () => {
   expect(() => decodeOffsetCommitValue(bytesOf(`0005 ${'00'.repeat(40)}`))).toThrow(
-    'OffsetCommitValue: version 5 is not known',
+    'OffsetCommitValue: unknown version 5',
   )
   expect(() => decodeGroupMetadataValue(bytesOf('ffff'))).toThrow(DecodeError)
 })

@@ -1,5 +1,5 @@
-// Keys and values of the records in __consumer_offsets, as classic groups and offsets need them.
-// The version in front of a key says what kind of record it is; a null value is a tombstone.
+// Keys and values of the __consumer_offsets records for classic groups and committed offsets. A
+// key's version prefix identifies the record type; a null value is a tombstone.
 
 import { DecodeError } from './decode-error.ts'
 import { Reader } from './reader.ts'
@@ -16,7 +16,7 @@ import {
 } from './schema.ts'
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
 
-/** Fields that are not Kafka's have numbers that Kafka's are far from reaching. */
+/** The first tag of Klamm-specific fields, far above the tags that Kafka uses. */
 const ownTag = 10_000
 
 /** v0 was written by brokers before 0.9, with its own value layout; v1 by all since. */
@@ -38,16 +38,16 @@ export const OffsetCommitValue = dataSchema({
   fields: {
     /** The next offset to consume. */
     offset: int64(),
-    /** Of the last record consumed; -1 when unknown. */
+    /** The leader epoch of the last record consumed; -1 when unknown. */
     leaderEpoch: int32({ since: 3, default: -1 }),
     metadata: string(),
-    /** Ms since 1970. */
+    /** Ms since the Unix epoch. */
     commitTimestamp: int64(),
-    /** Ms since 1970; -1 for the broker's retention. */
+    /** Ms since the Unix epoch; -1 to use the broker's offset retention. */
     expireTimestamp: int64({ since: 1, until: 1, default: -1 }),
     /** The zero uuid when unknown. */
     topicId: uuid({ since: 4, tag: 0 }),
-    /** Ours, and ignored by Kafka's tools: `expireTimestamp` in the version with a topic id. */
+    /** Klamm-specific, ignored by Kafka's tools: stores `expireTimestamp` in v4, which lacks it. */
     taggedExpireTimestamp: int64({ since: 4, tag: ownTag, default: -1 }),
   },
 })
@@ -74,7 +74,7 @@ export const GroupMetadataValue = dataSchema({
     protocol: nullableString(),
     /** Member id of the leader; null when the group is empty. */
     leader: nullableString(),
-    /** When the group entered its state, in ms since 1970; -1 when unknown. */
+    /** When the group entered its state, in ms since the Unix epoch; -1 when unknown. */
     currentStateTimestamp: int64({ since: 2, default: -1 }),
     members: array({
       memberId: string(),
@@ -82,19 +82,21 @@ export const GroupMetadataValue = dataSchema({
       groupInstanceId: nullableString({ since: 3 }),
       clientId: string(),
       clientHost: string(),
-      /** In ms; -1 when unknown: the session timeout. */
+      /** In ms; -1 when unknown, which means the session timeout. */
       rebalanceTimeout: int32({ since: 1, default: -1 }),
       /** In ms. */
       sessionTimeout: int32(),
-      /** The member's metadata for the assignor that was chosen. */
+      /** The member's metadata for the selected assignor. */
       subscription: bytes(),
       assignment: bytes(),
       /**
-       * Ours, and ignored by Kafka's tools: all assignors that the member has, by preference, with
-       * its metadata for each. Empty: only the one that was chosen.
+       * Klamm-specific, ignored by Kafka's tools: the member's assignors in order of preference,
+       * each with its metadata. Empty means only the selected assignor.
        */
       protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: ownTag }),
-      /** Ours: the run of the embedded cluster that an in-process member belongs to, or empty. */
+      /**
+       * Klamm-specific: the embedded cluster run that an in-process member belongs to, or empty.
+       */
       runId: string({ since: 4, tag: ownTag + 1 }),
     }),
   },
@@ -118,7 +120,7 @@ export type CoordinatorKey =
       readonly partition: number
     }
   | { readonly kind: 'groupMetadata'; readonly group: string }
-  /** A record that a newer or richer broker wrote; `version` is all that is known of it. */
+  /** An unknown record type, such as one from a newer broker. Only its `version` is decoded. */
   | { readonly kind: 'unknown'; readonly version: number }
 
 const offsetCommitVersion = 1
@@ -132,10 +134,12 @@ export function encodeCoordinatorKey(
     : encodeVersioned(GroupMetadataKey, groupMetadataVersion, key)
 }
 
-/** A key of a kind that is not known is no error. Throws DecodeError when the bytes are none. */
+/**
+ * Returns kind `unknown` for an unknown record type. Throws DecodeError if the key is malformed.
+ */
 export function decodeCoordinatorKey(key: Uint8Array): CoordinatorKey {
   const version = new Reader(key).int16()
-  if (version < 0) throw new DecodeError(`coordinator key of version ${version}`, 0)
+  if (version < 0) throw new DecodeError(`invalid coordinator key version ${version}`, 0)
   if (version <= offsetCommitVersion) {
     const { group, topic, partition } = decodeVersioned(OffsetCommitKey, key, 'refuse')
     return { kind: 'offsetCommit', group, topic, partition }
@@ -146,13 +150,15 @@ export function decodeCoordinatorKey(key: Uint8Array): CoordinatorKey {
   return { kind: 'unknown', version }
 }
 
-/** v3 can be read by every broker since 2.1; v1 alone keeps expireTimestamp, v4 alone topicId. */
+/**
+ * Every broker since Kafka 2.1 can read v3. Only v1 stores expireTimestamp, and only v4 topicId.
+ */
 export function encodeOffsetCommitValue(value: OffsetCommitValueMessage, version = 3): Uint8Array {
   const { taggedExpireTimestamp = -1 } = value
   return encodeVersioned(OffsetCommitValue, version, { ...value, taggedExpireTimestamp })
 }
 
-/** Throws DecodeError, also for a version that is not known. */
+/** Throws DecodeError if the value is malformed or has an unknown version. */
 export function decodeOffsetCommitValue(value: Uint8Array): OffsetCommitValueMessage {
   return decodeVersioned(OffsetCommitValue, value, 'refuse')
 }
@@ -165,7 +171,7 @@ export function encodeGroupMetadataValue(
   return encodeVersioned(GroupMetadataValue, version, { ...value, members })
 }
 
-/** Throws DecodeError, also for a version that is not known. */
+/** Throws DecodeError if the value is malformed or has an unknown version. */
 export function decodeGroupMetadataValue(value: Uint8Array): GroupMetadataValueMessage {
   return decodeVersioned(GroupMetadataValue, value, 'refuse')
 }

@@ -1,13 +1,13 @@
-// The peer's fault: bytes that are not the message they claim to be. Whoever reads from the peer
-// closes the connection; nothing else in this package is thrown because of what a peer sent.
+// The error for a malformed message from a peer; the caller closes the connection. This package
+// throws no other error because of a peer's input.
 
-/** Bytes that cannot be decoded: what was wrong, in which field, at which offset of the frame. */
+/** Bytes that cannot be decoded. Reports the problem, the field, and the offset in the frame. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError'
   readonly #problem: string
   #path = ''
 
-  /** `offset` is the position of the bad bytes in what was being read, when it is known. */
+  /** The position of the invalid bytes in the input, if known. */
   readonly offset: number | undefined
 
   constructor(problem: string, offset?: number, options?: ErrorOptions) {
@@ -16,12 +16,14 @@ export class DecodeError extends Error {
     this.offset = offset
   }
 
-  /** Where in the message: `topics[3].partitions[0].records`; empty when it is no field. */
+  /** The path of the field, such as `topics[3].partitions[0].records`; empty outside any field. */
   get path(): string {
     return this.#path
   }
 
-  /** Adds the enclosing field or index on the way out: no reader has to track where it is. */
+  /**
+   * Prepends the enclosing field or index as the error propagates, so readers need not track paths.
+   */
   within(segment: string): this {
     const glue = this.#path === '' || this.#path.startsWith('[') ? '' : '.'
     this.#path = `${segment}${glue}${this.#path}`

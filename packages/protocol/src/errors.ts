@@ -1,11 +1,11 @@
-// The protocol's error codes as one table, and the error that carries one. Pure: usable where
-// neither Node's types nor any other module is.
+// The table of Kafka error codes, and the error class that carries one. Depends on no other module
+// and no Node types, so it can be used anywhere.
 
 interface ErrorRow {
   readonly code: number
   /** The same request may succeed later. */
   readonly retriable: boolean
-  /** Whoever gets it should refresh its metadata first. */
+  /** The client should refresh its metadata before retrying. */
   readonly invalidMetadata: boolean
 }
 
@@ -163,7 +163,7 @@ export const errorCodes: { readonly [N in ErrorName]: (typeof table)[N]['code'] 
 
 const byCode = new Map<number, ErrorName>(names.map(name => [table[name].code, name]))
 
-/** UNKNOWN_SERVER_ERROR for a code that is newer than this table. */
+/** Returns UNKNOWN_SERVER_ERROR for a code that is not in the table. */
 export function errorNameOf(code: number): ErrorName {
   return byCode.get(code) ?? 'UNKNOWN_SERVER_ERROR'
 }
@@ -172,20 +172,20 @@ export function isRetriable(errorName: ErrorName): boolean {
   return table[errorName].retriable
 }
 
-/** Whether whoever gets this error should refresh its metadata before it tries again. */
+/** Whether a client that gets this error should refresh its metadata before retrying. */
 export function isInvalidMetadata(errorName: ErrorName): boolean {
   return table[errorName].invalidMetadata
 }
 
 /**
- * An outcome the protocol has a code for. It is an answer to the client, not a failure of the
- * broker: never logged above debug, never counted as a bug.
+ * An error that has a Kafka error code. It is a normal response to the client, not a broker
+ * failure, so it is never logged above debug level or treated as a bug.
  */
 export class KafkaError extends Error {
   override readonly name = 'KafkaError'
   readonly errorName: ErrorName
 
-  /** The message is shown to people; the name when omitted. */
+  /** `message` is human-readable, and defaults to the error name. */
   constructor(errorName: ErrorName, message: string = errorName, options?: ErrorOptions) {
     super(message, options)
     this.errorName = errorName

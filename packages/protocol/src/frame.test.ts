@@ -189,7 +189,7 @@ test('a length that is negative or beyond the limit is a DecodeError', () => {
     return reader
   }
   expect(limited(`00000010 ${'00'.repeat(16)}`).next()).toHaveLength(16)
-  expect(() => limited('00000011').next()).toThrow('frame of 17 bytes, 16 are accepted')
+  expect(() => limited('00000011').next()).toThrow('frame size must be 0 to 16 bytes, got 17')
   expect(() => limited('ffffffff').next()).toThrow(DecodeError)
   expect(() => limited('80000000').next()).toThrow(DecodeError)
   // A TLS greeting and an HTTP request, to the wrong port.
@@ -231,11 +231,11 @@ function produceRequest(records: readonly Uint8Array[] | null) {
 test('an error names the message, the field and the byte', () => {
   const frame = bytesOf('00000001 00000000 00000001 0001 "t" 00000002 00000003 ffff')
   expect(() => decodeResponse(Fetch, 4, frame)).toThrow(
-    'Fetch response v4.responses[0].partitions: array of 2 elements in 6 bytes at byte 15',
+    'Fetch response v4.responses[0].partitions: array of 2 elements exceeds the remaining 6 bytes at byte 15',
   )
   const cut = bytesOf('0000002a 00000009 00')
   expect(() => decodeResponse(Heartbeat, 1, cut)).toThrow(
-    'Heartbeat response v1.errorCode: 2 bytes wanted, 1 left at byte 8',
+    'Heartbeat response v1.errorCode: expected 2 bytes, only 1 left at byte 8',
   )
 })
 
@@ -247,7 +247,7 @@ test('a request that would take many times its own memory is refused', () => {
     return decodeRequest(Metadata, 1, frame, peekRequestHeader(frame).bodyOffset)
   }
   expect(decoded(maxListedItems).topics).toHaveLength(maxListedItems)
-  expect(() => decoded(maxListedItems + 1)).toThrow('topics: too many items in lists')
+  expect(() => decoded(maxListedItems + 1)).toThrow('topics: too many array elements')
 })
 
 test('numbers become much when they are answered, and have a bound as well', () => {
@@ -259,7 +259,7 @@ test('numbers become much when they are answered, and have a bound as well', () 
   }
   const most = (maxListedItems - 1) * numbersPerItem
   expect(decoded(most).topics?.[0]?.partitionIndexes).toHaveLength(most)
-  expect(() => decoded(most + 1)).toThrow('partitionIndexes: too many items in lists')
+  expect(() => decoded(most + 1)).toThrow('partitionIndexes: too many array elements')
 })
 
 test('bytes behind the body are passed over', () => {

@@ -1,5 +1,5 @@
-// Whole messages as frames: a 4-byte length, a header, a body. What is written is a list of chunks
-// ready for a socket; what is read are the frames inside a stream of chunks, without the length.
+// Message framing: a 4-byte length, a header and a body. Encoding produces a list of chunks ready
+// for a socket. Decoding extracts frames, without the length prefix, from a stream of chunks.
 
 import { Buffer } from 'node:buffer'
 import { assert, int32At } from '@klamm/base'
@@ -12,8 +12,8 @@ import type { ApiSchema, RequestOf, ResponseOf } from './schema.ts'
 import { Writer } from './writer.ts'
 
 /**
- * The body of a request frame. Byte strings and records are views of the frame. Bytes after the
- * body are passed over, as Kafka does. Throws DecodeError, also when lists have more than
+ * Decodes the body of a request frame. Byte strings and records are views of the frame. Trailing
+ * bytes are ignored, as in Kafka. Throws DecodeError if the body is malformed or its arrays exceed
  * `maxListedItems`.
  */
 export function decodeRequest<S extends ApiSchema>(
@@ -74,13 +74,13 @@ export function decodeResponse<S extends ApiSchema>(
 
 function isFlexibleVersion(schema: ApiSchema, version: number): boolean {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the version is one of the table', () => {
+  assert(version >= first && version <= last, 'the version must be supported by the schema', () => {
     return `${schema.name} v${version}`
   })
   return version >= schema.flexibleSince
 }
 
-/** Runs `decode`; a DecodeError says which message it was. */
+/** Runs `decode`, adding the API name and version to any DecodeError. */
 function read<T>(schema: ApiSchema, what: string, version: number, decode: () => T): T {
   try {
     return decode()
@@ -91,75 +91,75 @@ function read<T>(schema: ApiSchema, what: string, version: number, decode: () =>
 }
 
 export interface FrameReaderOptions {
-  /** A frame may have this many bytes, without its length prefix. */
+  /** Maximum frame size, excluding the length prefix. */
   readonly maxFrameBytes?: number
 }
 
-/** Chunks smaller than this are gathered, so that many tiny ones do not cost an object each. */
+/** Chunks smaller than this are coalesced, so that many tiny ones do not cost an object each. */
 const smallChunkBytes = 4096
 const gatheringBytes = 16 * 1024
 
 /**
- * A frame that is read to where it belongs has memory for so much of it before the bytes are there:
- * what a consumer asks for in one go. For more, that much has to have come.
+ * The most that `room` allocates for a frame before its bytes arrive: enough for one consumer
+ * fetch. The buffer grows beyond this only after that much has been received.
  */
-const believedBytes = 32 * 1024 * 1024
+const maxPreallocatedBytes = 32 * 1024 * 1024
 
 /**
- * Cuts a stream of chunks into frames: `push` what arrives, then take frames with `next` until it
- * has none. A frame that lies in one chunk is a view of it. What is held is what was received: the
- * length a peer claims allocates nothing before the bytes are there, unless `room` is asked for.
+ * Splits a stream of chunks into frames: `push` each chunk, then call `next` until it returns
+ * undefined. A frame within one chunk is a view of that chunk. Unless `room` is used, memory grows
+ * only with the bytes received, never with the length that a peer declares.
  *
- * Always true: `#gathering` is our own memory, filled up to `#gatheredBytes`; what lies before is
- * never written again, for frames show it.
+ * Invariant: `#gathering` is a buffer owned by the reader, filled up to `#gatheredBytes`. The
+ * filled part is never overwritten, because returned frames may be views of it.
  */
 export class FrameReader {
-  /** A frame may have this many bytes, without its length prefix. */
+  /** Maximum frame size, excluding the length prefix. */
   maxFrameBytes: number
-  /** Received and not yet handed out, in order; the first from `#headOffset` on. */
+  /** Received chunks not yet returned as frames. The first starts at `#headOffset`. */
   #chunks: Uint8Array[] = []
   #headOffset = 0
   #bufferedBytes = 0
-  /** Size of the frame at the front when its prefix was read; -1 before. */
+  /** The size of the next frame once its length prefix was read; -1 until then. */
   #frameBytes = -1
-  /** The last chunk, if there is one, ends where this is filled to. */
+  /** The coalescing buffer. The last chunk, if any, ends where its filled part ends. */
   #gathering: Buffer | undefined
   #gatheredBytes = 0
-  /** `room` is asked for: what is left of `#gathering` is kept for it. */
+  /** Set once `room` is used. The unused part of `#gathering` is then kept for it. */
   #givesRoom = false
 
   constructor(options: FrameReaderOptions = {}) {
     this.maxFrameBytes = options.maxFrameBytes ?? defaultMaxFrameBytes
   }
 
-  /** Bytes received that no frame was made of yet. */
+  /** Bytes received but not yet returned as a frame. */
   get bufferedBytes(): number {
     return this.#bufferedBytes
   }
 
-  /** Size of the frame that `hasNext` has found not to be whole; 0: there is none, so far. */
+  /** The size of the frame that `hasNext` found incomplete, or 0 if there is none. */
   get awaitedBytes(): number {
     return this.#missingBytes > 0 ? this.#frameBytes : 0
   }
 
   /**
-   * Memory for the next bytes, for who can read to where it likes: `push` takes the part that was
-   * filled, from the beginning on, without copying it. To be called when `next` has no more; then a
-   * large frame arrives in memory of its own, in few pieces.
+   * Returns a buffer for the transport to read into directly; `push` accepts its filled prefix
+   * without copying. Call it once `next` returns undefined, so that a large frame arrives in its
+   * own buffer, in few reads.
    */
   room(): Uint8Array {
     this.#givesRoom = true
     let block = this.#gathering
     let neededBytes = this.#frameBytes < 0 ? smallChunkBytes : Math.max(1, this.#missingBytes)
-    // Such a one is as large as it may be so far: it is filled before all is moved to a larger one.
-    if (block !== undefined && block.length >= believedBytes) neededBytes = 1
+    // A buffer this large is at its current size limit, so fill it before moving to a larger one.
+    if (block !== undefined && block.length >= maxPreallocatedBytes) neededBytes = 1
     if (block === undefined || block.length - this.#gatheredBytes < neededBytes) {
       block = this.#newBlock()
     }
     return block.subarray(this.#gatheredBytes)
   }
 
-  /** Takes what arrived. The chunk must not change afterwards. */
+  /** Adds a received chunk, which the caller must not modify afterwards. */
   push(chunk: Uint8Array): void {
     if (chunk.byteLength === 0) return
     this.#bufferedBytes += chunk.byteLength
@@ -171,7 +171,7 @@ export class FrameReader {
     }
   }
 
-  /** Whether the next frame is whole. Throws DecodeError. */
+  /** Whether the next frame is complete. Throws DecodeError. */
   hasNext(): boolean {
     if (this.#frameBytes < 0) {
       if (this.#bufferedBytes < 4) return false
@@ -180,7 +180,7 @@ export class FrameReader {
     return this.#missingBytes <= 0
   }
 
-  /** The next whole frame, without its length; undefined until more arrives. Throws DecodeError. */
+  /** The next frame without its length prefix, or undefined if incomplete. Throws DecodeError. */
   next(): Uint8Array | undefined {
     if (!this.hasNext()) return undefined
     const frame = this.#take(this.#frameBytes)
@@ -188,7 +188,7 @@ export class FrameReader {
     return frame
   }
 
-  /** Lets go of what was received and not handed out: there will be no more of it. */
+  /** Releases the buffered bytes, once no more input will arrive. */
   discard(): void {
     this.#bufferedBytes = 0
     this.#frameBytes = -1
@@ -202,7 +202,9 @@ export class FrameReader {
 
   #checked(frameBytes: number): number {
     if (frameBytes < 0 || frameBytes > this.maxFrameBytes) {
-      throw new DecodeError(`frame of ${frameBytes} bytes, ${this.maxFrameBytes} are accepted`)
+      throw new DecodeError(
+        `frame size must be 0 to ${this.maxFrameBytes} bytes, got ${frameBytes}`,
+      )
     }
     return frameBytes
   }
@@ -213,7 +215,7 @@ export class FrameReader {
     return chunk.byteOffset === block.byteOffset + this.#gatheredBytes
   }
 
-  /** Copies a small chunk behind the last one, into memory that no frame shows yet. */
+  /** Appends a small chunk to the unused part of the coalescing buffer. */
   #gather(chunk: Uint8Array): void {
     let block = this.#gathering
     if (block === undefined || this.#gatheredBytes + chunk.byteLength > block.byteLength) {
@@ -226,7 +228,7 @@ export class FrameReader {
     this.#filled(chunk.byteLength)
   }
 
-  /** So many bytes more of `#gathering` are the last chunk, or its end. */
+  /** Creates or extends the last chunk with the next `byteLength` bytes of `#gathering`. */
   #filled(byteLength: number): void {
     const block = this.#gathering as Buffer
     const last = this.#chunks.at(-1)
@@ -235,11 +237,14 @@ export class FrameReader {
     this.#chunks[Math.max(0, this.#chunks.length - 1)] = block.subarray(start, this.#gatheredBytes)
   }
 
-  /** Moves what is there to the beginning of new memory: that of the frame when it is known. */
+  /**
+   * Moves the buffered bytes to the start of a new buffer, sized for the frame if its size is
+   * known.
+   */
   #newBlock(): Buffer {
     const bytes = this.#bufferedBytes
     const neededBytes = this.#missingBytes > 0 ? this.#frameBytes : bytes + smallChunkBytes
-    const allowedBytes = Math.max(believedBytes, 2 * bytes)
+    const allowedBytes = Math.max(maxPreallocatedBytes, 2 * bytes)
     const size = Math.max(gatheringBytes, Math.min(neededBytes, allowedBytes))
     const block = Buffer.allocUnsafeSlow(size)
     if (bytes > 0) {
@@ -252,7 +257,7 @@ export class FrameReader {
     return block
   }
 
-  /** Removes bytes from the front, of which there are enough. */
+  /** Removes and returns the first `byteLength` bytes, which must be buffered. */
   #take(byteLength: number): Uint8Array {
     const head = this.#chunks[0]
     if (head === undefined || byteLength === 0) return new Uint8Array(0)
@@ -292,7 +297,7 @@ export class FrameReader {
     this.#headOffset = offset
   }
 
-  /** Forgets whole chunks at the front. */
+  /** Removes the first `count` chunks. */
   #drop(count: number): void {
     this.#headOffset = 0
     if (count < this.#chunks.length) {

@@ -1,5 +1,5 @@
-// The headers in front of every request and response. Which layout applies follows from key and
-// version: v1 of the request header has a client id, v2 (flexible versions) a tagged section too.
+// Request and response headers. The API key and version determine the layout: request header v1 has
+// a client id, and v2 (for flexible versions) adds tagged fields.
 
 import { isFlexible } from './api-keys.ts'
 import { DecodeError } from './decode-error.ts'
@@ -29,21 +29,21 @@ export function requestHeaderVersion(apiKey: number, apiVersion: number): 0 | 1 
 }
 
 /**
- * The version of a response's header. Always 0 for ApiVersions: its response must be readable for
- * a client that does not know yet what the broker speaks (KIP-511).
+ * The version of a response's header. Always 0 for ApiVersions, whose response must be readable by
+ * a client that does not yet know which versions the broker supports (KIP-511).
  */
 export function responseHeaderVersion(schema: ApiSchema, apiVersion: number): 0 | 1 {
   return schema.key !== apiVersionsKey && apiVersion >= schema.flexibleSince ? 1 : 0
 }
 
-/** Reads the header of a request frame (without length prefix), also of APIs we do not serve. */
+/** Reads the header of a request frame (without length prefix), even for an unsupported API. */
 export function peekRequestHeader(frame: Uint8Array): RequestHeader {
   const reader = new Reader(frame)
   const apiKey = reader.int16()
   const apiVersion = reader.int16()
   const correlationId = reader.int32()
   const headerVersion = requestHeaderVersion(apiKey, apiVersion)
-  // Flexible or not, the client id has a 16-bit length: a broker reads it before it can know.
+  // The client id has a 16-bit length even in flexible versions, so that any broker can read it.
   const clientId = headerVersion === 0 ? null : readClientId(reader)
   if (headerVersion === 2) skipTagged(reader)
   return { apiKey, apiVersion, correlationId, clientId, bodyOffset: reader.offset }
@@ -85,7 +85,7 @@ function readClientId(reader: Reader): string | null {
   const length = reader.int16()
   if (length >= 0) return reader.utf8(length)
   if (length === -1) return null
-  throw new DecodeError(`clientId of ${length} bytes`, reader.offset)
+  throw new DecodeError(`invalid clientId length ${length}`, reader.offset)
 }
 
 function skipTagged(reader: Reader): void {

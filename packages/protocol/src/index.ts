@@ -1,4 +1,4 @@
-// Kafka's wire protocol: one table per API, codecs made of them, frames, errors, record batches.
+// Kafka's wire protocol: API schemas and their codecs, framing, errors and record batches.
 
 export { type ApiName, apiKeys, apiNameOf, isFlexible } from './api-keys.ts'
 export {

@@ -1,5 +1,5 @@
-// How a broker tells the controller who has sent the request that it passes on: the bytes in
-// `requestPrincipal` of an Envelope.
+// Encodes the client's principal for a request forwarded to the controller: the `requestPrincipal`
+// field of an Envelope.
 
 import { bool, dataSchema, type Message, nullableString, string } from './schema.ts'
 import { decodeVersioned, encodeVersioned } from './versioned.ts'
@@ -9,14 +9,14 @@ const DefaultPrincipalData = dataSchema({
   versions: [0, 0],
   flexibleSince: 0,
   fields: {
-    /** `User`, unless a principal was built by somebody else. */
+    /** `User`, unless the principal came from a custom principal builder. */
     type: string(),
     name: string(),
-    /** Whether a delegation token was shown instead of the user's own credentials. */
+    /** Whether the client authenticated with a delegation token. */
     tokenAuthenticated: bool(),
     /**
-     * Klamm's own: the primary name of a principal that has two. `name` is then its alias, the only
-     * name known to a controller that skips this field during a rolling upgrade.
+     * Klamm-specific: the primary name of a principal that has two. `name` is then its alias, the
+     * only name known to a controller that skips this field during a rolling upgrade.
      */
     primaryName: nullableString({ tag: 10_000, default: null }),
   },

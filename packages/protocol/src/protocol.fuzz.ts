@@ -1,6 +1,6 @@
-// Any bytes are a message or a DecodeError, never another error, and never much more memory than
-// the bytes themselves. `node packages/protocol/src/protocol.fuzz.ts [seed] [seconds]` goes on for
-// as long as told; the unit test runs a bounded part of it.
+// Checks that any input decodes to a message or throws DecodeError, never another error, and never
+// uses much more memory than its own size. The unit test runs a bounded number of iterations; `node
+// packages/protocol/src/protocol.fuzz.ts [seed] [seconds]` runs for the given time.
 
 import { performance } from 'node:perf_hooks'
 import { pathToFileURL } from 'node:url'
@@ -31,7 +31,7 @@ export interface FuzzCounts {
   refused: number
 }
 
-/** Decodes one mutated or random frame in every way there is. Throws when anything is wrong. */
+/** Passes one mutated or random frame to every decoder. Throws if a check fails. */
 export function fuzzOnce(random: Random, counts: FuzzCounts): void {
   const schema = random.pick(apiSchemas)
   const version = schema.versions[0] + random.below(schema.versions[1] - schema.versions[0] + 1)
@@ -61,7 +61,9 @@ function fuzzData(random: Random, counts: FuzzCounts, frame: Uint8Array): void {
   attempt(counts, frame, () => readFrames(random, frame))
 }
 
-/** Feeds bytes in pieces; what comes out is no more than what went in. */
+/**
+ * Feeds the bytes to a FrameReader in pieces, and checks that the output does not exceed the input.
+ */
 function readFrames(random: Random, bytes: Uint8Array): number {
   const reader = new FrameReader({ maxFrameBytes: 1000 })
   let total = 0
@@ -73,11 +75,12 @@ function readFrames(random: Random, bytes: Uint8Array): number {
       total += 4 + frame.byteLength
     }
   }
-  if (total > bytes.byteLength) throw new Error(`${total} bytes out of ${bytes.byteLength}`)
+  if (total > bytes.byteLength)
+    throw new Error(`read ${total} bytes from ${bytes.byteLength} bytes of input`)
   return total
 }
 
-/** Damage of the kinds that matter: cut, flipped bytes, huge lengths, garbage, pieces moved. */
+/** Corrupts a frame: truncation, a changed byte, a huge length, random bytes or moved bytes. */
 function mutated(random: Random, frame: Uint8Array): Uint8Array {
   const bytes = Uint8Array.from(frame)
   const at = random.below(bytes.byteLength)
@@ -91,7 +94,7 @@ function mutated(random: Random, frame: Uint8Array): Uint8Array {
       bytes.set(Uint8Array.of(0x7f, 0xff, 0xff, 0xff).subarray(0, bytes.byteLength - at), at)
       return bytes
     case 3:
-      // A varint of 2^32 - 1: the longest length that can be told.
+      // A varint of 2^32 - 1: the largest length that can be encoded.
       bytes.set(Uint8Array.of(255, 255, 255, 255, 15).subarray(0, bytes.byteLength - at), at)
       return bytes
     case 4:
@@ -104,17 +107,17 @@ function mutated(random: Random, frame: Uint8Array): Uint8Array {
   }
 }
 
-/** Values (numbers, strings, objects, arrays) that a decoded message may hold per byte of it. */
+/** Maximum decoded values (numbers, strings, objects, arrays) per byte of input. */
 const maxValuesPerByte = 16
-/** What a message has when nothing of it is on the wire: defaults. */
-const maxValuesOfNothing = 100
+/** The allowance for default values, which take no bytes on the wire. */
+const maxDefaultValues = 100
 
 function attempt(counts: FuzzCounts, bytes: Uint8Array, decode: () => unknown): void {
   try {
     const values = countValues(decode())
     counts.decoded += 1
-    if (values > maxValuesOfNothing + maxValuesPerByte * bytes.byteLength) {
-      throw new Error(`${values} values out of ${bytes.byteLength} bytes`)
+    if (values > maxDefaultValues + maxValuesPerByte * bytes.byteLength) {
+      throw new Error(`decoded ${values} values from only ${bytes.byteLength} bytes`)
     }
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error

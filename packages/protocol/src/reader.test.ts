@@ -117,5 +117,5 @@ test('a part that is read short or long is a DecodeError', () => {
 test('an error says what was wanted and where', () => {
   const cut = reader('0000 00')
   cut.int16()
-  expect(() => cut.int32()).toThrow('4 bytes wanted, 1 left at byte 2')
+  expect(() => cut.int32()).toThrow('expected 4 bytes, only 1 left at byte 2')
 })

@@ -1,5 +1,5 @@
-// Reads the primitive types of the wire from a byte array. Every length is checked against the
-// bytes that are left before it is believed. Byte strings are views: they share the frame's memory.
+// Reads the protocol's primitive types from a byte array. Every length is checked against the
+// remaining bytes before use. Byte strings are views that share the frame's memory.
 
 import { Buffer } from 'node:buffer'
 import { uuidFromBytes } from '@klamm/base'
@@ -7,7 +7,7 @@ import { DecodeError } from './decode-error.ts'
 import { maxStringBytes } from './limits.ts'
 
 const two32 = 0x1_0000_0000
-/** Up to here a loop over the bytes beats the call into native code. */
+/** Up to this length, a loop over the bytes is faster than a call into native code. */
 const shortStringBytes = 24
 
 export class Reader {
@@ -16,7 +16,7 @@ export class Reader {
   #end: number
   #itemsLeft: number
 
-  /** Reads `bytes` from `offset` up to (not including) `end`. Its lists have `maxItems`. */
+  /** Reads `bytes` in [offset, end). `maxItems` limits the total number of array elements. */
   constructor(
     bytes: Uint8Array,
     offset = 0,
@@ -31,7 +31,7 @@ export class Reader {
     this.#itemsLeft = maxItems
   }
 
-  /** Position of the next byte in what was given to the constructor. */
+  /** The position of the next byte in the array passed to the constructor. */
   get offset(): number {
     return this.#offset
   }
@@ -40,10 +40,10 @@ export class Reader {
     return this.#end - this.#offset
   }
 
-  /** A list with so many items begins: a DecodeError when those are too many. */
+  /** Counts `count` array elements against `maxItems`. Throws DecodeError if it is exceeded. */
   list(count: number): void {
     this.#itemsLeft -= count
-    if (this.#itemsLeft < 0) throw new DecodeError('too many items in lists', this.#offset)
+    if (this.#itemsLeft < 0) throw new DecodeError('too many array elements', this.#offset)
   }
 
   int8(): number {
@@ -71,15 +71,16 @@ export class Reader {
     return this.#int32At(this.#take(4))
   }
 
-  /** A DecodeError when the value cannot be told exactly as a number. */
+  /** Throws DecodeError if the value is not a safe integer. */
   int64(): number {
     const at = this.#take(8)
     const value = this.#int32At(at) * two32 + (this.#int32At(at + 4) >>> 0)
-    if (!Number.isSafeInteger(value)) throw new DecodeError('int64 beyond 2^53', at)
+    if (!Number.isSafeInteger(value))
+      throw new DecodeError('int64 exceeds the safe integer range (2^53)', at)
     return value
   }
 
-  /** The nearest safe integer, for what is only compared with smaller numbers. */
+  /** Clamps to the nearest safe integer. For values that are only compared with smaller numbers. */
   int64Clamped(): number {
     const at = this.#take(8)
     const value = this.#int32At(at) * two32 + (this.#int32At(at + 4) >>> 0)
@@ -117,10 +118,13 @@ export class Reader {
     return uuidFromBytes(this.#bytes, this.#take(16))
   }
 
-  /** `byteLength` bytes of UTF-8. What is not UTF-8 becomes U+FFFD, as in Kafka. */
+  /** Reads `byteLength` bytes of UTF-8. Invalid sequences become U+FFFD, as in Kafka. */
   utf8(byteLength: number): string {
     if (byteLength > maxStringBytes) {
-      throw new DecodeError(`string of ${byteLength} bytes`, this.#offset)
+      throw new DecodeError(
+        `string of ${byteLength} bytes exceeds the limit of ${maxStringBytes}`,
+        this.#offset,
+      )
     }
     const start = this.#take(byteLength)
     const end = start + byteLength
@@ -147,8 +151,8 @@ export class Reader {
   }
 
   /**
-   * Ends the message `byteLength` bytes from here, for a part that carries its own size; returns
-   * the end to go back to with `leave`.
+   * Limits reading to the next `byteLength` bytes, for a size-prefixed part. Returns the previous
+   * limit, to pass to `leave`.
    */
   enter(byteLength: number): number {
     if (byteLength > this.#end - this.#offset) throw this.#short(byteLength)
@@ -157,10 +161,10 @@ export class Reader {
     return outerEnd
   }
 
-  /** A DecodeError when the part entered was not read to its end. */
+  /** Restores the limit that `enter` returned. Throws DecodeError if the part has unread bytes. */
   leave(outerEnd: number): void {
     if (this.#offset !== this.#end) {
-      throw new DecodeError(`${this.remaining} bytes too many`, this.#offset)
+      throw new DecodeError(`${this.remaining} unexpected trailing bytes`, this.#offset)
     }
     this.#end = outerEnd
   }
@@ -175,7 +179,7 @@ export class Reader {
     )
   }
 
-  /** Moves over the next bytes and returns where they start. */
+  /** Consumes the next `byteLength` bytes and returns their offset. */
   #take(byteLength: number): number {
     const at = this.#offset
     if (byteLength > this.#end - at) throw this.#short(byteLength)
@@ -184,6 +188,6 @@ export class Reader {
   }
 
   #short(wanted: number): DecodeError {
-    return new DecodeError(`${wanted} bytes wanted, ${this.remaining} left`, this.#offset)
+    return new DecodeError(`expected ${wanted} bytes, only ${this.remaining} left`, this.#offset)
   }
 }

@@ -1,4 +1,4 @@
-// Codecs of single values: one shared object per kind, encoding (compact or not) and nullability.
+// Codecs for scalar values, by kind, encoding (compact or not) and nullability.
 
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'
@@ -65,7 +65,7 @@ export function isNumber(kind: string): boolean {
   return kind in fixed && kind !== 'uuid'
 }
 
-/** Codec of a kind in one encoding. The caller knows the type of the value by the kind. */
+/** Returns the codec for a kind and encoding. The value's type follows from the kind. */
 export function scalarCodec(
   kind: ScalarKind,
   flexible: boolean,
@@ -98,7 +98,7 @@ class StringCodec implements Codec<string | null> {
     const length = this.#flexible ? reader.uvarint() - 1 : reader.int16()
     if (length >= 0) return reader.utf8(length)
     if (length === -1 && this.#nullable) return null
-    throw new DecodeError(`string of ${length} bytes`, reader.offset)
+    throw new DecodeError(`invalid string length ${length}`, reader.offset)
   }
 
   write(writer: Writer, value: string | null): void {
@@ -108,7 +108,9 @@ class StringCodec implements Codec<string | null> {
   }
 }
 
-/** Error messages quote names from the request, and with them can exceed the longest string. */
+/**
+ * Truncates error messages, which quote names from the request and could exceed the string limit.
+ */
 export class ErrorMessageCodec extends StringCodec {
   override write(writer: Writer, value: string | null): void {
     const isLong = value !== null && value.length > maxErrorMessageLength
@@ -119,7 +121,7 @@ export class ErrorMessageCodec extends StringCodec {
 function readLength(reader: Reader, flexible: boolean, nullable: boolean): number {
   const length = flexible ? reader.uvarint() - 1 : reader.int32()
   if (length >= 0 || (length === -1 && nullable)) return length
-  throw new DecodeError(`${length} bytes`, reader.offset)
+  throw new DecodeError(`invalid bytes length ${length}`, reader.offset)
 }
 
 function writeLength(writer: Writer, length: number, flexible: boolean): void {
@@ -144,7 +146,7 @@ class BytesCodec implements Codec<Uint8Array | null> {
   }
 
   write(writer: Writer, value: Uint8Array | null): void {
-    assert(value !== null || this.#nullable, 'bytes are null only where the version can say so')
+    assert(value !== null || this.#nullable, 'bytes must not be null in this version')
     writeLength(writer, value === null ? -1 : value.byteLength, this.#flexible)
     if (value !== null) writer.bytes(value)
   }

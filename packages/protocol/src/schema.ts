@@ -1,5 +1,5 @@
-// The vocabulary of the message tables. A table says what every version of a message carries; its
-// type falls out of it (`Message`), and `compile` makes a codec of it for one version.
+// The building blocks of message schemas. A schema is a table of the fields in every version of a
+// message. `Message` derives its type, and `compile` builds its codec for one version.
 
 import { zeroUuid } from '@klamm/base'
 import type { ApiName } from './api-keys.ts'
@@ -7,7 +7,7 @@ import type { ApiName } from './api-keys.ts'
 /** One element of an array field: `ItemOf<FetchRequest['topics']>`. */
 export type ItemOf<A> = A extends readonly (infer T)[] ? T : never
 
-/** How one value is laid out, apart from versions and nullability. */
+/** The wire layout of one value, independent of version and nullability. */
 export type Wire =
   | { readonly kind: ScalarKind }
   | { readonly kind: 'array'; readonly element: Wire }
@@ -28,7 +28,7 @@ export type ScalarKind =
   | 'bytes'
   | 'records'
 
-/** One row of a table. `T` is the type of the value in memory. */
+/** One field of a schema. `T` is the type of the decoded value. */
 export interface Field<T> {
   readonly wire: Wire
   /** First version that carries the field. */
@@ -47,19 +47,19 @@ export interface Fields {
   readonly [name: string]: Field<unknown>
 }
 
-/** The value a table describes: every field present, whatever the version. */
+/** The type of a decoded message. Every field is present, whatever the version. */
 export type Message<F extends Fields> = {
   readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never
 }
 
 /**
- * Record batches, or any bytes that are passed on unread: the concatenation of the chunks. Whoever
- * writes passes as many chunks as there are, uncopied; whoever reads gets one view of the frame, or
- * none when the length is 0. Null is null on the wire.
+ * Record batches or other opaque bytes, as the concatenation of the chunks. Encoding accepts any
+ * number of chunks without joining them. Decoding returns one view of the frame, or no chunks if
+ * the length is 0. Null is encoded as null.
  */
 export type RecordsData = readonly Uint8Array[] | null
 
-/** Kafka's "no id": what a uuid field holds when it was not set. */
+/** The zero UUID: the value of a uuid field that is not set. */
 export { zeroUuid }
 
 export interface Options<T> {
@@ -73,7 +73,7 @@ export interface Options<T> {
 }
 
 export interface NullableOptions<T> extends Options<T> {
-  /** First version in which null can be told; the field's first when omitted. */
+  /** First version in which the field may be null; its first version when omitted. */
   readonly nullableSince?: number
 }
 
@@ -82,12 +82,12 @@ export const int16 = (options: Options<number> = {}) => scalar<number>('int16', 
 export const uint16 = (options: Options<number> = {}) => scalar<number>('uint16', options, 0)
 export const int32 = (options: Options<number> = {}) => scalar<number>('int32', options, 0)
 
-/** A number: offsets, timestamps, sizes, ids that we assign. Values beyond 2^53 are refused. */
+/** For offsets, timestamps, sizes and ids that we assign. Values beyond 2^53 are rejected. */
 export const int64 = (options: Options<number> = {}) => scalar<number>('int64', options, 0)
 
 /**
- * A number that the peer chooses freely and that is only compared: values beyond 2^53 are read as
- * the nearest safe integer, which compares the same with everything that exists.
+ * For a value that the peer chooses freely and that is only compared. Values beyond 2^53 are
+ * clamped to the nearest safe integer, which gives the same result against any real value.
  */
 export const int64Clamped = (options: Options<number> = {}) =>
   scalar<number>('int64Clamped', options, 0)
@@ -101,7 +101,7 @@ export const float64 = (options: Options<number> = {}) => scalar<number>('float6
 export const bool = (options: Options<boolean> = {}) => scalar<boolean>('bool', options, false)
 export const string = (options: Options<string> = {}) => scalar<string>('string', options, '')
 
-/** In a version that cannot say null, null is written as the empty string. */
+/** In a version where the field is not nullable, null is written as the empty string. */
 export const nullableString = (options: NullableOptions<string | null> = {}) =>
   nullable(scalar<string | null>('string', options, null), options)
 
@@ -171,7 +171,7 @@ export function apiSchema<Req extends Fields, Res extends Fields, Name extends A
   return definition
 }
 
-/** A message that is no request or response: it carries its version in front of it. */
+/** A message that is not a request or response, and is prefixed with its own version. */
 export interface DataSchema<F extends Fields = Fields> {
   /** Kafka's name. */
   readonly name: string
@@ -185,7 +185,7 @@ export function dataSchema<F extends Fields>(definition: DataSchema<F>): DataSch
   return definition
 }
 
-/** The message with every field at its default. Frozen: it is shared. */
+/** The message with every field at its default. Frozen because it is shared. */
 export function defaultsOf<F extends Fields>(fields: F): Message<F> {
   const defaults: Record<string, unknown> = {}
   for (const [name, { default: value }] of Object.entries(fields)) defaults[name] = value
@@ -226,7 +226,7 @@ function arrayOf(element: Element): Wire {
   }
 }
 
-/** No table has a field called `wire`. */
+/** Relies on no schema having a field called `wire`. */
 function isField(element: Element): element is Field<unknown> {
   return 'wire' in element && 'nullableSince' in element
 }

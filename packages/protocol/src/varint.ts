@@ -1,5 +1,5 @@
-// Variable-length integers of the wire (KIP-482): seven bits per byte, lowest first, the high bit
-// says that another byte follows. Reader and Writer use the unsigned 32-bit form.
+// Variable-length integers (KIP-482): seven bits per byte, least significant first, with the high
+// bit set if another byte follows. Reader and Writer use the unsigned 32-bit form.
 
 /** Longest encoding of a 32-bit value. */
 export const maxUvarintBytes = 5
@@ -12,7 +12,7 @@ export function uvarintByteLength(value: number): number {
   return value < 0x10000000 ? 4 : maxUvarintBytes
 }
 
-/** Writes the unsigned value at `offset`, where there must be room; returns the offset after. */
+/** Writes the unsigned value at `offset`, which must have enough space. Returns the next offset. */
 export function putUvarint(bytes: Uint8Array, offset: number, value: number): number {
   let rest = value
   let at = offset

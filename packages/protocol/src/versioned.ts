@@ -1,5 +1,5 @@
-// Messages that carry their own version: two bytes in front, then the fields. Subscriptions inside
-// JoinGroup and the records of internal topics are such.
+// Messages with a two-byte version prefix, such as the subscriptions inside JoinGroup and the
+// records of internal topics.
 
 import { Buffer } from 'node:buffer'
 import { assert } from '@klamm/base'
@@ -9,14 +9,14 @@ import { Reader } from './reader.ts'
 import type { DataSchema, Fields, Message } from './schema.ts'
 import { Writer } from './writer.ts'
 
-/** Version and message as one array of bytes. */
+/** Encodes the version and the message into one byte array. */
 export function encodeVersioned<F extends Fields>(
   schema: DataSchema<F>,
   version: number,
   message: Message<F>,
 ): Uint8Array {
   const [first, last] = schema.versions
-  assert(version >= first && version <= last, 'the version is one of the table', () => {
+  assert(version >= first && version <= last, 'the version must be supported by the schema', () => {
     return `${schema.name} v${version}`
   })
   const writer = new Writer()
@@ -28,12 +28,12 @@ export function encodeVersioned<F extends Fields>(
 }
 
 /**
- * What to do with a version newer than the table: `refuse` it, or read it `asLast`, the newest
- * version known, where the format promises that new versions only add fields at the end.
+ * How to treat a version newer than the schema: `refuse` rejects it, and `asLast` reads it as the
+ * latest known version, for formats in which new versions only append fields.
  */
 export type NewerVersion = 'refuse' | 'asLast'
 
-/** Bytes after the message are passed over. Throws DecodeError. */
+/** Ignores trailing bytes. Throws DecodeError. */
 export function decodeVersioned<F extends Fields>(
   schema: DataSchema<F>,
   bytes: Uint8Array,
@@ -42,9 +42,9 @@ export function decodeVersioned<F extends Fields>(
   const reader = new Reader(bytes)
   try {
     const [first, last] = schema.versions
-    const told = reader.int16()
-    const version = newer === 'asLast' ? Math.min(told, last) : told
-    if (version < first || version > last) throw new DecodeError(`version ${told} is not known`, 0)
+    const declared = reader.int16()
+    const version = newer === 'asLast' ? Math.min(declared, last) : declared
+    if (version < first || version > last) throw new DecodeError(`unknown version ${declared}`, 0)
     return codecOf(schema.fields, version, version >= schema.flexibleSince).read(reader)
   } catch (error) {
     throw error instanceof DecodeError ? error.within(schema.name) : error

@@ -1,5 +1,5 @@
-// Writes the primitive types of the wire into a buffer that grows. Large byte strings are not
-// copied: the result is a list of chunks in order, some of them the caller's own memory.
+// Writes the protocol's primitive types into a growable buffer. Large byte strings are not copied:
+// the result is a list of chunks, some of which are the caller's own buffers.
 
 import { Buffer } from 'node:buffer'
 import { assert, putInt32, writeUuid } from '@klamm/base'
@@ -8,12 +8,12 @@ import { putUvarint, uvarintByteLength } from './varint.ts'
 
 const two32 = 0x1_0000_0000
 const defaultBlockBytes = 512
-/** Up to here a loop over the characters beats the call into native code. */
+/** Up to this length, a loop over the characters is faster than a call into native code. */
 const shortStringLength = 24
 
 /**
- * Always true: `#chunks` hold everything before `#start` of the current block; what stands between
- * `#start` and `#offset` is written but not yet a chunk.
+ * Invariant: `#chunks` holds everything before `#start` in the current block. The bytes between
+ * `#start` and `#offset` are written but not yet in a chunk.
  */
 export class Writer {
   #block: Buffer
@@ -22,10 +22,10 @@ export class Writer {
   #chunks: Uint8Array[] = []
   /** Bytes in `#chunks`. */
   #chunkBytes = 0
-  /** Parts of unknown size that are open: until they close, nothing may leave the block. */
+  /** The number of open size-prefixed parts. While there are any, all output stays in the block. */
   #openParts = 0
 
-  /** `blockBytes` is the size to begin with; the buffer grows as needed. */
+  /** `blockBytes` is the initial buffer size; the buffer grows as needed. */
   constructor(blockBytes = defaultBlockBytes) {
     this.#block = Buffer.allocUnsafe(blockBytes)
   }
@@ -35,59 +35,59 @@ export class Writer {
   }
 
   int8(value: number): void {
-    const at = this.#room(1)
+    const at = this.#reserve(1)
     this.#block[at] = value
   }
 
   bool(value: boolean): void {
-    const at = this.#room(1)
+    const at = this.#reserve(1)
     this.#block[at] = value ? 1 : 0
   }
 
-  /** Also for uint16: only the low 16 bits are looked at. */
+  /** Also used for uint16: only the low 16 bits are written. */
   int16(value: number): void {
-    const at = this.#room(2)
+    const at = this.#reserve(2)
     const block = this.#block
     block[at] = value >> 8
     block[at + 1] = value
   }
 
   int32(value: number): void {
-    const at = this.#room(4)
+    const at = this.#reserve(4)
     putInt32(this.#block, at, value)
   }
 
   int64(value: number): void {
-    assert(Number.isSafeInteger(value), 'an int64 is a safe integer')
-    const at = this.#room(8)
+    assert(Number.isSafeInteger(value), 'an int64 must be a safe integer')
+    const at = this.#reserve(8)
     putInt32(this.#block, at, Math.floor(value / two32))
     putInt32(this.#block, at + 4, value >>> 0)
   }
 
-  /** Any integer; one outside the range of int64 is written as the nearest one inside. */
+  /** Writes any integer, clamped to the range of int64. */
   int64Rounded(value: number): void {
     if (Number.isSafeInteger(value)) {
       this.int64(value)
       return
     }
     const clamped = value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.max(value, -(2 ** 63)))
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#block.writeBigInt64BE(clamped, at)
   }
 
   float64(value: number): void {
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#block.writeDoubleBE(value, at)
   }
 
   uvarint(value: number): void {
-    const at = this.#room(uvarintByteLength(value))
+    const at = this.#reserve(uvarintByteLength(value))
     putUvarint(this.#block, at, value)
   }
 
-  /** Base64url without padding, 22 characters, to 16 bytes. */
+  /** Writes a UUID, given as 22 characters of base64url, as 16 bytes. */
   uuid(value: string): void {
-    const at = this.#room(16)
+    const at = this.#reserve(16)
     writeUuid(value, this.#block, at)
   }
 
@@ -95,14 +95,14 @@ export class Writer {
   string(value: string, compact: boolean): void {
     if (value.length <= shortStringLength && this.#shortAscii(value, compact)) return
     const byteLength = Buffer.byteLength(value)
-    assert(byteLength <= maxStringBytes, 'a string has at most 32767 bytes')
+    assert(byteLength <= maxStringBytes, 'a string must be at most 32767 bytes')
     if (compact) this.uvarint(byteLength + 1)
     else this.int16(byteLength)
-    const at = this.#room(byteLength)
+    const at = this.#reserve(byteLength)
     this.#block.write(value, at, byteLength, 'utf8')
   }
 
-  /** Raw bytes: by reference when there are many, so they must not change until they are sent. */
+  /** Writes raw bytes. Large arrays are kept by reference, and must not be modified until sent. */
   bytes(value: Uint8Array): void {
     const length = value.byteLength
     if (length >= minBytesByReference && this.#openParts === 0) {
@@ -111,15 +111,15 @@ export class Writer {
       this.#chunkBytes += length
       return
     }
-    const at = this.#room(length)
+    const at = this.#reserve(length)
     this.#block.set(value, at)
   }
 
-  /** Begins a part that is preceded by its size as uvarint; `closePart` takes what this returns. */
+  /** Starts a part prefixed with its size as a uvarint. Pass the result to `closePart`. */
   openPart(): number {
     this.#openParts += 1
-    this.#room(1)
-    // Relative to #start: growing moves the block, but nothing is cut off while a part is open.
+    this.#reserve(1)
+    // Relative to #start: growing moves the block, but no chunk is cut while a part is open.
     return this.#offset - this.#start
   }
 
@@ -127,7 +127,7 @@ export class Writer {
     const size = this.#offset - this.#start - mark
     const extra = uvarintByteLength(size) - 1
     if (extra > 0) {
-      this.#room(extra)
+      this.#reserve(extra)
       const from = this.#start + mark
       this.#block.copyWithin(from + extra, from, from + size)
     }
@@ -135,28 +135,31 @@ export class Writer {
     this.#openParts -= 1
   }
 
-  /** All that was written, in order. The writer must not be used afterwards. */
+  /** Returns all chunks in order. The writer must not be used afterwards. */
   finish(): Uint8Array[] {
-    assert(this.#openParts === 0, 'every part is closed')
+    assert(this.#openParts === 0, 'every part must be closed before finish()')
     this.#cut()
     return this.#chunks
   }
 
-  /** Overwrites the first four bytes, which an int32 was written to, with the size of the rest. */
+  /** Like `finish`, but overwrites the leading int32 placeholder with the size of the rest. */
   finishFrame(): Uint8Array[] {
     const size = this.byteLength - 4
     const chunks = this.finish()
     const first = chunks[0]
-    assert(first !== undefined && first.byteLength >= 4, 'a frame begins with its length')
+    assert(
+      first !== undefined && first.byteLength >= 4,
+      'a frame must start with its length prefix',
+    )
     putInt32(first, 0, size)
     return chunks
   }
 
   #shortAscii(value: string, compact: boolean): boolean {
     const length = value.length
-    // One byte says the compact length of a short string.
+    // The compact length of a short string fits in one byte.
     const prefix = compact ? 1 : 2
-    const at = this.#room(prefix + length)
+    const at = this.#reserve(prefix + length)
     const block = this.#block
     for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i)
@@ -174,7 +177,7 @@ export class Writer {
     return true
   }
 
-  /** Makes what is written so far a chunk. */
+  /** Turns the bytes written so far into a chunk. */
   #cut(): void {
     if (this.#offset === this.#start) return
     this.#chunks.push(this.#block.subarray(this.#start, this.#offset))
@@ -183,10 +186,10 @@ export class Writer {
   }
 
   /**
-   * Makes room and returns where it begins. May replace `#block`: call it first, and read `#block`
-   * only afterwards.
+   * Reserves `byteLength` bytes and returns their offset. May replace `#block`, so read `#block`
+   * only after calling this.
    */
-  #room(byteLength: number): number {
+  #reserve(byteLength: number): number {
     if (this.#offset + byteLength > this.#block.byteLength) this.#grow(byteLength)
     const at = this.#offset
     this.#offset = at + byteLength

@@ -1,26 +1,27 @@
-// How the parts of messages and stored values look as plain MessagePack values, both directions in
-// one place each.
+// Converts the fields of messages and stored values to and from plain MessagePack values.
 
 import { uuidFromBytes, uuidToBytes } from '@klamm/base'
 import type { Configuration, Entry, HardState, LogPosition, VoterId } from './types.ts'
 
-/** Bytes that are not what they should be: a peer's or a disk's fault. */
+/** Malformed bytes from a peer or from disk. */
 export class RaftDecodeError extends Error {
   override readonly name = 'RaftDecodeError'
 }
 
-/** One part of a message. `unpack` throws `RaftDecodeError` on anything but what `pack` makes. */
+/**
+ * The codec of one field. `unpack` throws `RaftDecodeError` on a value that `pack` cannot produce.
+ */
 export interface Field<T> {
   pack(value: T): unknown
   unpack(wire: unknown): T
 }
 
-/** Terms, indexes, sizes, ids. */
+/** A non-negative integer: a term, index, size or id. */
 export const count: Field<number> = {
   pack: value => value,
   unpack: wire => {
     if (typeof wire === 'number' && Number.isSafeInteger(wire) && wire >= 0) return wire
-    throw new RaftDecodeError('a count is a whole number')
+    throw new RaftDecodeError('a count must be a non-negative integer')
   },
 }
 
@@ -28,20 +29,22 @@ export const flag: Field<boolean> = {
   pack: value => value,
   unpack: wire => {
     if (typeof wire === 'boolean') return wire
-    throw new RaftDecodeError('a flag is true or false')
+    throw new RaftDecodeError('a flag must be a boolean')
   },
 }
 
-/** Decoding copies: what is kept must not keep a whole network buffer, nor change with it. */
+/**
+ * Decoding copies the bytes, so the result neither retains the network buffer nor changes with it.
+ */
 export const bytes: Field<Uint8Array> = {
   pack: value => value,
   unpack: wire => {
     if (wire instanceof Uint8Array) return new Uint8Array(wire)
-    throw new RaftDecodeError('bytes are a byte string')
+    throw new RaftDecodeError('a bytes field must be a byte string')
   },
 }
 
-/** Two are in every packet, and there are few of them. */
+/** Cache of packed voter ids: every packet has two, and there are few distinct ones. */
 const packedVoters = new WeakMap<VoterId, readonly unknown[]>()
 
 export const voter: Field<VoterId> = {
@@ -56,7 +59,7 @@ export const voter: Field<VoterId> = {
   unpack: wire => {
     const [nodeId, id] = items(wire, 2)
     if (!(id instanceof Uint8Array && id.length === 16)) {
-      throw new RaftDecodeError('a directory id has 16 bytes')
+      throw new RaftDecodeError('a directory id must be 16 bytes')
     }
     return { nodeId: count.unpack(nodeId), directoryId: uuidFromBytes(id) }
   },
@@ -107,7 +110,7 @@ export const entry: Field<Entry> = {
       case entryKinds.noop:
         return { kind: 'noop', term, index }
       default:
-        throw new RaftDecodeError('an entry of unknown kind')
+        throw new RaftDecodeError('unknown log entry kind')
     }
   },
 }
@@ -117,10 +120,12 @@ export const entries: Field<readonly Entry[]> = {
   unpack: wire => items(wire).map(one => entry.unpack(one)),
 }
 
-/** The items of an array, exactly `length` if given. */
+/** Checks that `wire` is an array, of exactly `length` items if given, and returns it. */
 export function items(wire: unknown, length?: number): readonly unknown[] {
   if (!Array.isArray(wire) || (length !== undefined && wire.length !== length)) {
-    throw new RaftDecodeError('an array of another length was expected')
+    throw new RaftDecodeError(
+      `expected an array${length === undefined ? '' : ` of ${length} items`}`,
+    )
   }
   return wire
 }

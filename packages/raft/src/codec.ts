@@ -1,5 +1,5 @@
-// Packets, entries, hard states and snapshots as bytes (MessagePack arrays), for the wire between
-// nodes and for their disks. Any bytes give a value or a `RaftDecodeError`.
+// Encodes packets, entries, hard states and snapshots as MessagePack arrays, for the network and
+// for disk. Decoding arbitrary bytes either returns a value or throws `RaftDecodeError`.
 
 import { Packr } from 'msgpackr'
 import {
@@ -23,13 +23,13 @@ import type { Entry, HardState, LogPosition, Snapshot } from './types.ts'
 
 export { RaftDecodeError } from './codec-fields.ts'
 
-/** First item of every packet. A node refuses packets of another version. */
+/** The first item of every packet. A node rejects packets with a different version. */
 const packetVersion = 1
 
-/** Packets nest: packet, entries, entry, configuration, voter. */
+/** Maximum nesting depth. The deepest path is packet, entries, entry, configuration, voter. */
 const depthMax = 6
 
-/** Above any packet that the default limits let a node send. */
+/** Larger than any packet a node can send with the default limits. */
 export const packetBytesMax = 64 * 1024 * 1024
 
 type MessageOf<Kind extends Message['kind']> = Extract<Message, { readonly kind: Kind }>
@@ -79,7 +79,7 @@ interface CompiledLayout {
   readonly fields: readonly { readonly name: string; readonly field: Field<unknown> }[]
 }
 
-/** Items of every packet before the fields of its message. */
+/** The number of header items that precede the message fields in every packet. */
 const headLength = 5
 
 const compiled = new Map<string, CompiledLayout>()
@@ -94,27 +94,30 @@ for (const [kind, { code, fields }] of Object.entries(layouts)) {
 export function encodePacket(packet: Packet): Uint8Array {
   const { from, message, to } = packet
   const layout = compiled.get(message.kind)
-  if (layout === undefined) throw new RaftDecodeError(`no layout for ${message.kind}`)
+  if (layout === undefined) throw new RaftDecodeError(`cannot encode message kind ${message.kind}`)
   const wire = [packetVersion, layout.code, voter.pack(from), voter.pack(to), message.term]
   const values: Readonly<Record<string, unknown>> = { ...message }
   for (const { name, field } of layout.fields) wire.push(field.pack(values[name]))
   return pack(wire)
 }
 
-/** Throws `RaftDecodeError` on anything that `encodePacket` does not make. */
+/** Throws `RaftDecodeError` on input that `encodePacket` cannot produce. */
 export function decodePacket(encoded: Uint8Array, bytesMax = packetBytesMax): Packet {
-  if (encoded.length > bytesMax) throw new RaftDecodeError('a packet is too large')
+  if (encoded.length > bytesMax)
+    throw new RaftDecodeError(`packet is too large: ${encoded.length} bytes, limit ${bytesMax}`)
   const wire = items(unpack(encoded))
   const [version, code, from, to, term] = wire
-  if (version !== packetVersion) throw new RaftDecodeError('a packet of another version')
+  if (version !== packetVersion)
+    throw new RaftDecodeError(`packet version must be ${packetVersion}`)
   const layout = byCode.get(count.unpack(code))
-  if (layout === undefined) throw new RaftDecodeError('a message of unknown kind')
+  if (layout === undefined) throw new RaftDecodeError(`unknown message kind ${code}`)
   const { kind, fields } = layout
-  if (wire.length !== headLength + fields.length) throw new RaftDecodeError('fields are missing')
+  if (wire.length !== headLength + fields.length)
+    throw new RaftDecodeError(`wrong number of fields in ${kind} message`)
   const message: Record<string, unknown> = { kind, term: count.unpack(term) }
   let next = headLength
   for (const { name, field } of fields) message[name] = field.unpack(wire[next++])
-  // The layout of its kind has given every field its type.
+  // The cast is safe: every field was checked against the layout of this message kind.
   const decoded: object = message
   return { from: voter.unpack(from), to: voter.unpack(to), message: decoded as Message }
 }

@@ -1,5 +1,5 @@
-// The leader's log grows and gets committed, and what follows from that: reads begin, a removed
-// leader retires.
+// Appending to the leader's log and advancing the commit index. A commit may also start postponed
+// reads, or make a removed leader step down.
 
 import { assert } from '@klamm/base'
 import type { RaftCore } from './core.ts'
@@ -23,32 +23,32 @@ export type EntryBody =
   | { readonly kind: 'config'; readonly configuration: Configuration }
   | { readonly kind: 'noop' }
 
-/** Appends to the leader's own log; followers hear of it with the next ready. */
+/** Appends to the leader's own log. The entry is sent to followers with the next `Ready`. */
 export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   const { leadership, log } = core
-  assert(leadership !== undefined, 'only a leader appends on its own')
+  assert(leadership !== undefined, 'only the leader may create entries')
   const position = { term: core.term, index: log.lastIndex + 1 }
   const entry: Entry = { ...position, ...body }
   log.append(entry)
   leadership.uncommittedBytes += entryBytes(entry)
-  leadership.hasNews = true
+  leadership.needsBroadcast = true
   if (entry.kind === 'config') {
     core.membership.appended(entry)
     followVoters(core, leadership, position.index - 1)
-    // Fewer voters may already be a majority for what waits.
+    // With fewer voters, uncommitted entries may already be on a majority.
     maybeCommit(core)
   }
   return position
 }
 
-/** Every voter in force gets the log. One that was removed goes on getting it as an observer. */
+/** Starts replicating to every current voter. A removed voter keeps replicating as an observer. */
 export function followVoters(core: RaftCore, leadership: Leadership, lastIndex: LogIndex): void {
   for (const voter of core.membership.voters) {
     if (!sameVoter(voter, core.id)) leadership.follow(voter, lastIndex, core.nowMs)
   }
 }
 
-/** One value per voter that counts, the leader's own included if it is a voter. */
+/** Returns one value per voter in the quorum, including the leader's own if it is a voter. */
 export function voterValues(
   core: RaftCore,
   own: number,
@@ -59,7 +59,8 @@ export function voterValues(
 }
 
 /**
- * Commits what is durable on a majority, if it is of this leader's term. May end the leadership.
+ * Commits the highest entry that is durable on a majority, if it is from the current term. The
+ * leader may step down as a result.
  */
 export function maybeCommit(core: RaftCore): void {
   const { leadership, log, rules } = core
@@ -75,7 +76,7 @@ export function maybeCommit(core: RaftCore): void {
     leadership.uncommittedBytes -= entryBytes(log.entryAt(i))
   }
   log.commitTo(index)
-  leadership.hasNews = true
+  leadership.needsBroadcast = true
   if (!hadCommitted && core.hasCommittedInTerm) leadership.reads.startPostponed(index)
   const { membership } = core
   if (rules.mustRetire(membership.isVoter(core.id), membership.index <= index)) {
@@ -84,8 +85,9 @@ export function maybeCommit(core: RaftCore): void {
 }
 
 /**
- * The removal of this leader is committed. It tells everybody, asks the voter with the most to take
- * over so that nobody has to wait for a time-out, and becomes an observer.
+ * Steps down after this leader's removal is committed: sends the commit index to all followers,
+ * asks the most up-to-date voter to campaign (avoiding an election timeout), and becomes an
+ * observer.
  */
 function retire(core: RaftCore, leadership: Leadership): void {
   sendAppendsToAll(core, leadership)
@@ -95,8 +97,8 @@ function retire(core: RaftCore, leadership: Leadership): void {
 }
 
 /**
- * The voter, other than this node, that is known to have most. One that is silent is left out, and
- * of equals the one heard last is taken: while nothing is written, who is gone has as much.
+ * The other voter with the highest match index, ignoring inactive voters. Ties go to the most
+ * recent contact, because on an idle log a dead voter has the same match index as a live one.
  */
 export function mostUpToDate(core: RaftCore, leadership: Leadership): VoterId | undefined {
   let best: Progress | undefined

@@ -1,44 +1,48 @@
-// Every time-out and limit of consensus, with unit, default and reason.
+// Raft timeouts and limits, with their defaults.
 
 import { assert } from '@klamm/base'
 
 export interface RaftConfig {
   /**
-   * A voter that hears no leader for this long, plus a random share of the same again, asks for
-   * votes. For the plain duration it also refuses to help depose a leader it has heard.
+   * A voter starts an election after no leader contact for a random time between one and two of
+   * these timeouts. Within one timeout of leader contact, it does not vote for other candidates.
    */
   readonly electionTimeoutMs: number
-  /** The leader reaches out to everybody this often. A few of them must fit an election timeout. */
+  /** The leader's heartbeat interval. Several heartbeats must fit in one election timeout. */
   readonly heartbeatMs: number
-  /** A leader that hears no majority for this long resigns: somebody else may lead by now. */
+  /**
+   * A leader steps down after this long without contact with a majority: it may have been replaced.
+   */
   readonly checkQuorumMs: number
-  /** A leadership transfer that did not succeed within this time is given up. */
+  /** A leadership transfer is aborted if it does not complete within this time. */
   readonly transferTimeoutMs: number
-  /** An observer that is silent for this long is forgotten; it announces itself again. */
+  /**
+   * The leader drops an observer after this long without contact. The observer can register again.
+   */
   readonly observerTimeoutMs: number
-  /** Observers the leader replicates to. More are turned away. */
+  /** Maximum number of observers the leader replicates to. Further observers are ignored. */
   readonly observersMax: number
-  /** Entries of one append message (at least one entry always goes). */
+  /** Maximum size of the entries in one append message. The first entry may exceed it. */
   readonly appendBytesMax: number
-  /** Append messages on their way to one follower that are not yet answered. */
+  /** Maximum number of in-flight append messages per follower. */
   readonly inflightAppendsMax: number
-  /** Bytes on their way to one follower (one message may exceed it). */
+  /** Maximum in-flight bytes per follower. One message may exceed it. */
   readonly inflightBytesMax: number
-  /** Largest proposal. */
+  /** Maximum size of one proposal. */
   readonly entryBytesMax: number
-  /** Proposed but not committed on the leader; beyond it `propose` refuses. */
+  /** Maximum size of the leader's uncommitted entries. Beyond it, `propose` rejects proposals. */
   readonly uncommittedBytesMax: number
-  /** Entries handed out for applying in one `ready` (at least one entry always goes). */
+  /** Maximum size of the entries to apply in one `Ready`. The first entry may exceed it. */
   readonly applyBytesMax: number
-  /** Snapshots travel in pieces of this size, one piece on its way per follower. */
+  /** Size of a snapshot chunk. One chunk is in flight per follower. */
   readonly snapshotChunkBytes: number
   /** Largest snapshot accepted from a leader. */
   readonly snapshotBytesMax: number
-  /** Entries kept before a snapshot so that a follower a little behind needs no snapshot. */
+  /** Entries retained before a snapshot, so that a slightly lagging follower needs no snapshot. */
   readonly compactionMarginEntries: number
-  /** Linearizable reads that wait for their quorum round. */
+  /** Maximum number of pending linearizable reads. */
   readonly pendingReadsMax: number
-  /** A node may become a voter only when it lags by at most this much: it counts at once. */
+  /** Maximum lag of a node being added as a voter, which counts toward the quorum immediately. */
   readonly newVoterLagMaxEntries: number
 }
 
@@ -64,20 +68,24 @@ export const defaultRaftConfig: RaftConfig = {
   newVoterLagMaxEntries: 1000,
 }
 
-/** Fills in defaults and asserts how the numbers must relate. */
+/** Fills in the defaults and validates the result. */
 export function raftConfig(overrides: Partial<RaftConfig> = {}): RaftConfig {
   const config = { ...defaultRaftConfig, ...overrides }
   for (const [name, value] of Object.entries(config)) {
     const least = name === 'compactionMarginEntries' || name === 'newVoterLagMaxEntries' ? 0 : 1
-    assert(Number.isSafeInteger(value) && value >= least, 'raft limits are positive', () => name)
+    assert(
+      Number.isSafeInteger(value) && value >= least,
+      `Raft limit must be an integer >= ${least}`,
+      () => `${name} is ${value}`,
+    )
   }
   assert(
     config.heartbeatMs * 2 <= config.electionTimeoutMs,
-    'two heartbeats fit an election timeout',
+    'electionTimeoutMs must be at least twice heartbeatMs',
   )
   assert(
     config.checkQuorumMs >= config.electionTimeoutMs,
-    'a leader outlasts the time-out after which its followers may replace it',
+    'checkQuorumMs must be at least electionTimeoutMs',
   )
   return config
 }

@@ -1,5 +1,5 @@
-// The state that the roles share, and how messages leave. Internal: `RaftNode` is the door, the
-// role files hold the behaviour (`follower`, `election`, `leader`, `replication`, …).
+// State shared by all roles, and the outgoing message queue. Internal: `RaftNode` is the public
+// API, and the behaviour is in the role files (`follower`, `election`, `leader`, `replication`, …).
 
 import type { Random } from '@klamm/base'
 import { assert } from '@klamm/base'
@@ -24,7 +24,7 @@ export interface CoreOptions {
   readonly rules: Rules
 }
 
-/** Which role may follow which. Leaving a role always goes through `roles.ts`. */
+/** The allowed role transitions. Stepping down always goes through `roles.ts`. */
 const roleTransitions = {
   unreadable: [],
   observer: ['observer', 'follower'],
@@ -49,28 +49,30 @@ export class RaftCore {
   term: Term
   votedFor: VoterId | undefined
   leader: VoterId | undefined
-  /** When the leader of this term was last heard. */
+  /** Time of the last message from the current term's leader. */
   leaderContactMs: number | undefined
-  /** A voter campaigns, an observer announces itself, when nothing is heard until then. */
+  /**
+   * Without leader contact by this time, a voter campaigns and an observer looks for the leader.
+   */
   electionDeadlineMs: number
-  /** Candidates: who answered what. */
+  /** The votes received so far, as a candidate or pre-candidate. */
   votes = new Map<VoterKey, boolean>()
   /** Leader only. */
   leadership: Leadership | undefined
-  /** A snapshot that arrives in pieces. */
+  /** The snapshot being received in chunks. */
   partialSnapshot: PartialSnapshot | undefined
-  /** Whom an observer asks next. */
+  /** Round-robin position of the next node that an observer asks for the leader. */
   nextContact = 0
-  /** Another node's word on who leads may be followed once per time-out. */
+  /** Limits this node to following one leader hint per timeout. */
   mayFollowHint = false
 
-  /** Handed out for applying. */
+  /** The last index returned to the driver for applying. */
   appliedIndex: LogIndex
-  /** Adopted from the leader, not yet durable: nothing can be applied until it is. */
+  /** A snapshot from the leader that is not yet durable. Nothing can be applied until it is. */
   restoring: Snapshot | undefined
-  /** Durable, to be handed to the state machine. */
+  /** A durable snapshot from the leader that the state machine has yet to load. */
   restored: Snapshot | undefined
-  /** Made by this node or its leader, to be written. */
+  /** A snapshot, local or from the leader, to include in the next write. */
   unwrittenSnapshot: Snapshot | undefined
   startMoved = false
 
@@ -100,14 +102,14 @@ export class RaftCore {
     return this.#role
   }
 
-  /** First role of a node, without a transition. */
+  /** Sets the node's initial role, bypassing the transition check. */
   startAs(role: Role): void {
     this.#role = role
   }
 
   transition(to: Role): void {
     const allowed: readonly Role[] = roleTransitions[this.#role]
-    assert(allowed.includes(to), 'roles change as their table says', () => `${this.#role} ${to}`)
+    assert(allowed.includes(to), 'illegal role transition', () => `${this.#role} to ${to}`)
     this.#role = to
     this.roleChanged = true
   }
@@ -116,13 +118,13 @@ export class RaftCore {
     return this.writes.durableIndex(this.log.handedIndex)
   }
 
-  /** Why this node cannot do what only leaders do. */
+  /** The reason to return when rejecting a leader-only operation. */
   get notLeading(): 'notLeader' | 'unreadable' {
     return this.#role === 'unreadable' ? 'unreadable' : 'notLeader'
   }
 
-  /** A leader of this term was heard within an election timeout; or this is one. */
-  get heardLeader(): boolean {
+  /** Whether this node is the leader, or had contact with it within the election timeout. */
+  get hasLeaderContact(): boolean {
     if (this.#role === 'leader') return true
     if (this.leaderContactMs === undefined) return false
     return this.nowMs - this.leaderContactMs < this.config.electionTimeoutMs

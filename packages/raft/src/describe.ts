@@ -1,5 +1,5 @@
-// One line of text for everything: script tests, logs, the command line. Data shows as text when it
-// is printable, else as its length.
+// Formats Raft values as text for script tests, logs and the CLI. Data is shown as text if it is
+// printable, otherwise as its length.
 
 import { readableBytes } from '@klamm/base'
 import type { Message, Packet } from './message.ts'
@@ -8,7 +8,7 @@ import type { Refused } from './results.ts'
 import type { FollowerStatus, Status } from './status.ts'
 import type { Configuration, Entry, HardState, Snapshot, VoterId } from './types.ts'
 
-/** `1@Ab3d`: the node and the beginning of its directory. */
+/** The node id and a prefix of the directory id, such as `1@Ab3d`. */
 export function describeVoter(id: VoterId | undefined): string {
   return id === undefined ? '-' : `${id.nodeId}@${id.directoryId.slice(0, 4)}`
 }
@@ -17,7 +17,7 @@ export function describeConfiguration(configuration: Configuration): string {
   return `(${configuration.voters.map(describeVoter).join(' ')})`
 }
 
-/** `index/term` and what it is. */
+/** The entry's `index/term`, followed by its content. */
 export function describeEntry(entry: Entry): string {
   const position = `${entry.index}/${entry.term}`
   switch (entry.kind) {
@@ -93,7 +93,7 @@ function describeDetails(message: Message): string {
   }
 }
 
-/** One line per part of the work, in the order in which it is described in `Ready`. */
+/** One line per part of the `Ready`, in the order documented there. */
 export function describeReady(ready: Ready): string {
   const lines: string[] = []
   if (ready.role !== undefined) {
@@ -145,7 +145,7 @@ export function describeFollower(follower: FollowerStatus): string {
   )
 }
 
-/** The answer to a proposal, a configuration change, a read or a transfer. */
+/** Formats the rejection of a proposal, configuration change, read or leadership transfer. */
 export function describeRefusal(result: Refused<string>): string {
   return `refused: ${result.reason}, leader=${describeVoter(result.leader)}`
 }

@@ -1,5 +1,5 @@
-// Who gets to lead: asking without consequences first (pre-vote, thesis §9.6), then campaigning in
-// a new term, and giving or refusing votes.
+// Leader election: the pre-vote phase (thesis §9.6), campaigning in a new term, and granting or
+// rejecting votes.
 
 import type { RaftCore } from './core.ts'
 import { becomeLeader } from './leader.ts'
@@ -8,7 +8,9 @@ import { voteOutcome } from './quorum.ts'
 import { becomeFollower, passiveRole, resetElectionTimer } from './roles.ts'
 import { type LogPosition, sameVoter, type VoterId, voterKey } from './types.ts'
 
-/** Asks everybody whether an election would succeed. Changes no term and nothing durable. */
+/**
+ * Asks all voters whether an election would succeed, without changing the term or durable state.
+ */
 export function startPreVote(core: RaftCore): void {
   if (passiveRole(core) !== 'follower' || core.role === 'leader') return
   core.transition('preCandidate')
@@ -30,20 +32,23 @@ export function startPreVote(core: RaftCore): void {
 }
 
 /**
- * The leader is known to be gone: it is neither followed nor protected from elections any more. If
- * it is there after all, its next message makes it the leader again.
+ * Clears a leader that is known to be down, so this node no longer rejects votes on its behalf. If
+ * the leader is alive after all, its next message restores it.
  */
 export function forgetLeader(core: RaftCore): void {
   const isPassive = core.role === 'follower' || core.role === 'observer'
   if (!isPassive || core.leader === undefined) return
-  // An observer asks around at once; a voter waits for whoever campaigns, or for its driver.
+  // An observer looks for the new leader immediately. A voter waits for a candidate, or for its
+  // driver to start a campaign.
   if (core.role === 'observer') core.electionDeadlineMs = core.nowMs
   core.leader = undefined
   core.leaderContactMs = undefined
   core.roleChanged = true
 }
 
-/** A new term, with a vote for itself. The requests wait inside until both are durable. */
+/**
+ * Starts a new term and votes for itself. Vote requests are held until term and vote are durable.
+ */
 export function campaign(core: RaftCore, options: { readonly transfer: boolean }): void {
   core.term += 1
   core.votedFor = core.id
@@ -52,16 +57,16 @@ export function campaign(core: RaftCore, options: { readonly transfer: boolean }
   core.votes.clear()
   core.transition('candidate')
   resetElectionTimer(core)
-  for (const voter of otherVoters(core)) askForVote(core, voter, options.transfer)
+  for (const voter of otherVoters(core)) requestVote(core, voter, options.transfer)
   countOwnVote(core)
 }
 
-function askForVote(core: RaftCore, voter: VoterId, transfer: boolean): void {
+function requestVote(core: RaftCore, voter: VoterId, transfer: boolean): void {
   const { index, term } = ownEnd(core)
   core.send(voter, { kind: 'vote', term: core.term, lastIndex: index, lastTerm: term, transfer })
 }
 
-/** Called whenever something became durable. */
+/** Counts the candidate's own vote once it is durable. Called after every persisted write. */
 export function countOwnVote(core: RaftCore): void {
   if (core.role !== 'candidate' || core.votes.has(voterKey(core.id))) return
   if (core.rules.ownVoteCounts(core.writes.durable, core.term, core.id)) {
@@ -71,13 +76,13 @@ export function countOwnVote(core: RaftCore): void {
 
 export function onPreVote(core: RaftCore, from: VoterId, message: PreVote): void {
   const { rules } = core
-  // Who led this term asks for another: it has stopped leading, by a restart for example.
+  // A pre-vote from this term's leader means it has stepped down, for example by restarting.
   if (message.term === core.term && sameVoter(core.leader, from)) forgetLeader(core)
   core.term = rules.termAfterPreVote(core.term, message.candidateTerm)
   const end = { index: message.lastIndex, term: message.lastTerm }
   const granted =
     message.term >= core.term &&
-    !rules.isDisruptive(core.heardLeader, false) &&
+    !rules.isDisruptive(core.hasLeaderContact, false) &&
     rules.isUpToDate(end, ownEnd(core))
   core.send(from, {
     kind: 'preVoteResponse',
@@ -86,9 +91,9 @@ export function onPreVote(core: RaftCore, from: VoterId, message: PreVote): void
     granted,
     leader: core.leader,
   })
-  // It may not have been there yet when this candidate asked for its vote.
+  // Resend the vote request: the sender may have been down when it was first sent.
   const isMissing = core.role === 'candidate' && !core.votes.has(voterKey(from))
-  if (isMissing && core.membership.isVoter(from)) askForVote(core, from, false)
+  if (isMissing && core.membership.isVoter(from)) requestVote(core, from, false)
 }
 
 export function onPreVoteResponse(core: RaftCore, from: VoterId, message: PreVoteResponse): void {
@@ -117,9 +122,9 @@ export function onVoteResponse(core: RaftCore, from: VoterId, message: VoteRespo
 }
 
 /**
- * Somebody knows a leader that does not replicate here: this node may have been removed while it
- * was away. It asks to observe, and learns of its removal from the log. One hint per time-out, or
- * two nodes with stale hints would keep a third busy.
+ * Handles a hint about a leader that is not replicating to this node, which may have been removed
+ * while offline. The node asks to observe and learns of its removal from the log. At most one hint
+ * is followed per timeout; otherwise two nodes with stale hints could redirect it forever.
  */
 export function followHint(core: RaftCore, leader: VoterId | undefined): void {
   if (leader === undefined || sameVoter(leader, core.id) || !core.mayFollowHint) return

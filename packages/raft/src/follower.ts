@@ -1,4 +1,4 @@
-// Following: entries, heartbeats and snapshots of a leader, and its wish to hand over.
+// Follower behaviour: handles the leader's appends, heartbeats, snapshots and `timeoutNow`.
 
 import type { RaftCore } from './core.ts'
 import { campaign } from './election.ts'
@@ -8,8 +8,8 @@ import { PartialSnapshot } from './snapshot-assembly.ts'
 import { type LogIndex, type Snapshot, sameVoter, type VoterId } from './types.ts'
 
 /**
- * A message of the leader of the present term came. False when it is not to be listened to: there
- * is one leader per term, and a leader follows nobody in its own.
+ * Records a message from the current term's leader. Returns false if the message must be ignored:
+ * there is only one leader per term, and this node already knows a different one or is the leader.
  */
 export function follow(core: RaftCore, leader: VoterId): boolean {
   if (core.role === 'leader') return false
@@ -27,7 +27,7 @@ export function onAppend(core: RaftCore, from: VoterId, message: Append): void {
   if (!isWellFormed(message) || !follow(core, from)) return
   const { log } = core
   if (message.prevIndex < log.commitIndex) {
-    // Late or repeated: what is committed here equals the leader's log up to there.
+    // A delayed or duplicate append. The log already matches the leader's up to the commit index.
     accept(core, from, log.commitIndex)
     return
   }
@@ -44,7 +44,7 @@ export function onAppend(core: RaftCore, from: VoterId, message: Append): void {
   accept(core, from, provenIndex)
 }
 
-/** Cuts what conflicts, appends what is new, puts configurations in and out of force. */
+/** Truncates conflicting entries, appends new ones, and updates the configuration to match. */
 function storeEntries(core: RaftCore, message: Append): void {
   const { log, membership, rules } = core
   const { entries, prevIndex } = message
@@ -82,7 +82,7 @@ export function onSnapshotChunk(core: RaftCore, from: VoterId, message: Snapshot
     return
   }
   if (log.termAt(snapshotIndex) === snapshotTerm) {
-    // The log has it all: equal terms at an index mean equal logs up to there.
+    // No snapshot needed: by the Log Matching property, the logs are identical up to this index.
     commitTo(core, snapshotIndex)
     accept(core, from, snapshotIndex)
     return
@@ -97,7 +97,7 @@ export function onSnapshotChunk(core: RaftCore, from: VoterId, message: Snapshot
   core.send(from, { kind: 'snapshotChunkResponse', term: core.term, snapshotIndex, offset })
 }
 
-/** The snapshot if this was the last piece. */
+/** Adds a chunk, and returns the snapshot if it is now complete. */
 function assemble(core: RaftCore, chunk: SnapshotChunk): Snapshot | undefined {
   if (chunk.totalBytes > core.config.snapshotBytesMax) return undefined
   if (!core.partialSnapshot?.isPartOf(chunk)) core.partialSnapshot = new PartialSnapshot(chunk)
@@ -108,7 +108,10 @@ function assemble(core: RaftCore, chunk: SnapshotChunk): Snapshot | undefined {
   return partial.assemble()
 }
 
-/** One write replaces snapshot and log, all or nothing; the state machine follows once durable. */
+/**
+ * Replaces the snapshot and log in one atomic write. The state machine is restored once it is
+ * durable.
+ */
 function install(core: RaftCore, snapshot: Snapshot): void {
   core.log.restore(snapshot)
   core.membership.restored(snapshot.configuration, snapshot.index)

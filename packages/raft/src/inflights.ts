@@ -1,5 +1,5 @@
-// The sliding window of append messages to one follower that are not yet answered. Bounded by count
-// and bytes, so that a slow follower costs bounded memory and does not slow the others.
+// The sliding window of unacknowledged append messages to one follower. Bounded by count and bytes,
+// so that a slow follower uses bounded memory and does not slow down the others.
 
 import type { LogIndex } from './types.ts'
 
@@ -8,7 +8,7 @@ interface Inflight {
   readonly bytes: number
 }
 
-/** Always true: last indexes grow from the oldest to the newest. */
+/** Invariant: `lastIndex` increases from the oldest message to the newest. */
 export class Inflights {
   readonly #countMax: number
   readonly #bytesMax: number
@@ -28,7 +28,7 @@ export class Inflights {
     return this.#bytes
   }
 
-  /** The last message may overshoot the byte bound, or a large entry could never be sent. */
+  /** The last message may exceed the byte limit; otherwise a large entry could never be sent. */
   get isFull(): boolean {
     return this.#sent.length >= this.#countMax || this.#bytes >= this.#bytesMax
   }
@@ -38,7 +38,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** The follower has everything up to `index` (inclusive). */
+  /** Frees the messages acknowledged up to `index` (inclusive). */
   freeTo(index: LogIndex): void {
     let freed = 0
     for (const inflight of this.#sent) {

@@ -1,5 +1,5 @@
-// Leading: the first entry of a term, proposals, answers of followers, heartbeats, and giving up
-// when no majority answers.
+// Leader behaviour: appends the first entry of a term, handles follower responses, sends
+// heartbeats, and steps down when it loses contact with a majority.
 
 import { appendOwn, type EntryBody, followVoters, maybeCommit, voterValues } from './commit.ts'
 import type { RaftCore } from './core.ts'
@@ -16,12 +16,12 @@ import { commitReads } from './reads.ts'
 import {
   appendAccepted,
   appendRejected,
-  heartbeatAnswered,
+  retryAppends,
   sendAppends,
   sendAppendsToAll,
 } from './replication.ts'
 import { becomeFollower } from './roles.ts'
-import { retrySnapshot, snapshotChunkAnswered } from './snapshot-transfer.ts'
+import { continueSnapshot, retrySnapshot } from './snapshot-transfer.ts'
 import { proceedTransfer } from './transfer.ts'
 import { entryBytes, type VoterId } from './types.ts'
 
@@ -42,8 +42,9 @@ export function becomeLeader(core: RaftCore): void {
 }
 
 /**
- * Committing it commits everything before it. The first entry of the first leader ever names the
- * voters it was elected by: a node that joins later, with an empty directory, learns them from it.
+ * The first entry of a term; committing it commits all earlier entries. The cluster's first leader
+ * writes the bootstrap voters, so a node that joins with an empty directory learns them from the
+ * log.
  */
 function firstEntry(core: RaftCore): EntryBody {
   const { membership } = core
@@ -75,7 +76,7 @@ export function onHeartbeatResponse(
   const round = Math.min(message.round, core.leadership.reads.round)
   progress.ackedRound = Math.max(progress.ackedRound, round)
   commitReads(core)
-  heartbeatAnswered(core, progress)
+  retryAppends(core, progress)
 }
 
 export function onSnapshotChunkResponse(
@@ -84,10 +85,12 @@ export function onSnapshotChunkResponse(
   message: SnapshotChunkResponse,
 ): void {
   const progress = contacted(core, from)
-  if (progress !== undefined) snapshotChunkAnswered(core, progress, message)
+  if (progress !== undefined) continueSnapshot(core, progress, message)
 }
 
-/** Only nodes the leader replicates to are listened to; a removed node changes nothing. */
+/**
+ * Records contact with a follower. Returns undefined for an untracked node, such as a removed one.
+ */
 function contacted(core: RaftCore, from: VoterId): Progress | undefined {
   const progress = core.leadership?.follower(from)
   if (progress !== undefined) progress.lastContactMs = core.nowMs
@@ -106,7 +109,7 @@ export function broadcastHeartbeat(core: RaftCore, leadership: Leadership): void
   }
 }
 
-/** What collected since the last ready goes out in as few messages as possible. */
+/** Sends the appends and read heartbeats accumulated since the last `Ready`, batched. */
 export function flushLeader(core: RaftCore): void {
   const { leadership } = core
   if (leadership === undefined) return
@@ -115,18 +118,18 @@ export function flushLeader(core: RaftCore): void {
     broadcastHeartbeat(core, leadership)
     commitReads(core)
   }
-  if (leadership.hasNews) {
-    leadership.hasNews = false
+  if (leadership.needsBroadcast) {
+    leadership.needsBroadcast = false
     sendAppendsToAll(core, leadership)
   }
 }
 
 export function tickLeader(core: RaftCore, leadership: Leadership): void {
   const { config, nowMs, rules } = core
-  const heardMs = quorumValue(
+  const quorumContactMs = quorumValue(
     voterValues(core, nowMs, voter => leadership.follower(voter)?.aliveAtMs ?? leadership.sinceMs),
   )
-  if (rules.mustResign(nowMs - heardMs, config.checkQuorumMs)) {
+  if (rules.mustResign(nowMs - quorumContactMs, config.checkQuorumMs)) {
     becomeFollower(core, core.term, undefined)
     return
   }

@@ -1,5 +1,5 @@
-// What a node knows only while it leads: its followers, the reads that wait, a transfer under way.
-// Thrown away whole when it stops leading.
+// Leader-only state: follower progress, pending reads and any leadership transfer in progress.
+// Discarded when the node steps down.
 
 import type { RaftConfig } from './config.ts'
 import { Inflights } from './inflights.ts'
@@ -10,14 +10,15 @@ import { type LogIndex, type VoterId, type VoterKey, voterKey } from './types.ts
 export interface Transfer {
   readonly to: VoterId
   readonly deadlineMs: number
-  /** It was told to campaign. */
-  isTold: boolean
+  /** Whether `timeoutNow` has been sent to the target. */
+  sentTimeoutNow: boolean
 }
 
 export class Leadership {
   readonly sinceMs: number
   /**
-   * The first entry of this term. Committed: the leader knows all that earlier leaders committed.
+   * The index of this term's first entry. Once it is committed, the leader's commit index covers
+   * everything that earlier leaders committed.
    */
   readonly firstIndex: LogIndex
   readonly reads = new ReadQueue()
@@ -25,10 +26,13 @@ export class Leadership {
   readonly #config: RaftConfig
   transfer: Transfer | undefined
   heartbeatDueMs: number
-  /** Proposed and not committed. */
+  /** Total size of the uncommitted entries. */
   uncommittedBytes = 0
-  /** Something changed that followers should hear of: the next ready sends appends. */
-  hasNews = true
+  /**
+   * Whether the next `Ready` should send appends, for example for new entries or a new commit
+   * index.
+   */
+  needsBroadcast = true
 
   constructor(config: RaftConfig, firstIndex: LogIndex, nowMs: number) {
     this.#config = config
@@ -50,7 +54,7 @@ export class Leadership {
     return this.#followers.get(voterKey(id))
   }
 
-  /** Begins to replicate to a node; it may have nothing or everything up to `lastIndex`. */
+  /** Starts replicating to a node, probing from `lastIndex` because its log is unknown. */
   follow(id: VoterId, lastIndex: LogIndex, nowMs: number): Progress {
     const present = this.follower(id)
     if (present !== undefined) return present

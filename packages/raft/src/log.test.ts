@@ -96,9 +96,9 @@ describe('a log', () => {
   test('refuses gaps, terms that go back and snapshots that take something back', () => {
     const kept = log(1, 2)
     kept.commitTo(2)
-    expect(() => kept.append({ kind: 'noop', term: 2, index: 4 })).toThrow('no gaps')
-    expect(() => kept.append({ kind: 'noop', term: 1, index: 3 })).toThrow('never go back')
-    expect(() => kept.restore(snapshot(2, 2))).toThrow('takes anything back')
-    expect(() => kept.commitTo(3)).toThrow('only what is in the log')
+    expect(() => kept.append({ kind: 'noop', term: 2, index: 4 })).toThrow('must be contiguous')
+    expect(() => kept.append({ kind: 'noop', term: 1, index: 3 })).toThrow('must not decrease')
+    expect(() => kept.restore(snapshot(2, 2))).toThrow('must exceed the commit index')
+    expect(() => kept.commitTo(3)).toThrow('must not exceed the last index')
   })
 })

@@ -1,5 +1,5 @@
-// The log of one node in memory: the entries after the last compaction, what of them is committed,
-// and what was handed to storage. Metadata logs are small; the disk is only read at start.
+// The in-memory Raft log: the entries since the last compaction, the commit index, and the last
+// index passed to storage. Metadata logs are small, so the disk is read only at startup.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -13,8 +13,8 @@ import {
 } from './types.ts'
 
 /**
- * Always true: start <= snapshot.index <= commitIndex <= lastIndex; handedIndex <= lastIndex;
- * committed entries are never changed.
+ * Invariants: start <= snapshot.index <= commitIndex <= lastIndex; handedIndex <= lastIndex;
+ * committed entries never change.
  */
 export class RaftLog {
   #start: LogPosition
@@ -55,7 +55,7 @@ export class RaftLog {
     return this.#commitIndex
   }
 
-  /** Entries up to here are stored or in a write that was handed out. */
+  /** Entries up to this index are stored, or are in a write already passed to the driver. */
   get handedIndex(): LogIndex {
     return this.#handedIndex
   }
@@ -64,17 +64,17 @@ export class RaftLog {
     return this.#bytesSinceSnapshot
   }
 
-  /** Undefined outside of what is kept. */
+  /** Returns undefined if `index` is outside the retained log. */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#start.index) return this.#start.term
     return this.#entries[index - this.#start.index - 1]?.term
   }
 
   entryAt(index: LogIndex): Entry {
-    return present(this.#entries[index - this.#start.index - 1], 'the entry is in the log')
+    return present(this.#entries[index - this.#start.index - 1], 'the entry must be in the log')
   }
 
-  /** Entries `from` to `to` (inclusive), cut after `bytesMax` but never before the first. */
+  /** Entries `from` to `to` (inclusive), limited to `bytesMax` but always including the first. */
   slice(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
     let bytes = 0
     let end = from
@@ -93,7 +93,9 @@ export class RaftLog {
     return Math.max(candidate, floor)
   }
 
-  /** The first of `entries`, which follow `prevIndex`, that is not in the log with its term. */
+  /**
+   * The index of the first of `entries` (which follow `prevIndex`) that is missing or conflicts.
+   */
   firstNew(prevIndex: LogIndex, entries: readonly Entry[]): LogIndex {
     let index = prevIndex + 1
     for (const entry of entries) {
@@ -104,40 +106,43 @@ export class RaftLog {
   }
 
   append(entry: Entry): void {
-    assert(entry.index === this.lastIndex + 1, 'the log has no gaps')
-    assert(entry.term >= this.lastTerm, 'terms in the log never go back')
+    assert(entry.index === this.lastIndex + 1, 'log indexes must be contiguous')
+    assert(entry.term >= this.lastTerm, 'terms in the log must not decrease')
     this.#entries.push(entry)
     if (entry.index > this.#snapshot.index) this.#bytesSinceSnapshot += entryBytes(entry)
     this.#changedFrom = Math.min(this.#changedFrom, entry.index)
   }
 
-  /** Drops the entries at `index` and above: another leader never had them. */
+  /** Removes the entries at `index` and above, which conflict with the leader's log. */
   truncateFrom(index: LogIndex): void {
-    assert(index > this.#start.index && index <= this.lastIndex, 'a cut is inside the log')
+    assert(
+      index > this.#start.index && index <= this.lastIndex,
+      'truncation must be within the log',
+    )
     this.#entries.length = index - this.#start.index - 1
     this.#handedIndex = Math.min(this.#handedIndex, index - 1)
     this.#changedFrom = Math.min(this.#changedFrom, index)
     this.#countBytes()
   }
 
-  /** Never goes back. */
+  /** Advances the commit index; never decreases it. */
   commitTo(index: LogIndex): void {
-    assert(index <= this.lastIndex, 'only what is in the log is committed')
+    assert(index <= this.lastIndex, 'the commit index must not exceed the last index')
     this.#commitIndex = Math.max(this.#commitIndex, index)
   }
 
   /**
-   * Adopts a snapshot of the own state machine. Keeps `margin` entries before it. True when the
-   * start of the log moved.
+   * Compacts the log to a local snapshot, retaining `margin` entries before it. Returns true if the
+   * log start moved.
    */
   compact(snapshot: Snapshot, margin: number): boolean {
-    assert(snapshot.index <= this.#commitIndex, 'a snapshot covers committed entries only')
-    assert(snapshot.index > this.#snapshot.index, 'snapshots move forward')
+    assert(snapshot.index <= this.#commitIndex, 'a snapshot must cover only committed entries')
+    assert(snapshot.index > this.#snapshot.index, 'the snapshot index must increase')
     this.#snapshot = snapshot
     const startIndex = Math.max(this.#start.index, snapshot.index - margin)
     const moved = startIndex > this.#start.index
     if (moved) {
-      const term = present(this.termAt(startIndex), 'the new start is in the log')
+      const term = present(this.termAt(startIndex), 'the new log start must be in the log')
       this.#entries.splice(0, startIndex - this.#start.index)
       this.#start = { term, index: startIndex }
     }
@@ -145,9 +150,9 @@ export class RaftLog {
     return moved
   }
 
-  /** Becomes a leader's snapshot: nothing of the log before it or after it is kept. */
+  /** Installs a snapshot from the leader, discarding the entire log. */
   restore(snapshot: Snapshot): void {
-    assert(snapshot.index > this.#commitIndex, 'a snapshot never takes anything back')
+    assert(snapshot.index > this.#commitIndex, 'a restored snapshot must exceed the commit index')
     this.#changedFrom = Math.min(this.#changedFrom, this.#commitIndex + 1)
     this.#snapshot = snapshot
     this.#start = { term: snapshot.term, index: snapshot.index }
@@ -158,8 +163,8 @@ export class RaftLog {
   }
 
   /**
-   * Hands the new tail to storage. `changedFrom` is the first index whose stored content becomes
-   * another one (infinite if none).
+   * Takes the entries not yet passed to storage. `changedFrom` is the first index whose stored
+   * content changes (infinity if none).
    */
   takeUnwritten(): { readonly entries: readonly Entry[]; readonly changedFrom: LogIndex } {
     const entries = this.#entries.slice(Math.max(0, this.#handedIndex - this.#start.index))

@@ -1,5 +1,5 @@
-// Which configuration is in force: the last one in the log, committed or not. It takes effect when
-// its entry is appended and goes away when that entry is truncated (thesis §4.1).
+// Tracks the active configuration: the latest one in the log, committed or not. It takes effect
+// when its entry is appended and is reverted if that entry is truncated (thesis §4.1).
 
 import { present } from '@klamm/base'
 import type { ConfigChange, ConfigRefusal } from './results.ts'
@@ -35,7 +35,7 @@ export class Membership {
     return this.#last.configuration.voters
   }
 
-  /** Where the configuration in force stands in the log. */
+  /** The log index of the active configuration. */
   get index(): LogIndex {
     return this.#last.index
   }
@@ -45,9 +45,9 @@ export class Membership {
   }
 
   /**
-   * Whether the node may be needed as a leader: it votes in the configuration in force, or did in
-   * one that may yet come back. A voter whose removal is not committed may be the only one whose
-   * log is complete, so it goes on campaigning (thesis §4.2.2).
+   * Whether the node may campaign: it is a voter in the active configuration, or in one that a
+   * truncation could restore. A voter whose removal is uncommitted may have the only complete log,
+   * so it keeps campaigning (thesis §4.2.2).
    */
   isElectable(id: VoterId, commitIndex: LogIndex): boolean {
     if (this.isVoter(id)) return true
@@ -58,10 +58,10 @@ export class Membership {
       .some(placed => placed.configuration.voters.some(voter => sameVoter(voter, id)))
   }
 
-  /** The configuration in force at `index`, which is not before the snapshot. */
+  /** The configuration active at `index`, which must not precede the snapshot. */
   at(index: LogIndex): Configuration {
     const placed = this.#placed.findLast(candidate => candidate.index <= index)
-    return present(placed, 'a configuration is known from the snapshot on').configuration
+    return present(placed, 'the index must not precede the snapshot').configuration
   }
 
   appended(entry: Entry): void {
@@ -73,7 +73,7 @@ export class Membership {
     this.#placed = this.#placed.filter((placed, i) => i === 0 || placed.index < index)
   }
 
-  /** A snapshot at `index` replaced the log before it. */
+  /** Drops the configurations superseded by a snapshot at `index`. */
   compactedTo(index: LogIndex): void {
     const configuration = this.at(index)
     const later = this.#placed.filter(placed => placed.index > index)
@@ -85,11 +85,11 @@ export class Membership {
   }
 
   get #last(): Placed {
-    return present(this.#placed.at(-1), 'there is always a configuration')
+    return present(this.#placed.at(-1), 'a configuration must exist')
   }
 }
 
-/** The configuration after `change`, or why there is none. */
+/** Returns the configuration after `change`, or the reason the change is rejected. */
 export function changedConfiguration(
   configuration: Configuration,
   change: ConfigChange,

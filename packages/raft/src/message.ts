@@ -1,9 +1,11 @@
-// What nodes say to each other. Every message carries the term of its sender; a message is harmless
-// when lost, repeated, delayed or overtaken.
+// Messages between Raft nodes. Each carries its sender's term, and may safely be lost, duplicated,
+// delayed or reordered.
 
 import type { Configuration, Entry, LogIndex, Term, VoterId } from './types.ts'
 
-/** "Would you vote for me in `candidateTerm`?" Changes nothing at the receiver (thesis §9.6). */
+/**
+ * Asks whether the receiver would vote in `candidateTerm`, without changing its term (thesis §9.6).
+ */
 export interface PreVote {
   readonly kind: 'preVote'
   readonly term: Term
@@ -18,7 +20,7 @@ export interface PreVoteResponse {
   readonly term: Term
   readonly candidateTerm: Term
   readonly granted: boolean
-  /** Whom the responder follows: tells a voter that was removed meanwhile whom to observe. */
+  /** The responder's leader, so that a removed voter knows which node to observe. */
   readonly leader: VoterId | undefined
 }
 
@@ -27,7 +29,9 @@ export interface Vote {
   readonly term: Term
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
-  /** The leader asked for this election: answer even though a leader is alive (thesis §3.10). */
+  /**
+   * Set for a leadership transfer: voters respond even though the leader is alive (thesis §3.10).
+   */
   readonly transfer: boolean
 }
 
@@ -37,15 +41,15 @@ export interface VoteResponse {
   readonly granted: boolean
 }
 
-/** Entries after `prevIndex`. Without entries it probes, or only tells the commit index. */
+/** Replicates the entries after `prevIndex`. An empty append probes or updates the commit index. */
 export interface Append {
   readonly kind: 'append'
   readonly term: Term
   readonly prevIndex: LogIndex
   readonly prevTerm: Term
-  /** The leader's commit index. The receiver clamps it to what this message proves it has. */
+  /** The leader's commit index. The receiver caps it at the last index this message verifies. */
   readonly commit: LogIndex
-  /** Without gaps from `prevIndex + 1`; terms never go back and are at most `term`. */
+  /** Contiguous from `prevIndex + 1`. Terms are non-decreasing and at most `term`. */
   readonly entries: readonly Entry[]
 }
 
@@ -56,13 +60,13 @@ export interface AppendAccepted {
   readonly matchIndex: LogIndex
 }
 
-/** The sender has no entry of `prevTerm` at `prevIndex`; or the message's term was too old. */
+/** The sender has no entry with `prevTerm` at `prevIndex`, or the request's term was stale. */
 export interface AppendRejected {
   readonly kind: 'appendRejected'
   readonly term: Term
-  /** From the refused message: tells a stale refusal from a fresh one. */
+  /** Copied from the rejected append, so that the leader can detect a stale rejection. */
   readonly prevIndex: LogIndex
-  /** The last place where the logs may still agree, and the sender's term there. */
+  /** The highest index at which the logs may still match; `hintTerm` is the sender's term there. */
   readonly hintIndex: LogIndex
   readonly hintTerm: Term
 }
@@ -70,9 +74,12 @@ export interface AppendRejected {
 export interface Heartbeat {
   readonly kind: 'heartbeat'
   readonly term: Term
-  /** At most what the receiver is known to have. */
+  /** The leader's commit index, capped at the receiver's match index. */
   readonly commit: LogIndex
-  /** Counts quorum rounds of this leader; echoed. Reads wait for a round begun after them. */
+  /**
+   * The leader's heartbeat round, echoed in the response. A read waits for a round started after
+   * it.
+   */
   readonly round: number
 }
 
@@ -82,7 +89,9 @@ export interface HeartbeatResponse {
   readonly round: number
 }
 
-/** A piece of a snapshot. All pieces carry the head, so each can be judged alone. */
+/**
+ * One chunk of a snapshot. Each chunk carries the snapshot metadata, so it can be checked alone.
+ */
 export interface SnapshotChunk {
   readonly kind: 'snapshotChunk'
   readonly term: Term
@@ -90,12 +99,12 @@ export interface SnapshotChunk {
   readonly snapshotTerm: Term
   readonly configuration: Configuration
   readonly totalBytes: number
-  /** Where in the snapshot this piece begins. */
+  /** The byte offset of this chunk in the snapshot. */
   readonly offset: number
   readonly data: Uint8Array
 }
 
-/** The sender has the first `offset` bytes. The last piece is answered by `appendAccepted`. */
+/** Acknowledges the first `offset` bytes. The response to the last chunk is `appendAccepted`. */
 export interface SnapshotChunkResponse {
   readonly kind: 'snapshotChunkResponse'
   readonly term: Term
@@ -103,13 +112,16 @@ export interface SnapshotChunkResponse {
   readonly offset: number
 }
 
-/** "You are up to date: campaign at once" (thesis §3.10). */
+/** Makes an up-to-date voter campaign immediately, for a leadership transfer (thesis §3.10). */
 export interface TimeoutNow {
   readonly kind: 'timeoutNow'
   readonly term: Term
 }
 
-/** "Replicate to me; I do not vote" or "who leads?". */
+/**
+ * Asks the leader to replicate to the sender as an observer. Other nodes respond with a leader
+ * hint.
+ */
 export interface Observe {
   readonly kind: 'observe'
   readonly term: Term
@@ -140,7 +152,9 @@ export type Message =
 /** A message with its sender and receiver. `codec.ts` turns it into bytes and back. */
 export interface Packet {
   readonly from: VoterId
-  /** The transport routes by `nodeId`; the receiver drops what is meant for another directory. */
+  /**
+   * The transport routes by `nodeId`. The receiver drops packets addressed to another directory id.
+   */
   readonly to: VoterId
   readonly message: Message
 }

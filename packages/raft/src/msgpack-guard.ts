@@ -1,10 +1,12 @@
-// Looks over MessagePack bytes before a general decoder sees them: only arrays, byte strings,
-// numbers, booleans and nil, in bounded depth, with counts that the bytes can hold. So nothing
-// that comes in can name a property, choose a type, allocate by promise or overflow a stack.
+// Validates MessagePack bytes before they reach the general decoder. Allows only arrays, byte
+// strings, numbers, booleans and nil, with bounded depth and lengths that fit the input. Untrusted
+// input thus cannot set a property, select a type, force a large allocation or overflow the stack.
 
-/** Why the bytes are refused, in words; undefined when they are one well-formed plain value. */
+/**
+ * Returns why the bytes are invalid, or undefined if they are exactly one well-formed plain value.
+ */
 export function messagePackProblem(bytes: Uint8Array, depthMax: number): string | undefined {
-  /** Values still to come in each open array. */
+  /** The number of values remaining in each open array. */
   const open: number[] = [1]
   let offset = 0
   while (open.length > 0) {
@@ -14,21 +16,21 @@ export function messagePackProblem(bytes: Uint8Array, depthMax: number): string 
       continue
     }
     open[open.length - 1] = remaining - 1
-    if (offset >= bytes.length) return 'the bytes end inside a value'
+    if (offset >= bytes.length) return 'input is truncated inside a value'
     const head = headAt(bytes, offset)
-    if (head === undefined) return `byte ${offset} begins no value that is used here`
+    if (head === undefined) return `unsupported MessagePack type at byte ${offset}`
     offset += head.size
-    if (offset > bytes.length) return 'the bytes end inside a value'
+    if (offset > bytes.length) return 'input is truncated inside a value'
     if (head.items === undefined) continue
-    if (head.items > bytes.length - offset) return 'an array promises more than there is'
+    if (head.items > bytes.length - offset) return 'array length exceeds the remaining input'
     if (open.length > depthMax) return 'arrays are nested too deeply'
     open.push(head.items)
   }
-  return offset === bytes.length ? undefined : 'bytes are left over'
+  return offset === bytes.length ? undefined : 'trailing bytes after the value'
 }
 
 interface Head {
-  /** Of the value, or of the head of an array. */
+  /** Size in bytes of the value or, for an array, of its header. */
   readonly size: number
   readonly items: number | undefined
 }
@@ -53,7 +55,9 @@ function lengthAt(bytes: Uint8Array, offset: number, size: number): number {
   return length
 }
 
-/** nil, booleans, float64, integers up to 32 bits. Larger integers travel as float64. */
+/**
+ * Encoded sizes of nil, booleans, float64 and integers up to 32 bits. Larger integers use float64.
+ */
 const fixedSizes = new Map([
   [0xc0, 1],
   [0xc2, 1],
@@ -67,7 +71,7 @@ const fixedSizes = new Map([
   [0xd2, 5],
 ])
 
-/** Byte strings and arrays: how many bytes their length has. */
+/** The size of the length prefix of each byte string and array type. */
 const lengthSizes = new Map([
   [0xc4, 1],
   [0xc5, 2],

@@ -1,4 +1,4 @@
-// Nodes that replicate without voting: how they find the leader, and how the leader takes them on.
+// Observers replicate without voting. Covers leader discovery and registration with the leader.
 
 import type { RaftCore } from './core.ts'
 import { followHint } from './election.ts'
@@ -7,9 +7,11 @@ import type { Observe, ObserveResponse } from './message.ts'
 import { sendAppends } from './replication.ts'
 import { anyDirectory, sameVoter, type VoterId } from './types.ts'
 
-/** Nothing is heard of a leader: asks the next of all nodes that may know one. */
+/**
+ * Sends `observe` to the next known node in turn. Called when an observer has no leader contact.
+ */
 export function announce(core: RaftCore): void {
-  // The one that is asked may be gone as well: the next is asked soon.
+  // The target may be down too, so try the next node after a short delay.
   const { heartbeatMs } = core.config
   core.electionDeadlineMs = core.nowMs + 2 * heartbeatMs + core.random.below(heartbeatMs)
   if (core.leader !== undefined) {
@@ -18,10 +20,10 @@ export function announce(core: RaftCore): void {
   }
   core.mayFollowHint = true
   const known = core.membership.voters.filter(voter => !sameVoter(voter, core.id))
-  const strangers = core.contacts.filter(
+  const otherContacts = core.contacts.filter(
     nodeId => nodeId !== core.id.nodeId && !known.some(voter => voter.nodeId === nodeId),
   )
-  const targets = [...known, ...strangers.map(anyDirectory)]
+  const targets = [...known, ...otherContacts.map(anyDirectory)]
   const target = targets[core.nextContact % Math.max(1, targets.length)]
   core.nextContact += 1
   if (target !== undefined) core.send(target, { kind: 'observe', term: core.term })
@@ -36,13 +38,14 @@ export function onObserve(core: RaftCore, from: VoterId, message: Observe): void
   const known = leadership.follower(from)
   if (known === undefined && observerCount(core, leadership) >= core.config.observersMax) return
   const progress = leadership.follow(from, core.log.lastIndex, core.nowMs)
-  // One that asks from another term does not follow this leader (yet): no sign of a majority.
+  // A sender in another term does not follow this leader yet, so it must not count for
+  // check-quorum.
   if (known === undefined || message.term === core.term) progress.lastContactMs = core.nowMs
   sendAppends(core, progress)
 }
 
 export function onObserveResponse(core: RaftCore, _from: VoterId, message: ObserveResponse): void {
-  if (!core.heardLeader) followHint(core, message.leader)
+  if (!core.hasLeaderContact) followHint(core, message.leader)
 }
 
 function observerCount(core: RaftCore, leadership: Leadership): number {

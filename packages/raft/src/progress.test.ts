@@ -53,7 +53,7 @@ describe('a follower', () => {
     follower.becomeSnapshot(snapshot, 0)
     expect(follower.maySend).toBe(false)
     expect(follower.nextIndex).toBe(21)
-    expect(() => follower.sent(21, 1)).toThrow('gets no appends')
+    expect(() => follower.sent(21, 1)).toThrow('appends must not be sent')
     follower.matched(20)
     follower.becomeReplicate()
     expect(follower.maySend).toBe(true)
@@ -63,6 +63,6 @@ describe('a follower', () => {
   test('never gets a second snapshot on top of one', () => {
     const follower = progress(5)
     follower.becomeSnapshot(snapshot, 0)
-    expect(() => follower.becomeSnapshot(snapshot, 0)).toThrow('as its table says')
+    expect(() => follower.becomeSnapshot(snapshot, 0)).toThrow('illegal progress transition')
   })
 })

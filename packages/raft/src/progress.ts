@@ -1,14 +1,14 @@
-// One follower (voter or observer) as its leader sees it: what it has, what to send next, and how
-// boldly. All changes of this state are here; `replication.ts` decides when they happen.
+// The leader's view of one follower (voter or observer): match index, next index and flow control.
+// The state transitions are defined here; `replication.ts` decides when they happen.
 
 import { assert } from '@klamm/base'
 import type { Inflights } from './inflights.ts'
 import type { LogIndex, Snapshot, VoterId } from './types.ts'
 
 /**
- * - `probe`: where the logs agree is unknown; one append at a time looks for it.
- * - `replicate`: the logs agree up to `matchIndex`; appends are pipelined.
- * - `snapshot`: what the follower needs is no longer in the log; it gets a snapshot, nothing else.
+ * - `probe`: the match index is unknown; the leader sends one append at a time to find it.
+ * - `replicate`: the logs match up to `matchIndex`; appends are pipelined.
+ * - `snapshot`: the entries the follower needs are compacted; it gets a snapshot and no appends.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
@@ -18,15 +18,15 @@ const transitions = {
   snapshot: ['probe', 'replicate'],
 } as const satisfies Record<ProgressState, readonly ProgressState[]>
 
-/** A snapshot on its way, piece by piece. */
+/** A chunked snapshot transfer in progress. */
 export interface SnapshotTransfer {
   readonly snapshot: Snapshot
-  /** The follower has this many bytes; the piece that starts here is on its way. */
+  /** Bytes acknowledged by the follower. The chunk starting at this offset is in flight. */
   offset: number
   sentAtMs: number
 }
 
-/** Always true: 0 <= matchIndex < nextIndex. */
+/** Invariant: 0 <= matchIndex < nextIndex. */
 export class Progress {
   readonly id: VoterId
   readonly inflights: Inflights
@@ -34,17 +34,19 @@ export class Progress {
   #matchIndex: LogIndex = 0
   #nextIndex: LogIndex
   #transfer: SnapshotTransfer | undefined
-  /** In `probe`: an append is out, wait for its answer or for a sign of life. */
+  /** In `probe`: an append is in flight, so wait for its response or a heartbeat response. */
   isProbing = false
-  /** Highest commit index it was told, to tell it once. */
+  /** The highest commit index sent to the follower, to avoid sending it twice. */
   sentCommit: LogIndex = 0
-  /** `matchIndex` at the last heartbeat answer: no progress since means something got lost. */
+  /**
+   * `matchIndex` at the last heartbeat response. No progress since then suggests a lost message.
+   */
   matchAtHeartbeat: LogIndex = 0
-  /** Latest quorum round it answered. */
+  /** The latest heartbeat round the follower acknowledged. */
   ackedRound = 0
-  /** Monotonic; undefined when never heard in this term. */
+  /** Monotonic time of the follower's last message; undefined if there was none in this term. */
   lastContactMs: number | undefined
-  /** When the leader began to care about it. */
+  /** When the leader started tracking this follower. */
   readonly sinceMs: number
 
   constructor(id: VoterId, nextIndex: LogIndex, inflights: Inflights, nowMs: number) {
@@ -70,35 +72,35 @@ export class Progress {
     return this.#transfer
   }
 
-  /** When it was last known to be alive, or since when that is awaited. */
+  /** The time of last contact or, if there was none, the time tracking started. */
   get aliveAtMs(): number {
     return this.lastContactMs ?? this.sinceMs
   }
 
-  /** Whether it answered within the last `ms`. */
+  /** Whether the follower responded within the last `ms`. */
   isActive(nowMs: number, ms: number): boolean {
     return this.lastContactMs !== undefined && nowMs - this.lastContactMs < ms
   }
 
-  /** Whether another append may leave now. */
+  /** Whether flow control allows another append. */
   get maySend(): boolean {
     if (this.#state === 'probe') return !this.isProbing
     return this.#state === 'replicate' && !this.inflights.isFull
   }
 
-  /** An append with entries up to `lastIndex` left. */
+  /** Records that an append with entries up to `lastIndex` was sent. */
   sent(lastIndex: LogIndex, bytes: number): void {
     if (this.#state === 'probe') {
       this.isProbing = true
       return
     }
-    assert(this.#state === 'replicate', 'a follower that gets a snapshot gets no appends')
+    assert(this.#state === 'replicate', 'appends must not be sent during a snapshot transfer')
     if (lastIndex < this.#nextIndex) return
     this.#nextIndex = lastIndex + 1
     this.inflights.add(lastIndex, bytes)
   }
 
-  /** The follower has everything up to `index`. False when that is no news. */
+  /** Records an acknowledgement up to `index`. Returns true if the match index advanced. */
   matched(index: LogIndex): boolean {
     this.inflights.freeTo(index)
     this.#nextIndex = Math.max(this.#nextIndex, index + 1)
@@ -112,7 +114,7 @@ export class Progress {
     this.#nextIndex = this.#matchIndex + 1
   }
 
-  /** Looks for agreement below `nextIndex`. */
+  /** Starts probing for the match index below `nextIndex`. */
   becomeProbe(nextIndex: LogIndex): void {
     this.#transition('probe')
     this.#nextIndex = Math.max(this.#matchIndex + 1, nextIndex)
@@ -128,7 +130,7 @@ export class Progress {
 
   #transition(to: ProgressState): void {
     const allowed: readonly ProgressState[] = transitions[this.#state]
-    assert(allowed.includes(to), 'progress moves as its table says', () => `${this.#state} ${to}`)
+    assert(allowed.includes(to), 'illegal progress transition', () => `${this.#state} to ${to}`)
     this.#state = to
     this.isProbing = false
     this.inflights.clear()

@@ -1,5 +1,4 @@
-// What a client of consensus may ask of the leader: new entries, one voter more or less, a
-// compaction.
+// Operations that change the log: proposing an entry, adding or removing a voter, and compaction.
 
 import { assert } from '@klamm/base'
 import { appendOwn } from './commit.ts'
@@ -16,7 +15,7 @@ import type {
 import type { LogIndex, VoterId } from './types.ts'
 
 export function propose(core: RaftCore, data: Uint8Array): ProposeResult {
-  const refusal = whyNotNow(core)
+  const refusal = proposalRefusal(core)
   if (refusal !== undefined) return refused(core, refusal)
   const { config, leadership } = core
   if (data.length > config.entryBytesMax) return refused(core, 'tooLarge')
@@ -28,7 +27,7 @@ export function propose(core: RaftCore, data: Uint8Array): ProposeResult {
 }
 
 export function proposeConfigChange(core: RaftCore, change: ConfigChange): ConfigChangeResult {
-  const refusal = whyNotNow(core)
+  const refusal = proposalRefusal(core)
   if (refusal !== undefined) return refused(core, refusal)
   const { hasCommittedInTerm, log, membership, rules } = core
   const isPending = membership.index > log.commitIndex
@@ -44,8 +43,8 @@ export function proposeConfigChange(core: RaftCore, change: ConfigChange): Confi
 }
 
 /**
- * A voter counts from the moment its entry is appended. One that is far behind, or not there at
- * all, would only make the majority larger (thesis §4.2.1).
+ * A new voter counts as soon as its entry is appended. Adding one that is lagging or down would
+ * enlarge the majority without helping to reach it (thesis §4.2.1).
  */
 function isCaughtUp(core: RaftCore, voter: VoterId): boolean {
   const progress = core.leadership?.follower(voter)
@@ -54,7 +53,7 @@ function isCaughtUp(core: RaftCore, voter: VoterId): boolean {
   return core.log.lastIndex - progress.matchIndex <= core.config.newVoterLagMaxEntries
 }
 
-function whyNotNow(core: RaftCore): ProposeRefusal | undefined {
+function proposalRefusal(core: RaftCore): ProposeRefusal | undefined {
   if (core.leadership === undefined) return core.notLeading
   return core.leadership.transfer === undefined ? undefined : 'transferring'
 }
@@ -67,7 +66,7 @@ function refused<Reason extends ProposeRefusal | ConfigRefusal>(
 }
 
 export function compactLog(core: RaftCore, index: LogIndex, data: Uint8Array): void {
-  assert(index <= core.appliedIndex, 'a snapshot holds what was applied')
+  assert(index <= core.appliedIndex, 'the snapshot index must not exceed the applied index')
   const { log, membership } = core
   if (index <= log.snapshot.index) return
   const snapshot = {

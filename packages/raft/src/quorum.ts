@@ -1,25 +1,25 @@
-// Majorities: what a set of voters agrees on, and how a vote ends.
+// Quorum arithmetic: the value reached by a majority, and the outcome of a vote.
 
 import { assert } from '@klamm/base'
 
-/** How many of `count` voters make a majority. Two majorities of the same voters share one. */
+/** The size of a majority of `count` voters. Any two majorities of the same voters intersect. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1
 }
 
 /**
- * The largest number that a majority has reached, one value per voter: the index that is on a
- * majority, the round a majority has answered, the time since when a majority was silent.
+ * Given one value per voter, returns the largest value that a majority has reached. Used for match
+ * indexes, acknowledged heartbeat rounds and last contact times.
  */
 export function quorumValue(values: readonly number[]): number {
-  assert(values.length > 0, 'a quorum has voters')
+  assert(values.length > 0, 'a quorum must have at least one voter')
   const descending = values.toSorted((a, b) => b - a)
   return descending[majority(values.length) - 1] ?? 0
 }
 
 export type VoteOutcome = 'won' | 'lost' | 'pending'
 
-/** `votes` holds true and false; a voter that has not answered is undefined. */
+/** `votes` has one element per voter: true if granted, false if rejected, undefined if pending. */
 export function voteOutcome(votes: readonly (boolean | undefined)[]): VoteOutcome {
   const needed = majority(votes.length)
   let granted = 0

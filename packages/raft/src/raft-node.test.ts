@@ -164,9 +164,9 @@ describe('limits', () => {
   })
 
   test('limits that contradict each other are refused at once', () => {
-    expect(() => raftConfig({ heartbeatMs: 900 })).toThrow('two heartbeats')
-    expect(() => raftConfig({ checkQuorumMs: 10 })).toThrow('outlasts')
-    expect(() => raftConfig({ appendBytesMax: 0 })).toThrow('positive')
+    expect(() => raftConfig({ heartbeatMs: 900 })).toThrow('twice heartbeatMs')
+    expect(() => raftConfig({ checkQuorumMs: 10 })).toThrow('checkQuorumMs must be at least')
+    expect(() => raftConfig({ appendBytesMax: 0 })).toThrow('must be an integer >= 1')
   })
 })
 
@@ -298,7 +298,7 @@ describe('packets', () => {
 test('a ready is confirmed once, and in order', () => {
   const { node } = new Driven(three)
   node.campaign()
-  expect(() => node.persisted(1)).toThrow('confirmed once')
+  expect(() => node.persisted(1)).toThrow('id of a pending write')
 })
 
 test('the log is worth a snapshot once it has grown by so much, and something new is applied', () => {

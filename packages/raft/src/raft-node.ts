@@ -1,5 +1,6 @@
-// One member of the metadata quorum, without I/O: inputs are methods, outputs are taken by `ready`.
-// The driver feeds messages and time, performs readies, and owns disk and network.
+// One member of the metadata quorum, without I/O: inputs are method calls, and `ready` returns the
+// outputs. The driver supplies messages and time, processes each `Ready`, and owns disk and
+// network.
 
 import type { Random } from '@klamm/base'
 import { assert } from '@klamm/base'
@@ -34,7 +35,7 @@ import {
   type VoterId,
 } from './types.ts'
 
-/** State that could not be read from disk, and why, for `status`. */
+/** Marks state that could not be read from disk. The reason is reported by `status`. */
 export interface Unreadable {
   readonly unreadable: string
 }
@@ -43,23 +44,22 @@ export interface RaftNodeOptions {
   readonly id: VoterId
   readonly config: RaftConfig
   /**
-   * What the disk holds. A directory whose state is damaged passes `Unreadable`: the node then
-   * stays silent for ever and must be formatted anew, with another directoryId (RAFT-16).
+   * The state read from disk, or `Unreadable` if it is corrupt. An unreadable node never sends a
+   * message, and its directory must be reformatted with a new directoryId (RAFT-16).
    */
   readonly state: PersistedState | Unreadable
-  /** Nodes to ask for the leader as long as the log names no voters: ids only. */
+  /** Ids of nodes to ask for the leader while the log lists no voters. */
   readonly contacts?: readonly number[]
   readonly random: Random
-  /** Monotonic. */
+  /** The current monotonic time. */
   readonly nowMs: number
 }
 
-/** The inside of a node, for the tests of this package. */
+/** Exposes a node's internal state to the tests of this package. */
 export let coreOf: (node: RaftNode) => RaftCore
 
 /**
- * A raft node. Its state machine begins with the snapshot of the stored state. The loop of its
- * driver:
+ * A Raft node. Its state machine starts from the snapshot in the stored state. The driver's loop:
  *
  * ```
  * after any input:
@@ -69,13 +69,13 @@ export let coreOf: (node: RaftNode) => RaftCore
  *     if (ready.write) disk.write(ready.write), then node.persisted(ready.id) and this loop again
  *     if (ready.restore) machine.load(ready.restore)
  *     for (const entry of ready.apply) machine.apply(entry)
- *     answer ready.reads, fail ready.failedReads, follow ready.role
+ *     serve ready.reads, fail ready.failedReads, handle ready.role
  *   }
  *   set one timer to node.nextWakeMs(), which calls node.tick(now)
  * ```
  *
- * Always true: snapshotIndex <= appliedIndex <= commitIndex <= lastIndex; appliedIndex <=
- * durableIndex; what is committed is never truncated; terms never go back.
+ * Invariants: snapshotIndex <= appliedIndex <= commitIndex <= lastIndex; appliedIndex <=
+ * durableIndex; committed entries are never truncated; the term never decreases.
  */
 export class RaftNode {
   readonly #core: RaftCore
@@ -100,24 +100,28 @@ export class RaftNode {
     })
     const core = this.#core
     core.startAs(usable ? passiveRole(core) : 'unreadable')
-    // Nobody else could lead: no need to wait for one.
+    // A sole voter skips the election timeout, since no other node can be the leader.
     if (core.role === 'follower' && core.membership.voters.length > 1) resetElectionTimer(core)
   }
 
-  /** Time has passed. Cheap when nothing is due; due by `nextWakeMs`. */
+  /**
+   * Advances time and handles expired timeouts. Call it by `nextWakeMs`; earlier calls are cheap.
+   */
   tick(nowMs: number): void {
     this.#core.advanceTime(nowMs)
     tick(this.#core)
   }
 
-  /** When `tick` has something to do, if nothing else happens. Undefined: never. */
+  /**
+   * The next time `tick` has work to do, barring other input. Undefined if no timeout is pending.
+   */
   nextWakeMs(): number | undefined {
     return nextWakeMs(this.#core)
   }
 
   /**
-   * A packet arrived. Any decoded packet is safe to pass, also stale, repeated or nonsensical ones;
-   * the transport vouches only that `packet.from.nodeId` is the peer it authenticated.
+   * Handles a received packet. Any decoded packet is safe to pass, even a stale, duplicate or
+   * invalid one. The transport guarantees only that `packet.from.nodeId` is the authenticated peer.
    */
   step(packet: Packet, nowMs: number): void {
     if (this.#core.role === 'unreadable') return
@@ -126,43 +130,45 @@ export class RaftNode {
   }
 
   /**
-   * Appends an entry, on the leader. See `Ready.apply` for how it ends. `data` is kept, not copied:
-   * it must not change afterwards.
+   * Appends an entry (leader only). `Ready.apply` reports the outcome. `data` is not copied, so the
+   * caller must not modify it afterwards.
    */
   propose(data: Uint8Array): ProposeResult {
     return propose(this.#core, data)
   }
 
-  /** Adds or removes one voter, on the leader. Ends like a proposal. */
+  /** Adds or removes one voter (leader only). The outcome is reported as for `propose`. */
   proposeConfigChange(change: ConfigChange): ConfigChangeResult {
     return proposeConfigChange(this.#core, change)
   }
 
   /**
-   * Asks for a linearizable read, on the leader. Ends in `Ready.reads` or `Ready.failedReads` under
-   * the given id, which the caller keeps unique.
+   * Requests a linearizable read (leader only). `requestId` must be unique, and is later returned
+   * in `Ready.reads` or `Ready.failedReads`.
    */
   readIndex(requestId: number): ReadIndexResult {
     return requestRead(this.#core, requestId)
   }
 
   /**
-   * Hands leadership to a voter, by default the most up to date one. Proposals are refused
-   * meanwhile. Ends with a role change, or after `transferTimeoutMs` without one.
+   * Transfers leadership to a voter, by default the most up-to-date one. Proposals are rejected
+   * until the role changes or the transfer is aborted after `transferTimeoutMs`.
    */
   transferLeadership(to?: VoterId): TransferResult {
     return startTransfer(this.#core, to)
   }
 
-  /** Asks for votes now instead of after a time-out (a single voter leads at once). */
+  /**
+   * Starts an election without waiting for the election timeout. A sole voter needs no other votes.
+   */
   campaign(): void {
     if (this.#core.role !== 'unreadable') startPreVote(this.#core)
   }
 
   /**
-   * The driver knows that this leader's process has ended. Without it, a voter helps nobody to lead
-   * who asks within `electionTimeoutMs` of the leader's last message. A mistake costs an election
-   * at most: which leader there may be is decided by votes alone.
+   * Reports that the leader's process has exited. Otherwise a voter rejects all candidates within
+   * `electionTimeoutMs` of the leader's last message. A false report costs at most an election,
+   * because safety depends only on votes.
    */
   forgetLeader(nodeId: number): void {
     if (this.#core.leader?.nodeId === nodeId) forgetLeader(this.#core)
@@ -174,12 +180,12 @@ export class RaftNode {
 
   /** Takes the work that accumulated since the last call. */
   ready(): Ready {
-    assert(this.#core.role !== 'unreadable', 'an unreadable node has no work')
+    assert(this.#core.role !== 'unreadable', 'ready() must not be called on an unreadable node')
     this.#readyCount += 1
     return takeReady(this.#core, this.#readyCount)
   }
 
-  /** The write of this ready, and of all before it, is durable. */
+  /** Reports that the write of this `Ready`, and all earlier writes, are durable. */
   persisted(readyId: number): void {
     const core = this.#core
     const restored = core.writes.persisted(readyId)
@@ -192,24 +198,25 @@ export class RaftNode {
   }
 
   /**
-   * The state machine after `index` is `data`: the log before it may go. `index` must be applied. A
-   * snapshot not newer than the present one is ignored. The snapshot comes out in a `Write`.
+   * Compacts the log, given `data`, a snapshot of the state machine at `index`, which must be
+   * applied. Ignored unless it is newer than the current snapshot. The snapshot is stored by a
+   * later `Write`.
    */
   compact(index: LogIndex, data: Uint8Array): void {
     compactLog(this.#core, index, data)
   }
 
   /**
-   * How far `compact` can go once the log has that many bytes since the last snapshot; undefined
-   * before. Asked after every input, so it is cheaper than `status`.
+   * The index to pass to `compact` once `afterBytes` were appended since the last snapshot,
+   * otherwise undefined. Cheaper than `status`, because the driver calls it after every input.
    */
   compactableIndex(afterBytes: number): LogIndex | undefined {
     const { log, appliedIndex } = this.#core
-    const isWorthIt = log.bytesSinceSnapshot >= afterBytes && appliedIndex !== log.snapshot.index
-    return isWorthIt ? appliedIndex : undefined
+    const isDue = log.bytesSinceSnapshot >= afterBytes && appliedIndex !== log.snapshot.index
+    return isDue ? appliedIndex : undefined
   }
 
-  /** Who leads, as far as this node knows. */
+  /** The current leader, if known. */
   get leader(): VoterId | undefined {
     return this.#core.leader
   }

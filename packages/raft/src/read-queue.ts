@@ -1,6 +1,6 @@
-// Linearizable reads of a leader (thesis §6.4): a read waits until a majority has answered a round
-// of heartbeats that began after the read arrived, which proves that no newer leader had committed
-// anything by then. Never a lease: a paused process would trust a clock that ran on without it.
+// The leader's pending linearizable reads (ReadIndex, thesis §6.4). A read waits until a majority
+// acknowledges a heartbeat round started after it arrived, which proves that no newer leader had
+// committed anything by then. Leases are not used: they are unsafe if the process is paused.
 
 import type { ReadState } from './ready.ts'
 import type { LogIndex } from './types.ts'
@@ -12,9 +12,12 @@ interface WaitingRead {
 }
 
 export class ReadQueue {
-  /** Arrived before the leader committed an entry of its term: their index is not known yet. */
+  /**
+   * Reads that arrived before the leader committed an entry in its term. Their index is not known
+   * yet.
+   */
   #postponed: number[] = []
-  /** Oldest first; rounds never go back. */
+  /** Oldest first, so rounds are non-decreasing. */
   #waiting: WaitingRead[] = []
   #round = 0
   #needsRound = false
@@ -28,7 +31,7 @@ export class ReadQueue {
     return this.#round
   }
 
-  /** A read waits for a round that has not begun: several reads share one. */
+  /** Whether a read is waiting for a round that has not started. Several reads share one round. */
   get needsRound(): boolean {
     return this.#needsRound
   }
@@ -43,7 +46,7 @@ export class ReadQueue {
     this.#needsRound = true
   }
 
-  /** The leader's commit index became trustworthy. */
+  /** Starts the postponed reads, once the leader has committed an entry in its term. */
   startPostponed(commitIndex: LogIndex): void {
     for (const requestId of this.#postponed) this.add(requestId, commitIndex)
     this.#postponed = []
@@ -54,7 +57,7 @@ export class ReadQueue {
     this.#needsRound = false
   }
 
-  /** Takes the reads that `isConfirmed` accepts, from the oldest on. */
+  /** Removes and returns the oldest reads, up to the first whose round is not confirmed. */
   takeConfirmed(isConfirmed: (round: number) => boolean): ReadState[] {
     let count = 0
     while (count < this.#waiting.length && isConfirmed(this.#waiting[count]?.round ?? 0)) count += 1
@@ -62,7 +65,7 @@ export class ReadQueue {
     return confirmed.map(({ requestId, index }) => ({ requestId, index }))
   }
 
-  /** Leadership is lost: nobody can vouch for these any more. */
+  /** Removes all reads and returns their ids. After losing leadership they cannot be confirmed. */
   takeAll(): number[] {
     const ids = [...this.#postponed, ...this.#waiting.map(read => read.requestId)]
     this.#postponed = []

@@ -1,4 +1,5 @@
-// Linearizable reads on the leader: accepting them, and letting them go once a quorum has answered.
+// Accepts linearizable reads on the leader, and releases them once a quorum confirms its
+// leadership.
 
 import { voterValues } from './commit.ts'
 import type { RaftCore } from './core.ts'

@@ -1,4 +1,5 @@
-// What a node wants done. The driver takes a `Ready`, performs it, and reports the write.
+// The output of a node. The driver takes a `Ready`, processes it, and reports when its write is
+// durable.
 
 import type { Packet } from './message.ts'
 import type {
@@ -13,24 +14,24 @@ import type {
 } from './types.ts'
 
 /**
- * One durable step. All of it is applied in one atomic transaction, in this order: `truncateFrom`,
- * `snapshot`, `logStart`, `entries`, `hardState`; then it is flushed, then reported by
- * `persisted(id)`. A driver that cannot write it must stop the node: it may never skip one.
+ * One storage update. The driver applies it in one atomic transaction, in the order `truncateFrom`,
+ * `snapshot`, `logStart`, `entries`, `hardState`, then flushes it and calls `persisted(id)`. If the
+ * write fails, the driver must stop the node: a write must never be skipped.
  */
 export interface Write {
   /** The term and vote, when they changed. */
   readonly hardState: HardState | undefined
-  /** Stored entries with this index and above go away before `entries` are stored. */
+  /** Stored entries at this index and above are deleted before `entries` are stored. */
   readonly truncateFrom: LogIndex | undefined
-  /** Replaces the stored snapshot: one this node made (`compact`) or one its leader sent. */
+  /** Replaces the stored snapshot. Comes from `compact` or from the leader. */
   readonly snapshot: Snapshot | undefined
-  /** Stored entries at this index and below go away; the position itself is stored. */
+  /** The new log start position to store. Entries at this index and below are deleted. */
   readonly logStart: LogPosition | undefined
-  /** Without gaps; the first follows the last stored entry or `logStart`. */
+  /** Contiguous entries, following the last stored entry or `logStart`. */
   readonly entries: readonly Entry[]
 }
 
-/** A linearizable read may be served from the state machine as it is now, at or after `index`. */
+/** A confirmed linearizable read. It may be served once the state machine has applied `index`. */
 export interface ReadState {
   readonly requestId: number
   readonly index: LogIndex
@@ -43,32 +44,34 @@ export interface RoleChange {
 }
 
 /**
- * Work for the driver. The parts are independent of each other except as said:
+ * Work for the driver. The parts are independent, except for these ordering rules:
  *
- * 1. `send` may leave at once, before or while `write` is written: whatever needs durability first
- *    is held back inside the node until `persisted` and comes out of a later `Ready`.
- * 2. `write`, if present, is written after all writes of earlier readies. Several may be under way;
- *    `persisted(id)` is called in order, once per ready that has a `write`.
- * 3. `restore`, then `apply`, then `reads`, in this order and in the order of readies. Everything
- *    in them is already durable here, so they need not wait for this ready's `write`.
- * 4. `role` and `failedReads` at any time, in the order of readies.
+ * 1. `send` may be sent immediately, before or during `write`. The node holds back messages that
+ *    depend on a write until `persisted`, and returns them in a later `Ready`.
+ * 2. `write`, if present, is written after all earlier writes. Several may be in flight;
+ *    `persisted(id)` is called in order, once per `Ready` that has a `write`.
+ * 3. `restore`, then `apply`, then `reads` are processed in this order, and in `Ready` order. Their
+ *    contents are already durable locally, so they need not wait for this `write`.
+ * 4. `role` and `failedReads` may be processed at any time, in `Ready` order.
  */
 export interface Ready {
   /** 1, 2, 3, … within one incarnation of the node. */
   readonly id: number
   readonly send: readonly Packet[]
   readonly write: Write | undefined
-  /** The state machine becomes this snapshot. Its index is above everything applied before. */
+  /** A snapshot to load into the state machine. Its index is above every index applied so far. */
   readonly restore: Snapshot | undefined
   /**
-   * Committed entries, next in index order, of all kinds. A proposal succeeded when the entry with
-   * its index *and term* comes out here; an entry of another term at its index means it was lost.
+   * The next committed entries of all kinds, in index order. A proposal succeeded if the entry with
+   * its index *and term* appears here; an entry with another term at that index means it was lost.
    */
   readonly apply: readonly Entry[]
   /** Reads that are linearizable once `apply` has been applied. */
   readonly reads: readonly ReadState[]
-  /** Reads that found no quorum because leadership was lost; ask the new leader. */
+  /** Reads that failed because leadership was lost. Retry them on the new leader. */
   readonly failedReads: readonly number[]
-  /** The last change of role, term or leader since the previous ready; the first ready has one. */
+  /**
+   * The latest change of role, term or leader since the previous `Ready`. Always set in the first.
+   */
   readonly role: RoleChange | undefined
 }

@@ -1,4 +1,4 @@
-// What the leader sends to whom, and what it makes of the answers to appends.
+// Log replication on the leader: sends appends and handles their responses.
 
 import type { RaftCore } from './core.ts'
 import type { Leadership } from './leadership.ts'
@@ -7,7 +7,7 @@ import type { Progress } from './progress.ts'
 import { startSnapshot } from './snapshot-transfer.ts'
 import { entryBytes } from './types.ts'
 
-/** Sends what followers do not have yet, as far as their windows allow. */
+/** Sends each follower the entries it lacks, as far as its in-flight window allows. */
 export function sendAppendsToAll(core: RaftCore, leadership: Leadership): void {
   for (const progress of leadership.followers) sendAppends(core, progress)
 }
@@ -16,7 +16,7 @@ export function sendAppends(core: RaftCore, progress: Progress): void {
   while (progress.maySend && sendAppend(core, progress)) {}
 }
 
-/** One append; true when another one may follow. */
+/** Sends at most one append. Returns true if another may follow. */
 function sendAppend(core: RaftCore, progress: Progress): boolean {
   const { log } = core
   const prevIndex = progress.nextIndex - 1
@@ -27,8 +27,8 @@ function sendAppend(core: RaftCore, progress: Progress): boolean {
   }
   const entries = log.slice(progress.nextIndex, log.lastIndex, core.config.appendBytesMax)
   const lastIndex = prevIndex + entries.length
-  const tellsCommit = Math.min(log.commitIndex, lastIndex) > progress.sentCommit
-  if (progress.state === 'replicate' && entries.length === 0 && !tellsCommit) return false
+  const advancesCommit = Math.min(log.commitIndex, lastIndex) > progress.sentCommit
+  if (progress.state === 'replicate' && entries.length === 0 && !advancesCommit) return false
   core.send(progress.id, {
     kind: 'append',
     term: core.term,
@@ -45,13 +45,14 @@ function sendAppend(core: RaftCore, progress: Progress): boolean {
 }
 
 /**
- * Asks whether the follower has everything that was sent: the answer to a lost append never comes.
+ * Sends an empty append to check that the follower received all earlier ones, since a lost append
+ * gets no response.
  */
 function sendCheck(core: RaftCore, progress: Progress): void {
   const prevIndex = progress.nextIndex - 1
   const prevTerm = core.log.termAt(prevIndex)
   if (prevTerm === undefined) {
-    // Compacted while it was on its way.
+    // The log was compacted while the appends were in flight.
     startSnapshot(core, progress)
     return
   }
@@ -65,28 +66,30 @@ function sendCheck(core: RaftCore, progress: Progress): void {
   })
 }
 
-/** True when the follower is known to have more than before. */
+/** Returns true if the follower's match index advanced. */
 export function appendAccepted(
   core: RaftCore,
   progress: Progress,
   response: AppendAccepted,
 ): boolean {
   const { matchIndex } = response
-  // Within one term the leader's log only grows: more than it has cannot be equal to it.
+  // The leader's log only grows within a term, so a match index beyond its end is invalid.
   if (matchIndex > core.log.lastIndex) return false
-  const isNews = progress.matched(matchIndex)
+  const hasAdvanced = progress.matched(matchIndex)
   if (progress.state === 'probe') progress.becomeReplicate()
   const { transfer } = progress
   if (transfer !== undefined) {
     const { matchIndex: has } = progress
     if (core.log.termAt(has) !== undefined) progress.becomeReplicate()
-    // The log moved on while the snapshot was on its way: the next one follows.
+    // The log was compacted again during the transfer, so the follower needs another snapshot.
     else if (has >= transfer.snapshot.index) progress.becomeProbe(has + 1)
   }
-  return isNews
+  return hasAdvanced
 }
 
-/** The logs differ at `prevIndex`: looks further back, by whole terms (Raft §5.3). */
+/**
+ * Handles a log mismatch at `prevIndex` by probing further back, skipping whole terms (Raft §5.3).
+ */
 export function appendRejected(core: RaftCore, progress: Progress, response: AppendRejected): void {
   const { prevIndex, hintIndex, hintTerm } = response
   if (progress.state === 'snapshot') return
@@ -101,8 +104,10 @@ export function appendRejected(core: RaftCore, progress: Progress, response: App
   sendAppends(core, progress)
 }
 
-/** A sign of life: repeats what may have been lost. */
-export function heartbeatAnswered(core: RaftCore, progress: Progress): void {
+/**
+ * Handles a heartbeat response: the follower is alive, so retry appends that may have been lost.
+ */
+export function retryAppends(core: RaftCore, progress: Progress): void {
   if (progress.state === 'probe') {
     progress.isProbing = false
     sendAppends(core, progress)

@@ -1,24 +1,24 @@
-// Answers to proposals and requests. Expected refusals are values, never exceptions.
+// Results of proposals and requests. Expected rejections are returned as values, never thrown.
 
 import type { LogPosition, VoterId } from './types.ts'
 
 /**
- * - `notLeader`: ask `leader`, if known.
- * - `unreadable`: this node takes no part.
- * - `tooLarge`: above `entryBytesMax`.
- * - `busy`: too much is proposed and not yet committed, or too many reads wait; try again later.
- * - `transferring`: leadership is being handed over; the next leader will be known soon.
+ * - `notLeader`: retry on `leader`, if known.
+ * - `unreadable`: this node's state is unreadable, so it does not participate.
+ * - `tooLarge`: the proposal exceeds `entryBytesMax`.
+ * - `busy`: too many uncommitted bytes or pending reads; retry later.
+ * - `transferring`: a leadership transfer is in progress; the next leader will be known soon.
  */
 export type ProposeRefusal = 'notLeader' | 'unreadable' | 'tooLarge' | 'busy' | 'transferring'
 
 /**
  * - `notReady`: this leader has not committed an entry of its own term yet (RAFT-12b).
- * - `changePending`: another configuration is not committed yet.
- * - `alreadyVoter` / `notVoter`: the change would change nothing.
- * - `nodeHasVoter`: the node is a voter with another directory; remove that one first.
- * - `notCaughtUp`: the new voter does not observe, is silent, or lags more than
+ * - `changePending`: another configuration change is not committed yet.
+ * - `alreadyVoter` / `notVoter`: the change would have no effect.
+ * - `nodeHasVoter`: the node is already a voter with another directory id; remove that voter first.
+ * - `notCaughtUp`: the new voter is not an active observer, or lags by more than
  *   `newVoterLagMaxEntries`.
- * - `lastVoter`: nobody would be left to vote.
+ * - `lastVoter`: the only voter cannot be removed.
  */
 export type ConfigRefusal =
   | 'notReady'
@@ -29,9 +29,7 @@ export type ConfigRefusal =
   | 'notCaughtUp'
   | 'lastVoter'
 
-/**
- * - `noTarget`: the wanted voter is not one, is this node itself, or nobody else votes.
- */
+/** `noTarget`: the target is not a voter or is this node, or there is no other active voter. */
 export type TransferRefusal = 'noTarget'
 
 export interface Refused<Reason extends string> {
@@ -40,7 +38,7 @@ export interface Refused<Reason extends string> {
   readonly leader: VoterId | undefined
 }
 
-/** Accepted is not committed: see `Ready.apply`. */
+/** The proposal was appended but is not yet committed; see `Ready.apply`. */
 export interface Proposed {
   readonly ok: true
   readonly position: LogPosition
@@ -55,7 +53,7 @@ export type TransferResult =
   | { readonly ok: true; readonly to: VoterId }
   | Refused<'notLeader' | 'unreadable' | 'transferring' | TransferRefusal>
 
-/** One voter more or one voter less. */
+/** Adds or removes a single voter. */
 export type ConfigChange =
   | { readonly kind: 'addVoter'; readonly voter: VoterId }
   | { readonly kind: 'removeVoter'; readonly voter: VoterId }

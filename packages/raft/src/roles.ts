@@ -1,11 +1,12 @@
-// Leaving and entering the passive roles. Whoever stops leading or campaigning comes through here.
+// Transitions to the passive roles (follower, observer), used whenever a leader or candidate steps
+// down.
 
 import type { RaftCore } from './core.ts'
 import type { Role, Term, VoterId } from './types.ts'
 
 /**
- * Starts to wait for a leader anew: between one and two election timeouts, so that voters do not
- * campaign all at once (Raft §5.2). An observer only asks around, hence need not wait as long.
+ * Restarts the election timer with a random duration of one to two election timeouts, so that
+ * voters do not campaign simultaneously (Raft §5.2). Observers never campaign and use less jitter.
  */
 export function resetElectionTimer(core: RaftCore): void {
   const { electionTimeoutMs } = core.config
@@ -18,7 +19,7 @@ export function passiveRole(core: RaftCore): Role {
   return core.membership.isElectable(core.id, core.log.commitIndex) ? 'follower' : 'observer'
 }
 
-/** Follows `leader` (or waits for one) in `term`, which is not below the present one. */
+/** Follows `leader` (or waits for one) in `term`, which must not be below the current term. */
 export function becomeFollower(core: RaftCore, term: Term, leader: VoterId | undefined): void {
   if (term > core.term) {
     core.term = term
@@ -35,7 +36,7 @@ export function becomeFollower(core: RaftCore, term: Term, leader: VoterId | und
 }
 
 /**
- * The configuration in force changed, or became certain: a node may begin or cease to be electable.
+ * Switches between follower and observer after the active configuration changed or was committed.
  */
 export function settleRole(core: RaftCore): void {
   if (core.role === 'leader') return

@@ -1,5 +1,5 @@
-// The safety rules of Raft one by one, each a small decision that the rest of the code asks. Here
-// they can be read together; the tests replace one at a time by a known bug and must notice.
+// Raft's safety rules, each a small function called by the rest of the code. They are collected
+// here for review, and so that mutation tests can replace each one with a known bug.
 
 import type { Membership } from './membership.ts'
 import type { Message } from './message.ts'
@@ -14,85 +14,90 @@ import {
 
 export interface Rules {
   /**
-   * Whether a leader of `currentTerm` may commit an entry by counting replicas. Only its own: an
-   * entry of an older term on a majority can still be overwritten (Raft §5.4.2, figure 8).
+   * Whether a leader may commit an entry by counting replicas. Only entries of `currentTerm`
+   * qualify: an older entry on a majority can still be overwritten (Raft §5.4.2, figure 8).
    */
   mayCommit(entryTerm: Term, currentTerm: Term): boolean
 
-  /** How far the leader counts as a replica itself: what a power cut could not take from it. */
+  /** The leader's own match index. Only durable entries count. */
   ownMatch(durableIndex: LogIndex, lastIndex: LogIndex): LogIndex
 
-  /** Whose logs count: the voters in force, which an appended change is at once (thesis §4.1). */
+  /** The voters that count toward a quorum. A change takes effect once appended (thesis §4.1). */
   counted(membership: Membership, commitIndex: LogIndex): readonly VoterId[]
 
-  /** Whether a log may not be behind the voter's, the condition of a vote (Raft §5.4.1). */
+  /** Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). */
   isUpToDate(candidate: LogPosition, own: LogPosition): boolean
 
   /** One vote per term. */
   mayVoteFor(votedFor: VoterId | undefined, candidate: VoterId): boolean
 
-  /** A vote request while a leader is alive is not looked at: the sender may just be cut off. */
-  isDisruptive(heardLeader: boolean, transfer: boolean): boolean
+  /**
+   * Whether to ignore a vote request because the leader is alive; the sender may just be
+   * partitioned.
+   */
+  isDisruptive(hasLeaderContact: boolean, transfer: boolean): boolean
 
-  /** A candidate's vote for itself is a vote like any other: durable before it counts. */
+  /** Like any other vote, a candidate's own vote counts only once it is durable. */
   ownVoteCounts(durable: HardState, term: Term, self: VoterId): boolean
 
-  /** Whether a message must wait until what it says is durable. */
+  /** Whether a message must be held until the state it reports is durable. */
   mustHold(message: Message, durableTerm: Term): boolean
 
   /**
-   * Whether a held message may leave after the write `persistedId`. It waits for the write that was
-   * the latest when it was made. Comparing log indexes instead is the ABA mistake: the disk may
-   * hold an older entry at that index, which a later write is about to cut and replace.
+   * Whether a held message may be sent after the write `persistedId`. It waits for the latest write
+   * at the time it was created. Comparing log indexes instead has an ABA problem: the disk may hold
+   * an older entry at that index, which a later write is about to truncate and replace.
    */
   mayRelease(held: HeldMessage, persistedId: number, diskEndIndex: LogIndex): boolean
 
-  /** The log prefix that is on disk whatever happens to the writes under way. */
+  /** The end of the log prefix that is durable whether or not the in-flight writes complete. */
   durableIndex(handedIndex: LogIndex, diskEndIndex: LogIndex, firstChange: LogIndex): LogIndex
 
   /**
-   * Whether an answer of `messageTerm` no longer counts: it is about what this node asked in an
-   * earlier term, and its log may have been cut and grown again since.
+   * Whether a response with `messageTerm` is stale. It refers to a request from an earlier term,
+   * and the log may since have been truncated and extended again.
    */
   isOutdated(messageTerm: Term, term: Term): boolean
 
-  /** What an append message of a leader with `leaderCommit` lets the receiver commit. */
+  /** The index a follower may commit after an append that carries `leaderCommit`. */
   followerCommit(leaderCommit: LogIndex, provenIndex: LogIndex, lastIndex: LogIndex): LogIndex
 
-  /** What a heartbeat lets the receiver commit: it proves nothing about the rest of its log. */
+  /** The commit index to send in a heartbeat, which does not verify the log beyond `matchIndex`. */
   heartbeatCommit(commitIndex: LogIndex, matchIndex: LogIndex): LogIndex
 
   /**
-   * First index to cut when an append with entries up to `provenIndex` came; undefined for none.
-   * Only a conflict cuts: a late, shorter append must not cut what newer ones brought.
+   * The index to truncate from for an append with entries up to `provenIndex`, or undefined. Only a
+   * conflict truncates: a delayed, shorter append must not remove entries from newer appends.
    */
   cutFrom(firstNew: LogIndex, provenIndex: LogIndex, lastIndex: LogIndex): LogIndex | undefined
 
-  /** Whether a truncated configuration goes out of force. */
+  /** Whether truncating a configuration entry reverts that configuration. */
   revertsConfiguration(): boolean
 
-  /** A configuration is proposed only on top of a committed entry of the own term (Ongaro 2015). */
+  /**
+   * A change requires a committed entry in the current term (Ongaro 2015) and no pending change.
+   */
   mayChangeConfiguration(hasCommittedInTerm: boolean, isPending: boolean): boolean
 
-  /** Whether a read is linearizable: a quorum answered a round that began after it arrived. */
+  /** Whether a read is linearizable: a quorum acknowledged a round started after it arrived. */
   isReadConfirmed(readRound: number, quorumRound: number): boolean
 
-  /** A read index is the leader's commit index only when it has committed in its own term. */
+  /** The commit index is a valid read index only once the leader has committed in its own term. */
   mayStartRead(hasCommittedInTerm: boolean): boolean
 
-  /** The term of a voter after it was asked for a pre-vote: unchanged. */
+  /** A voter's term after a pre-vote request, which must not change it. */
   termAfterPreVote(term: Term, candidateTerm: Term): Term
 
-  /** A removed leader hands over once its removal is committed. */
+  /** A removed leader steps down once its removal is committed. */
   mustRetire(isVoter: boolean, isCommitted: boolean): boolean
 
-  /** A leader that hears no majority gives up. */
+  /** A leader steps down after `limitMs` without contact with a majority (check-quorum). */
   mustResign(silenceMs: number, limitMs: number): boolean
 }
 
 export interface HeldMessage {
   readonly message: Message
-  /** The latest write that was handed out when the message was made. */
+  /** The id of the latest write issued when the message was created. */
   readonly writeId: number
 }
 
@@ -103,10 +108,10 @@ export const soundRules: Rules = {
   isUpToDate: (candidate, own) =>
     candidate.term > own.term || (candidate.term === own.term && candidate.index >= own.index),
   mayVoteFor: (votedFor, candidate) => votedFor === undefined || sameVoter(votedFor, candidate),
-  isDisruptive: (heardLeader, transfer) => heardLeader && !transfer,
+  isDisruptive: (hasLeaderContact, transfer) => hasLeaderContact && !transfer,
   ownVoteCounts: (durable, term, self) =>
     durable.term === term && sameVoter(durable.votedFor, self),
-  mustHold: (message, durableTerm) => message.term > durableTerm || promises.has(message.kind),
+  mustHold: (message, durableTerm) => message.term > durableTerm || durableKinds.has(message.kind),
   mayRelease: (held, persistedId) => persistedId >= held.writeId,
   durableIndex: (handedIndex, diskEndIndex, firstChange) =>
     Math.min(handedIndex, diskEndIndex, firstChange - 1),
@@ -124,5 +129,9 @@ export const soundRules: Rules = {
   mustResign: (silenceMs, limitMs) => silenceMs >= limitMs,
 }
 
-/** Messages that promise something about the sender's disk. */
-const promises: ReadonlySet<Message['kind']> = new Set(['vote', 'voteResponse', 'appendAccepted'])
+/** Message kinds that assert something about the sender's durable state. */
+const durableKinds: ReadonlySet<Message['kind']> = new Set([
+  'vote',
+  'voteResponse',
+  'appendAccepted',
+])

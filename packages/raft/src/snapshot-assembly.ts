@@ -1,5 +1,5 @@
-// A leader's snapshot arriving in pieces. Nothing of it counts before the last piece is in; memory
-// grows with the bytes that really came, never with what a message promises.
+// Reassembles a snapshot from the leader's chunks. It has no effect until the last chunk arrives.
+// Memory grows with the bytes actually received, never with the size a message declares.
 
 import type { SnapshotChunk } from './message.ts'
 import type { Snapshot } from './types.ts'
@@ -13,7 +13,7 @@ export class PartialSnapshot {
     this.#head = head
   }
 
-  /** The place of the next piece. */
+  /** Also the offset of the next expected chunk. */
   get receivedBytes(): number {
     return this.#receivedBytes
   }
@@ -22,7 +22,7 @@ export class PartialSnapshot {
     return this.#receivedBytes === this.#head.totalBytes
   }
 
-  /** Whether `chunk` is a piece of this snapshot, sent by the leader of the same term. */
+  /** Whether `chunk` belongs to this snapshot and was sent in the same term. */
   isPartOf(chunk: SnapshotChunk): boolean {
     return (
       chunk.term === this.#head.term &&
@@ -32,7 +32,7 @@ export class PartialSnapshot {
     )
   }
 
-  /** Takes the piece if it is the next one and fits. */
+  /** Adds the chunk if it is the next one and does not exceed the snapshot size. */
   add(chunk: SnapshotChunk): void {
     if (chunk.offset !== this.#receivedBytes) return
     if (chunk.offset + chunk.data.length > this.#head.totalBytes) return
@@ -40,7 +40,7 @@ export class PartialSnapshot {
     this.#receivedBytes += chunk.data.length
   }
 
-  /** The whole; only when complete. */
+  /** Returns the full snapshot. Call only when `isComplete`. */
   assemble(): Snapshot {
     const data = new Uint8Array(this.#receivedBytes)
     let offset = 0

@@ -1,4 +1,4 @@
-// The leader's side of a snapshot: piece after piece, one on its way, repeated when lost.
+// Sends a snapshot to a follower in chunks, with one chunk in flight and a retry if it is lost.
 
 import { assert } from '@klamm/base'
 import type { RaftCore } from './core.ts'
@@ -6,8 +6,8 @@ import type { SnapshotChunkResponse } from './message.ts'
 import type { Progress } from './progress.ts'
 
 /**
- * The follower needs entries that are compacted. Waits for a sign of life first: an absent node
- * would be sent megabytes for nothing.
+ * Starts a transfer to a follower that needs compacted entries. Does nothing unless the follower is
+ * active, to avoid sending megabytes to a node that is down.
  */
 export function startSnapshot(core: RaftCore, progress: Progress): void {
   if (!progress.isActive(core.nowMs, core.config.electionTimeoutMs)) return
@@ -15,22 +15,22 @@ export function startSnapshot(core: RaftCore, progress: Progress): void {
   sendChunk(core, progress)
 }
 
-export function snapshotChunkAnswered(
+export function continueSnapshot(
   core: RaftCore,
   progress: Progress,
   response: SnapshotChunkResponse,
 ): void {
   const { transfer } = progress
   if (transfer === undefined || transfer.snapshot.index !== response.snapshotIndex) return
-  // A repeated answer asks for the piece that is on its way already. One that goes back comes from
-  // a follower that restarted and lost the pieces it had.
+  // A duplicate response asks for the chunk already in flight. A lower offset means that the
+  // follower restarted and lost its chunks.
   if (response.offset === transfer.offset) return
   if (response.offset > transfer.snapshot.data.length) return
   transfer.offset = response.offset
   sendChunk(core, progress)
 }
 
-/** Nothing was heard of the last piece for an election timeout: once more. */
+/** Resends the in-flight chunk if it is still unacknowledged after an election timeout. */
 export function retrySnapshot(core: RaftCore, progress: Progress): void {
   const { config, nowMs } = core
   const { transfer } = progress
@@ -40,7 +40,7 @@ export function retrySnapshot(core: RaftCore, progress: Progress): void {
 
 function sendChunk(core: RaftCore, progress: Progress): void {
   const { transfer } = progress
-  assert(transfer !== undefined, 'pieces belong to a transfer')
+  assert(transfer !== undefined, 'a snapshot transfer must be in progress')
   const { index, term, configuration, data } = transfer.snapshot
   const end = Math.min(data.length, transfer.offset + core.config.snapshotChunkBytes)
   transfer.sentAtMs = core.nowMs

@@ -1,20 +1,20 @@
-// Whether what storage read back can be the state of a node at all. Storage vouches for the bytes;
-// this looks at how they fit together.
+// Checks that the state read from storage is consistent. Storage verifies the bytes; this checks
+// the snapshot, log and hard state against each other.
 
 import type { PersistedState } from './types.ts'
 
-/** What is wrong with the state, in words; undefined when nothing is. */
+/** Returns a description of the inconsistency, or undefined if there is none. */
 export function stateProblem(state: PersistedState): string | undefined {
   const { entries, hardState, logStart, snapshot } = state
-  if (logStart.index > snapshot.index) return 'the log begins after the snapshot ends'
-  if (logStart.term > snapshot.term) return 'the log begins in a later term than the snapshot'
+  if (logStart.index > snapshot.index) return 'the log starts after the snapshot ends'
+  if (logStart.term > snapshot.term) return 'the log starts in a later term than the snapshot'
   let { index, term } = logStart
   for (const entry of entries) {
     index += 1
     if (entry.index !== index) return `entry ${index} is missing`
-    if (entry.term < term) return `the term goes back at entry ${index}`
+    if (entry.term < term) return `the term decreases at entry ${index}`
     if (index === snapshot.index && entry.term !== snapshot.term) {
-      return `entry ${index} is of another term than the snapshot`
+      return `entry ${index} has a different term than the snapshot`
     }
     term = entry.term
   }

@@ -1,4 +1,5 @@
-// A view of one node for people, metrics and the driver's policies (when to compact, whom to drop).
+// The status of one node, for operators, metrics and the driver's policies (compaction, voter
+// removal).
 
 import type { RaftCore } from './core.ts'
 import type { Progress, ProgressState } from './progress.ts'
@@ -8,41 +9,43 @@ export interface FollowerStatus {
   readonly id: VoterId
   readonly isVoter: boolean
   readonly state: ProgressState
-  /** Known to be durable there (inclusive). */
+  /** The highest index known to be durable on the follower. */
   readonly matchIndex: LogIndex
   /** Next entry to send. */
   readonly nextIndex: LogIndex
   readonly inflightAppends: number
   readonly inflightBytes: number
-  /** Monotonic time of its last message; undefined when never heard in this term. */
+  /** Monotonic time of the follower's last message; undefined if there was none in this term. */
   readonly lastContactMs: number | undefined
 }
 
 export interface Status {
   readonly id: VoterId
   readonly role: Role
-  /** Why the state is unreadable, in words. */
+  /** Why the stored state is unreadable. */
   readonly unreadableReason: string | undefined
   readonly term: Term
   readonly votedFor: VoterId | undefined
   readonly leader: VoterId | undefined
   readonly commitIndex: LogIndex
-  /** Handed out by `ready` for applying. */
+  /** The last index that `ready` returned for applying. */
   readonly appliedIndex: LogIndex
-  /** What this node's disk holds for certain. */
+  /** The last index known to be durable on this node. */
   readonly durableIndex: LogIndex
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
   readonly snapshotIndex: LogIndex
-  /** Index before the first kept entry. */
+  /** The index before the first retained entry. */
   readonly logStartIndex: LogIndex
-  /** Bytes of the entries after the snapshot: the driver makes a snapshot when there are many. */
+  /**
+   * Total size of the entries after the snapshot. The driver uses it to decide when to snapshot.
+   */
   readonly bytesSinceSnapshot: number
-  /** In force here, committed or not. */
+  /** The active configuration, committed or not. */
   readonly configuration: Configuration
   /**
-   * Where it stands in the log, or the index of the snapshot that has it. Uncommitted while above
-   * `commitIndex`.
+   * The log index of `configuration`, or of the snapshot that contains it. The configuration is
+   * uncommitted while this is above `commitIndex`.
    */
   readonly configurationIndex: LogIndex
   readonly isVoter: boolean
@@ -50,7 +53,7 @@ export interface Status {
   readonly hasCommittedInTerm: boolean
   readonly transferringTo: VoterId | undefined
   readonly pendingReads: number
-  /** Leader only, voters and observers other than itself, by nodeId. */
+  /** Leader only: the other voters and the observers, sorted by nodeId. */
   readonly followers: readonly FollowerStatus[]
 }
 

@@ -1,4 +1,4 @@
-// The door for messages: whom they are for, what their term means, which role answers.
+// The entry point for incoming messages: checks the recipient and the term, then dispatches.
 
 import { zeroUuid } from '@klamm/base'
 import type { RaftCore } from './core.ts'
@@ -16,12 +16,12 @@ import { becomeFollower } from './roles.ts'
 import { sameVoter, type VoterId } from './types.ts'
 
 /**
- * What to do with a message of a higher or lower term than the own:
- * - `handle`: the term does not matter, or the handler looks at it.
- * - `adopt`: a leader of that term exists, or may exist soon: move to the term, then handle.
- * - `stepDown`: an answer to this node: its term is over, whatever the answer was.
- * - `refuse`: tell the sender that its term is over.
- * - `drop`: of no use any more.
+ * How to treat a message whose term is higher or lower than this node's:
+ * - `handle`: the term does not matter, or the handler checks it.
+ * - `adopt`: that term has a leader or candidate; move to the term, then handle the message.
+ * - `stepDown`: a response shows that this node's term is stale; step down, whatever its content.
+ * - `refuse`: reject the message, so that the sender learns its term is stale.
+ * - `drop`: ignore the message.
  */
 const termRules = {
   preVote: { higher: 'handle', lower: 'handle' },
@@ -48,13 +48,13 @@ const termRules = {
 
 export function step(core: RaftCore, packet: Packet): void {
   const { from, message } = packet
-  if (!isForMe(core, packet.to) || sameVoter(from, core.id)) return
+  if (!isAddressedToSelf(core, packet.to) || sameVoter(from, core.id)) return
   if (message.term > core.term && !higherTerm(core, from, message)) return
   if (message.term < core.term && !lowerTerm(core, from, message)) return
   handle(core, from, message)
 }
 
-function isForMe(core: RaftCore, to: VoterId): boolean {
+function isAddressedToSelf(core: RaftCore, to: VoterId): boolean {
   if (to.nodeId !== core.id.nodeId) return false
   return to.directoryId === core.id.directoryId || to.directoryId === zeroUuid
 }
@@ -68,12 +68,12 @@ function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
       return false
     case 'adopt':
       if (message.kind === 'vote') {
-        if (core.rules.isDisruptive(core.heardLeader, message.transfer)) return false
+        if (core.rules.isDisruptive(core.hasLeaderContact, message.transfer)) return false
         becomeFollower(core, message.term, undefined)
       } else becomeFollower(core, message.term, from)
       return true
     case 'stepDown':
-      if (!isAnswerToMe(core, from)) return false
+      if (!isFromTrackedPeer(core, from)) return false
       becomeFollower(core, message.term, undefined)
       if (message.kind === 'preVoteResponse') followHint(core, message.leader)
       return false
@@ -81,10 +81,10 @@ function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
 }
 
 /**
- * Only nodes this one talks to can end its term: a leader's followers, a candidate's voters. A
- * removed node cannot.
+ * Only responses from a leader's followers or a candidate's voters can make it step down. A
+ * response from a removed node cannot.
  */
-function isAnswerToMe(core: RaftCore, from: VoterId): boolean {
+function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   switch (core.role) {
     case 'leader':
       return core.leadership?.follower(from) !== undefined

@@ -1,5 +1,5 @@
-// What a `Write` does to the stored state, as a function: the reference for storage engines, and
-// all that a node without a disk needs.
+// Applies a `Write` to the stored state as a pure function. Serves as the reference for storage
+// engines, and as the storage of a node without a disk.
 
 import { assert } from '@klamm/base'
 import type { Write } from './ready.ts'
@@ -18,7 +18,7 @@ export function applyWrite(state: PersistedState, write: Write): PersistedState 
   if (write.entries.length > 0) {
     assert(
       write.entries[0]?.index === logStart.index + entries.length + 1,
-      'written entries follow the stored ones',
+      'written entries must directly follow the stored ones',
     )
     entries = [...entries, ...write.entries]
   }

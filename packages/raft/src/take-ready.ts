@@ -1,4 +1,4 @@
-// Collects what a node wants done into a `Ready`.
+// Collects a node's pending work into a `Ready`.
 
 import type { RaftCore } from './core.ts'
 import { flushLeader } from './leader.ts'
@@ -16,7 +16,8 @@ export function hasReady(core: RaftCore): boolean {
     hasUnwritten(core) ||
     applyEnd(core) > core.appliedIndex ||
     (core.confirmedReads[0]?.index ?? Number.POSITIVE_INFINITY) <= core.appliedIndex ||
-    (core.leadership !== undefined && (core.leadership.hasNews || core.leadership.reads.needsRound))
+    (core.leadership !== undefined &&
+      (core.leadership.needsBroadcast || core.leadership.reads.needsRound))
   )
 }
 
@@ -78,7 +79,10 @@ function takeRestored(core: RaftCore): Snapshot | undefined {
   return restored
 }
 
-/** Committed and durable here. Nothing while a snapshot is being adopted. */
+/**
+ * The last index to apply: committed and locally durable. Does not advance during a snapshot
+ * install.
+ */
 function applyEnd(core: RaftCore): number {
   if (core.restoring !== undefined || core.restored !== undefined) return core.appliedIndex
   return Math.min(core.log.commitIndex, core.durableIndex)

@@ -1,4 +1,4 @@
-// Time: what is due now, and when something will be due next.
+// Handles expired timeouts and computes the next wake-up time.
 
 import type { RaftCore } from './core.ts'
 import { startPreVote } from './election.ts'

@@ -1,5 +1,5 @@
-// Handing leadership to a chosen voter (thesis §3.10): stop taking proposals, bring it up to date,
-// tell it to campaign at once.
+// Leadership transfer (thesis §3.10): stop accepting proposals, bring the target up to date, then
+// send it `timeoutNow`.
 
 import { mostUpToDate } from './commit.ts'
 import type { RaftCore } from './core.ts'
@@ -16,18 +16,18 @@ export function startTransfer(core: RaftCore, wanted: VoterId | undefined): Tran
     return { ok: false, reason: 'noTarget', leader }
   }
   const deadlineMs = core.nowMs + core.config.transferTimeoutMs
-  leadership.transfer = { to, deadlineMs, isTold: false }
-  leadership.hasNews = true
+  leadership.transfer = { to, deadlineMs, sentTimeoutNow: false }
+  leadership.needsBroadcast = true
   proceedTransfer(core)
   return { ok: true, to }
 }
 
-/** Tells the target to campaign once it has everything; it could not win before. */
+/** Sends `timeoutNow` once the target has the whole log; it could not win the election earlier. */
 export function proceedTransfer(core: RaftCore): void {
   const transfer = core.leadership?.transfer
-  if (transfer === undefined || transfer.isTold) return
+  if (transfer === undefined || transfer.sentTimeoutNow) return
   const progress = core.leadership?.follower(transfer.to)
   if (progress?.matchIndex !== core.log.lastIndex) return
-  transfer.isTold = true
+  transfer.sentTimeoutNow = true
   core.send(transfer.to, { kind: 'timeoutNow', term: core.term })
 }

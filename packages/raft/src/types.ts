@@ -1,25 +1,25 @@
-// The nouns of consensus: voters, entries, the durable state of a node, snapshots, roles.
+// Basic Raft types: voters, entries, durable state, snapshots and roles.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 
-/** Counts elections. 0 before the first; never goes back on a node. */
+/** The election term. 0 before the first election; never decreases on a node. */
 export type Term = number
 
 /** Position in the replicated log. The first entry has index 1; 0 is the place before it. */
 export type LogIndex = number
 
 /**
- * A replica of the metadata log: a node *and* the directory its state lives in (KIP-853's replica
- * key). A node that comes back with an empty directory is another replica: what the old one
- * promised (its vote, its acknowledged entries) is gone, so it must not count as the old voter.
+ * A replica of the metadata log: a node *and* the directory that holds its state (KIP-853's replica
+ * key). A node that restarts with an empty directory is a different replica: it has lost its vote
+ * and its acknowledged entries, so it must not count as the old voter.
  */
 export interface VoterId {
   readonly nodeId: number
-  /** Made once when the directory is formatted. Zero means "whichever directory that node has". */
+  /** Generated when the directory is formatted. Zero matches any directory of that node. */
   readonly directoryId: Uuid
 }
 
-/** A `VoterId` as text, to key a Map: `nodeId:directoryId`. */
+/** A `VoterId` as a Map key: `nodeId:directoryId`. */
 export type VoterKey = string
 
 export function voterKey(id: VoterId): VoterKey {
@@ -32,38 +32,40 @@ export function sameVoter(a: VoterId | undefined, b: VoterId | undefined): boole
 }
 
 /**
- * Addresses a node whose directory is not known yet: only an observer that looks for the leader.
+ * Addresses a node whose directory id is unknown. Used only by an observer looking for the leader.
  */
 export function anyDirectory(nodeId: number): VoterId {
   return { nodeId, directoryId: zeroUuid }
 }
 
-/** Who votes. Changes by one voter at a time, so that old and new majorities always intersect. */
+/**
+ * The set of voters. Changes by one voter at a time, so old and new majorities always intersect.
+ */
 export interface Configuration {
   readonly voters: readonly VoterId[]
 }
 
-/** A place in the log with the term of the leader that made the entry there. */
+/** A log index and the term of the entry at that index. */
 export interface LogPosition {
   readonly term: Term
   readonly index: LogIndex
 }
 
-/** What a client of consensus proposed. Opaque here. */
+/** An entry proposed by the application. Its data is opaque to Raft. */
 export interface NormalEntry extends LogPosition {
   readonly kind: 'normal'
   readonly data: Uint8Array
 }
 
-/** A new configuration; in force on a node as soon as it stands in that node's log. */
+/** A new configuration. It takes effect on a node as soon as it is appended to that node's log. */
 export interface ConfigEntry extends LogPosition {
   readonly kind: 'config'
   readonly configuration: Configuration
 }
 
 /**
- * The first entry of a leader: committing it commits everything before it (thesis §3.6.2). Only the
- * very first leader begins with a configuration instead, the one of the bootstrap.
+ * A leader's first entry; committing it commits all earlier entries (thesis §3.6.2). The cluster's
+ * first leader appends the bootstrap configuration instead.
  */
 export interface NoopEntry extends LogPosition {
   readonly kind: 'noop'
@@ -71,40 +73,40 @@ export interface NoopEntry extends LogPosition {
 
 export type Entry = NormalEntry | ConfigEntry | NoopEntry
 
-/** What must be durable before any message that depends on it leaves (thesis §3.8). */
+/** State that must be durable before any message that depends on it is sent (thesis §3.8). */
 export interface HardState {
   readonly term: Term
-  /** Who got this node's vote in `term`. */
+  /** The candidate this node voted for in `term`. */
   readonly votedFor: VoterId | undefined
 }
 
-/** The state machine after `index`, and the configuration in force there. */
+/** The state machine and the active configuration as of `index`. */
 export interface Snapshot extends LogPosition {
   readonly configuration: Configuration
   readonly data: Uint8Array
 }
 
-/** Everything a node keeps on disk, as its storage read it back. */
+/** A node's durable state, as read from storage. */
 export interface PersistedState {
   readonly hardState: HardState
-  /** At index 0 and term 0 for a cluster that never made one: see `bootstrapState`. */
+  /** Has index 0 and term 0 until the first snapshot is taken; see `bootstrapState`. */
   readonly snapshot: Snapshot
   /**
-   * The place right before the first entry of `entries`. At or before the snapshot: some entries
-   * that the snapshot covers may be kept for followers that are a little behind.
+   * The position just before the first of `entries`. At or before the snapshot, because some
+   * entries that the snapshot covers may be retained for slightly lagging followers.
    */
   readonly logStart: LogPosition
-  /** Without gaps, from `logStart.index + 1`. */
+  /** Contiguous from `logStart.index + 1`. */
   readonly entries: readonly Entry[]
 }
 
 /**
- * - `unreadable`: its state could not be read; takes no part in anything (RAFT-16).
- * - `observer`: replicates; no configuration that may count has it as a voter.
+ * - `unreadable`: its state could not be read, so it does not participate (RAFT-16).
+ * - `observer`: replicates the log, but is not a voter in any configuration that may be active.
  * - `follower`: a voter that follows a leader, or waits for one.
- * - `preCandidate`: asks whether it would be elected, without touching any term.
- * - `candidate`: asks for votes in a new term.
- * - `leader`: appends, replicates, commits.
+ * - `preCandidate`: asks whether it would be elected, without changing any term.
+ * - `candidate`: requests votes in a new term.
+ * - `leader`: appends, replicates and commits entries.
  */
 export type Role = 'unreadable' | 'observer' | 'follower' | 'preCandidate' | 'candidate' | 'leader'
 
@@ -122,7 +124,7 @@ export function bootstrapState(configuration: Configuration = { voters: [] }): P
   }
 }
 
-/** Bytes an entry counts for against limits: its payload and a flat overhead. */
+/** The size of an entry for the purpose of limits: its payload plus a fixed overhead. */
 export function entryBytes(entry: Entry): number {
   switch (entry.kind) {
     case 'normal':

@@ -1,5 +1,5 @@
-// What storage was asked to write and has not confirmed: hence what is durable, and which messages
-// still have to wait. Writes are confirmed in the order they were handed out.
+// Tracks writes that storage has not confirmed yet, which determines the durable state and the
+// messages that must be held back. Writes are confirmed in the order they were issued.
 
 import { assert } from '@klamm/base'
 import type { Packet } from './message.ts'
@@ -9,7 +9,7 @@ import type { HardState, LogIndex, Snapshot } from './types.ts'
 
 interface PendingWrite {
   readonly id: number
-  /** First index whose stored content becomes another one; infinite if none does. */
+  /** The first index whose stored content this write changes; infinity if none. */
   readonly changedFrom: LogIndex
   /** Last stored index once this is written. */
   readonly endIndex: LogIndex
@@ -39,17 +39,17 @@ export class WriteQueue {
     this.#diskEndIndex = lastIndex
   }
 
-  /** What the disk holds whatever happens to the writes under way. */
+  /** The hard state of the last confirmed write. */
   get durable(): HardState {
     return this.#durable
   }
 
-  /** What the disk will hold once everything handed out is written. */
+  /** The hard state once all issued writes complete. */
   get handed(): HardState {
     return this.#handed
   }
 
-  /** Last stored index once everything handed out is written. */
+  /** The last stored index once all issued writes complete. */
   get handedEndIndex(): LogIndex {
     return this.#pending.at(-1)?.endIndex ?? this.#diskEndIndex
   }
@@ -64,7 +64,7 @@ export class WriteQueue {
     return this.#rules.durableIndex(handedIndex, this.#diskEndIndex, firstChange)
   }
 
-  /** `write` leaves with the ready `id`. */
+  /** Records that `write` was issued in the `Ready` with this `id`. */
   handedOut(id: number, write: Write, changedFrom: LogIndex, restored: Snapshot | undefined): void {
     const endIndex = write.entries.at(-1)?.index ?? restored?.index ?? this.handedEndIndex
     const hardState = write.hardState ?? this.#handed
@@ -73,7 +73,9 @@ export class WriteQueue {
     this.#pending.push({ id, changedFrom, endIndex, hardState, restored })
   }
 
-  /** Sorts packets that are about to leave: the ones returned may, the others wait in here. */
+  /**
+   * Returns the packets that may be sent now, and holds the others until their write is durable.
+   */
   admit(packets: readonly Packet[]): Packet[] {
     const leaving = this.#released
     this.#released = []
@@ -86,11 +88,13 @@ export class WriteQueue {
     return leaving
   }
 
-  /** Everything up to the write `id` is durable. Returns a leader's snapshot that now is. */
+  /**
+   * Confirms all writes up to `id`. Returns the snapshot from the leader, if one became durable.
+   */
   persisted(id: number): Snapshot | undefined {
     assert(
       this.#pending.some(write => write.id === id),
-      'a ready with a write is confirmed once',
+      'persisted() must be called with the id of a pending write',
       () => `${id}`,
     )
     let restored: Snapshot | undefined
@@ -105,7 +109,10 @@ export class WriteQueue {
     return restored
   }
 
-  /** For the exhaustive checker: what decides the future, with ids counted from `baseId`. */
+  /**
+   * For the exhaustive checker: the state that affects future behaviour, with ids relative to
+   * `baseId`.
+   */
   fingerprint(baseId: number): unknown {
     const pending = this.#pending.map(({ changedFrom, endIndex, hardState, id }) => [
       id - baseId,

@@ -1,23 +1,23 @@
-// A node's clocks in virtual time. The monotonic one is the scheduler's; the wall clock has an
-// offset of its own, because decisions must not depend on it.
+// A node's clocks in virtual time. The monotonic clock is the scheduler's. The wall clock has a
+// per-node offset, because correctness must not depend on it.
 
 import { type Clock, sleepOn, type Timer } from '@klamm/base/env'
 import type { Gate } from './gate.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** What the wall clock shows when a simulation begins: 2025-01-01T00:00:00Z. */
+/** The wall-clock time at the start of a simulation: 2025-01-01T00:00:00Z. */
 export const wallStartMs = 1_735_689_600_000
 
-/** No timer that waits at all waits for less, in ms. */
+/** The minimum delay of a timer with a positive delay, in ms. */
 const timerResolutionMs = 0.001
 
 /** The wall clock of one machine, which outlives the processes on it. */
 export interface WallClock {
-  /** How far it is off, in ms. May change at any time, in either direction. */
+  /** The clock skew in ms. May change at any time, in either direction. */
   offsetMs: number
 }
 
-/** In whole ms since 1970. */
+/** The wall-clock time, in whole ms since the Unix epoch. */
 export function wallMsOf(scheduler: Scheduler, { offsetMs }: WallClock): number {
   return Math.floor(wallStartMs + scheduler.nowMs + offsetMs)
 }
@@ -42,7 +42,7 @@ export class SimClock implements Clock {
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
-    // Time has gone on when a timer fires, as on a real machine, whatever rounding leaves of it.
+    // As on a real machine, a positive delay always advances time, even if rounding would lose it.
     const leastMs = delayMs > 0 ? timerResolutionMs : 0
     return this.#gate.after(Math.min(Math.max(leastMs, delayMs), 2 ** 31 - 1), run)
   }

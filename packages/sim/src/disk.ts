@@ -1,6 +1,6 @@
-// The simulated disk of one machine. It outlives the processes: each environment has a visible
-// layer and a durable one, and a crash decides what of the difference survives. The engine that a
-// process sees is in storage.ts.
+// The simulated disk of one machine, which outlives its processes. Each environment has a visible
+// layer and a durable layer; a crash decides which of the unflushed commits survive. The storage
+// engine that a process sees is in storage.ts.
 
 import { assert, type Random } from '@klamm/base'
 import { type Durability, StorageError } from '@klamm/base/env'
@@ -11,13 +11,13 @@ import { SortedBytes } from './sorted-bytes.ts'
 
 export interface DiskOptions {
   readonly durability: Durability
-  /** The least a flush takes, in ms. */
+  /** Minimum flush latency, in ms. */
   readonly minFlushMs: number
-  /** Mean of the exponential delay on top, in ms. */
+  /** Mean of the exponentially distributed extra flush latency, in ms. */
   readonly meanExtraFlushMs: number
-  /** Bytes that a flush writes per ms. */
+  /** Flush throughput. */
   readonly bytesPerMs: number
-  /** A commit becomes visible after up to this many ms; at 0 within the call. */
+  /** Maximum delay before a commit becomes visible, in ms. With 0 it is visible synchronously. */
   readonly maxVisibleMs: number
   readonly capacityBytes: number
 }
@@ -31,7 +31,7 @@ export const defaultDisk: DiskOptions = {
   capacityBytes: Number.POSITIVE_INFINITY,
 }
 
-/** A write, in memory of its own. */
+/** A put with its own copy of the key and value. */
 export interface StoredPut {
   readonly key: Uint8Array
   readonly value: Uint8Array | null
@@ -41,13 +41,13 @@ export interface StoredPut {
 export interface PendingCommit {
   readonly puts: readonly StoredPut[]
   readonly bytes: number
-  /** Whether the caller was told so, which only happens before durability without flushes. */
+  /** Whether the commit's promise has resolved. Precedes durability only if it is not flushed. */
   isResolved: boolean
 }
 
 /**
- * One environment as the machine holds it.
- * Always true: `visible` is `durable` with the first `visibleCount` pending commits applied.
+ * The on-disk state of one environment. Invariant: `visible` is `durable` with the first
+ * `visibleCount` pending commits applied.
  */
 export class DiskFile {
   readonly #onHardened: (commit: PendingCommit) => void
@@ -55,7 +55,7 @@ export class DiskFile {
   durable = new SortedBytes()
   pending: PendingCommit[] = []
   visibleCount = 0
-  /** Commits that became durable since the environment was made: numbers the pending ones. */
+  /** The number of commits made durable so far. Pending commits are numbered after it. */
   hardenedCount = 0
 
   constructor(onHardened: (commit: PendingCommit) => void) {
@@ -65,7 +65,7 @@ export class DiskFile {
   /** Makes the next pending commit visible. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
-    assert(commit !== undefined, 'only a pending commit becomes visible')
+    assert(commit !== undefined, 'a pending commit must exist to be revealed')
     this.visibleCount += 1
     apply(this.visible, commit)
   }
@@ -81,7 +81,7 @@ export class DiskFile {
     this.hardenedCount += count
   }
 
-  /** What is not durable is gone. */
+  /** Discards all commits that are not durable. */
   forgetPending(): void {
     this.pending = []
     this.visibleCount = 0
@@ -89,7 +89,7 @@ export class DiskFile {
   }
 }
 
-/** What a disk held at some time, for `SimDisk.restore`. */
+/** A point-in-time copy of a disk, for `SimDisk.restore`. */
 export interface DiskImage {
   readonly files: ReadonlyMap<string, SortedBytes>
 }
@@ -97,11 +97,11 @@ export interface DiskImage {
 export class SimDisk {
   readonly random: Random
   /**
-   * Told of every commit that would survive a power cut from now on, by environment: what a checker
-   * compares with what the process on the machine claims. May be told of a commit in a crash.
+   * Called with the environment name whenever a commit becomes durable, including during a crash.
+   * Checkers use it to compare the disk with the claims of the process.
    */
   onDurable: ((name: string, puts: readonly StoredPut[]) => void) | undefined
-  /** Told that nothing is there any more. */
+  /** Called when the disk is wiped by `replace`. */
   onReplaced: (() => void) | undefined
   readonly #scheduler: Scheduler
   readonly #files = new Map<string, DiskFile>()
@@ -109,7 +109,7 @@ export class SimDisk {
   #failingFlushes = 0
   #stalledUntilMs = 0
   #isLying = false
-  /** Of others on the machine. */
+  /** Space used by other programs on the machine. */
   #foreignBytes = 0
   #owner: Gate | undefined
 
@@ -123,12 +123,14 @@ export class SimDisk {
     return this.#options
   }
 
-  /** Changes latency, capacity or durability; the last one only matters to engines opened later. */
+  /**
+   * Changes latency, capacity or durability. A new durability applies only to engines opened later.
+   */
   set(options: Partial<DiskOptions>): void {
     this.#options = { ...this.#options, ...options }
   }
 
-  /** Takes the disk for one process: fails while another one that lives has it. */
+  /** Locks the disk for one process. Throws if another live process holds the lock. */
   lock(gate: Gate): void {
     if (this.#owner?.isAlive === true) {
       throw new StorageError('inUse', 'another process has this disk open')
@@ -151,12 +153,15 @@ export class SimDisk {
   }
 
   /**
-   * Others on the machine fill the disk until so much is free, or give everything back. Needs a
-   * capacity.
+   * Simulates other programs filling (or freeing) the disk until at most `freeBytes` are free.
+   * Requires a finite capacity.
    */
   fillUpTo(freeBytes: number): void {
     const { capacityBytes } = this.#options
-    assert(capacityBytes < Number.POSITIVE_INFINITY, 'a disk that becomes full has a capacity')
+    assert(
+      capacityBytes < Number.POSITIVE_INFINITY,
+      'a disk must have a finite capacity to be filled',
+    )
     this.#foreignBytes = Math.max(0, capacityBytes - this.usedBytes - freeBytes)
   }
 
@@ -177,22 +182,22 @@ export class SimDisk {
     this.#files.delete(name)
   }
 
-  /** The next `count` flushes fail, on whatever environment. What they held stays visible. */
+  /** Fails the next `count` flushes, in any environment. Their commits stay visible. */
   failFlushes(count = Number.POSITIVE_INFINITY): void {
     this.#failingFlushes = count
   }
 
-  /** No flush ends before `durationMs` from now. */
+  /** Delays flushes so that none completes within `durationMs` from now. */
   stall(durationMs: number): void {
     this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.#scheduler.nowMs + durationMs)
   }
 
-  /** From now on (or no longer) flushes are reported and not done: a power cut shows it. */
+  /** While set, flushes report success without making data durable, so a power cut loses it. */
   lie(isLying: boolean): void {
     this.#isLying = isLying
   }
 
-  /** How long a flush of `bytes` takes that begins now, in ms. */
+  /** The latency of a flush of `bytes` that starts now, in ms. */
   flushMs(bytes: number): number {
     const { minFlushMs, meanExtraFlushMs, bytesPerMs } = this.#options
     const extraMs = -meanExtraFlushMs * Math.log(1 - this.random.float())
@@ -200,12 +205,12 @@ export class SimDisk {
     return Math.max(flushMs, this.#stalledUntilMs - this.#scheduler.nowMs)
   }
 
-  /** How long it takes to hand `bytes` to the page cache, in ms. */
+  /** The latency of writing `bytes` to the page cache, in ms. */
   writeMs(bytes: number): number {
     return 0.02 + bytes / (4 * this.#options.bytesPerMs)
   }
 
-  /** The fate of a flush that ends now. */
+  /** Decides the outcome of a flush that completes now. */
   flushOutcome(): 'done' | 'failed' | 'lost' {
     if (this.#failingFlushes > 0) {
       this.#failingFlushes -= 1
@@ -215,9 +220,9 @@ export class SimDisk {
   }
 
   /**
-   * The process or the machine died. With flushes, what survives of each environment is everything
-   * durable and a prefix of the later commits. Without them, a dead process loses nothing it was
-   * told; a power cut leaves a prefix, and no later environment that was never flushed.
+   * Applies a process crash or power cut. Each environment keeps its durable commits and a random
+   * prefix of the pending ones. A process crash loses no resolved commit. With durability 'os', a
+   * power cut that loses resolved commits also deletes later environments that were never flushed.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options
@@ -229,24 +234,26 @@ export class SimDisk {
         this.#files.delete(name)
         continue
       }
-      const told = file.pending.findLastIndex(commit => commit.isResolved) + 1
-      const least = kind === 'process' ? told : 0
+      const resolved = file.pending.findLastIndex(commit => commit.isResolved) + 1
+      const least = kind === 'process' ? resolved : 0
       const kept = least + this.random.below(file.pending.length - least + 1)
-      isAfterGap ||= durability === 'os' && kept < told
+      isAfterGap ||= durability === 'os' && kept < resolved
       file.harden(kept)
       file.forgetPending()
       if (durability === 'memory') this.#files.delete(name)
     }
   }
 
-  /** A copy of what is durable now. */
+  /** Returns a copy of the durable state. */
   image(): DiskImage {
     const files = new Map<string, SortedBytes>()
     for (const [name, file] of this.#files) files.set(name, file.durable.clone())
     return { files }
   }
 
-  /** Puts an older image in place of everything: a restored backup, a rolled-back volume. */
+  /**
+   * Replaces the contents with an older image, as with a restored backup or a rolled-back volume.
+   */
   restore(image: DiskImage): void {
     this.#files.clear()
     for (const [name, durable] of image.files) {
@@ -257,13 +264,13 @@ export class SimDisk {
     }
   }
 
-  /** Empties the disk: it was replaced. */
+  /** Wipes the disk, as if it were replaced with a new one. */
   replace(): void {
     this.#files.clear()
     this.onReplaced?.()
   }
 
-  /** Flips one bit of one stored value, in both layers. Returns where, or undefined if empty. */
+  /** Flips one bit of a random value, in both layers. Returns its key, or undefined if empty. */
   flipBit(name: string): { readonly key: Uint8Array } | undefined {
     const file = this.file(name)
     const entry = file.durable.at(this.random.below(file.durable.size))
@@ -276,7 +283,7 @@ export class SimDisk {
     return { key }
   }
 
-  /** Loses one key, in both layers. */
+  /** Deletes a random key from both layers. */
   dropKey(name: string): { readonly key: Uint8Array } | undefined {
     const file = this.file(name)
     const entry = file.durable.at(this.random.below(file.durable.size))

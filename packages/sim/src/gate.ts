@@ -1,5 +1,5 @@
-// The door through which the world reaches one incarnation of a node. Timers, bytes and finished
-// writes enter here or nowhere: a killed node hears nothing any more, a frozen one hears it late.
+// Controls event delivery to one incarnation of a node. Timers, network data and write completions
+// all pass through the gate: it drops them for a killed node and delays them for a frozen one.
 
 import type { Timer } from '@klamm/base/env'
 import type { Scheduler } from './scheduler.ts'
@@ -24,7 +24,7 @@ export class Gate {
     return this.#isAlive
   }
 
-  /** How often something has entered. Nothing changes inside by itself. */
+  /** The number of events delivered. The node's state changes only when this does. */
   get entryCount(): number {
     return this.#entryCount
   }
@@ -33,15 +33,15 @@ export class Gate {
     return this.#frozenUntilMs > this.#scheduler.nowMs
   }
 
-  /** Nothing enters from now on, not even what was set before. */
+  /** Drops all future events, including those already scheduled. */
   kill(): void {
     this.#isAlive = false
     this.#held = []
   }
 
   /**
-   * Stops the node as SIGSTOP or a long garbage collection would: everything that happens to it in
-   * the meantime happens at the end, in order, each as an event of its own.
+   * Pauses the node, like SIGSTOP or a long garbage collection. Events that arrive meanwhile are
+   * delivered afterwards, in order, each as a separate scheduler event.
    */
   freeze(durationMs: number): void {
     const untilMs = this.#scheduler.nowMs + durationMs
@@ -50,14 +50,16 @@ export class Gate {
     this.#scheduler.at(untilMs, () => this.#thaw())
   }
 
-  /** Ends a standstill early. */
+  /** Ends a freeze early. */
   wake(): void {
     if (!this.isFrozen) return
     this.#frozenUntilMs = this.#scheduler.nowMs
     this.#scheduler.after(0, () => this.#thaw())
   }
 
-  /** Runs `run` inside the node after `delayMs`, or later if it is frozen, or never. */
+  /**
+   * Runs `run` in the node after `delayMs`; later if the node is frozen, and never if it is killed.
+   */
   after(delayMs: number, run: () => void): Timer {
     const held: Held = { run, isCancelled: false }
     const timer = this.#scheduler.after(delayMs, () => this.#enter(held))
@@ -69,14 +71,14 @@ export class Gate {
     }
   }
 
-  /** Runs `run` inside the node: now, in the present event, unless it is frozen or dead. */
+  /** Runs `run` in the node synchronously, unless the node is frozen or killed. */
   enter(run: () => void): void {
     if (!this.#isAlive) return
     if (this.#mustWait) this.#held.push({ run, isCancelled: false })
     else this.#run(run)
   }
 
-  /** What was held enters before anything new does. */
+  /** Held events are delivered before any new one. */
   get #mustWait(): boolean {
     return this.isFrozen || this.#held.length > 0
   }

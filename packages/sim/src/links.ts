@@ -1,5 +1,5 @@
-// The state of every one-way link between two nodes: how long bytes take, and whether they pass at
-// all. Streams ask here when their next bytes arrive.
+// The state of each one-way link between two nodes: its latency, and whether it is blocked. Streams
+// use it to compute when their next segment arrives.
 
 import type { Random } from '@klamm/base'
 import type { Scheduler } from './scheduler.ts'
@@ -8,14 +8,15 @@ import type { Scheduler } from './scheduler.ts'
 export type Plane = 'client' | 'peer'
 
 export interface LinkOptions {
-  /** The least a segment takes, in ms. */
+  /** Minimum latency of a segment, in ms. */
   readonly minDelayMs: number
-  /** Mean of the exponential delay on top, in ms. */
+  /** Mean of the exponentially distributed extra latency, in ms. */
   readonly meanExtraDelayMs: number
-  /** Bandwidth; Infinity for as much as is sent. */
+  /** Bandwidth; Infinity for unlimited. */
   readonly bytesPerMs: number
   /**
-   * Probability that a segment is lost. TCP sends it again: the stream stalls, nothing is missing.
+   * Probability that a segment is lost. It is retransmitted, so the stream stalls but loses no
+   * data.
    */
   readonly lossProbability: number
   /**
@@ -24,7 +25,7 @@ export interface LinkOptions {
   readonly retransmitMs: number
   /** Probability that a segment resets its connection instead of arriving. */
   readonly resetProbability: number
-  /** Probability that a segment arrives as two pieces, cut anywhere. */
+  /** Probability that a segment arrives in two parts, split at a random position. */
   readonly splitProbability: number
 }
 
@@ -38,7 +39,7 @@ export const defaultLink: LinkOptions = {
   splitProbability: 0.02,
 }
 
-/** The most a single delay can be, whatever the dice say: 30 s, or twelve losses in a row. */
+/** Upper bound on the random delay of one segment, including retransmissions. */
 const maxDelayMs = 30_000
 
 interface Waiter {
@@ -46,7 +47,7 @@ interface Waiter {
   readonly run: () => void
 }
 
-/** The way from one node to another. */
+/** A one-way link from one node to another. */
 export class Link {
   readonly #scheduler: Scheduler
   readonly #random: Random
@@ -65,12 +66,12 @@ export class Link {
     this.#options = { ...this.#options, ...options }
   }
 
-  /** How long `bytes` take to follow each other, in ms. */
+  /** The transmission time of `bytes` at the link's bandwidth, in ms. */
   transferMs(bytes: number): number {
     return bytes / this.#options.bytesPerMs
   }
 
-  /** How long a segment is on its way, in ms, if the link lets it pass. */
+  /** Draws the latency of one segment on an open link, in ms. */
   delayMs(): number {
     const { lossProbability, retransmitMs } = this.#options
     let delayMs = this.#options.minDelayMs
@@ -85,13 +86,13 @@ export class Link {
     return Math.min(delayMs, maxDelayMs)
   }
 
-  /** Whether a segment that is about to arrive kills its connection. */
+  /** Draws whether an arriving segment resets its connection. */
   resets(): boolean {
     const { resetProbability } = this.#options
     return resetProbability > 0 && this.#random.chance(resetProbability)
   }
 
-  /** Where to cut an arriving segment of `bytes`; 0 for not at all. */
+  /** Draws the offset at which to split an arriving segment of `bytes`; 0 for no split. */
   splitAt(bytes: number): number {
     const { splitProbability } = this.#options
     if (bytes < 2 || splitProbability === 0) return 0
@@ -102,12 +103,12 @@ export class Link {
     return !this.#blocked.has(plane) && this.#cloggedUntilMs <= this.#scheduler.nowMs
   }
 
-  /** Whether nothing passes until somebody heals it. */
+  /** Whether the link is blocked until explicitly healed, as opposed to temporarily clogged. */
   isBlocked(plane: Plane): boolean {
     return this.#blocked.has(plane)
   }
 
-  /** Calls `run` once, a retransmission's wait after the link has opened again. */
+  /** Calls `run` once, within one retransmission delay after the link reopens. */
   whenOpen(plane: Plane, run: () => void): void {
     this.#waiters.push({ plane, run })
   }
@@ -121,7 +122,9 @@ export class Link {
     this.#wake()
   }
 
-  /** Holds everything back for `durationMs`. Connections survive, unlike in a long blockade. */
+  /**
+   * Holds back all traffic for `durationMs`. Unlike a long block, this does not break connections.
+   */
   clog(durationMs: number): void {
     const untilMs = this.#scheduler.nowMs + durationMs
     if (untilMs <= this.#cloggedUntilMs) return
@@ -145,7 +148,7 @@ export class Link {
   }
 }
 
-/** All links, made when they are first used. */
+/** All links, each created on first use. */
 export class Links {
   readonly #scheduler: Scheduler
   readonly #random: Random
@@ -158,7 +161,9 @@ export class Links {
     this.#defaults = defaults
   }
 
-  /** The way from one node to another. It has dice of its own, so links do not shift each other. */
+  /**
+   * The link from one node to another. Each has its own random stream, independent of the others.
+   */
   link(from: string, to: string): Link {
     const key = `${from}>${to}`
     let link = this.#links.get(key)
@@ -169,13 +174,13 @@ export class Links {
     return link
   }
 
-  /** Changes every link that exists and those to come. */
+  /** Changes the options of all existing and future links. */
   setAll(options: Partial<LinkOptions>): void {
     this.#defaults = { ...this.#defaults, ...options }
     for (const link of this.#links.values()) link.set(options)
   }
 
-  /** Opens every link and ends every clog. Delays and losses stay as they were set. */
+  /** Unblocks and unclogs every link. Latency and loss settings are unchanged. */
   heal(): void {
     for (const link of this.#links.values()) link.heal()
   }

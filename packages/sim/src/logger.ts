@@ -1,4 +1,4 @@
-// Logging into the trace: what a node says is part of what happened, and so of the hash.
+// A logger that writes to the trace, so log lines are part of the trace hash.
 
 import { toHex } from '@klamm/base'
 import type { LogFields, Logger } from '@klamm/base/env'
@@ -49,7 +49,7 @@ export class SimLogger implements Logger {
   }
 }
 
-/** Stack traces and the like hold paths and line numbers: not part of what happened. */
+/** A JSON replacer. Omits stack traces, whose paths and line numbers must not affect the hash. */
 function plain(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}`
   if (value instanceof Error) return `${value.name}: ${value.message}`

@@ -1,5 +1,5 @@
-// The simulated network: who listens where, how connections come about, and the faults a test can
-// throw at it. Streams are in stream.ts, delays and blockades in links.ts.
+// The simulated network: listeners, connection setup and fault injection. Streams are in stream.ts;
+// latency and blocked links are in links.ts.
 
 import { assert, type Random } from '@klamm/base'
 import {
@@ -16,22 +16,22 @@ import type { Scheduler } from './scheduler.ts'
 import { SimStream } from './stream.ts'
 import type { Trace } from './trace.ts'
 
-/** One incarnation of a node, as the network knows it. */
+/** One incarnation of a node, as seen by the network. */
 export interface NetworkNode {
   readonly name: string
   readonly gate: Gate
 }
 
-/** `process`: the kernel lives and closes the sockets. `power`: silence. */
+/** `process`: the kernel survives and closes the sockets. `power`: the machine stops responding. */
 export type CrashKind = 'process' | 'power'
 
 export interface SimNetworkOptions {
   readonly link?: Partial<LinkOptions>
-  /** How long bytes may be stuck before their connection breaks, in ms. */
+  /** How long a connection may be stalled before it breaks, in ms. */
   readonly stallLimitMs?: number
-  /** How long `connect` tries when nobody answers, in ms. */
+  /** How long `connect` waits for a response, in ms. */
   readonly connectTimeoutMs?: number
-  /** After a power cut the others notice within this time, in ms. */
+  /** Maximum time until peers notice a power cut, in ms. */
   readonly powerNoticeMs?: number
 }
 
@@ -44,7 +44,7 @@ interface Listening {
 const bothPlanes: readonly Plane[] = ['client', 'peer']
 const wildcardHosts: ReadonlySet<string> = new Set(['', '0.0.0.0', '::'])
 
-/** Each wait between two attempts to connect while the link is blocked, in ms. */
+/** The delay between connection attempts while the link is blocked, in ms. */
 const synRetryMs = 1_000
 
 export class SimNetwork {
@@ -54,10 +54,10 @@ export class SimNetwork {
   readonly #links: Links
   readonly #options: Required<Omit<SimNetworkOptions, 'link'>>
   readonly #listening = new Map<string, Listening>()
-  /** Who listened last on an address: where a packet to it goes, answered or not. */
+  /** The node that last listened on each address. Packets go there even if it no longer listens. */
   readonly #owners = new Map<string, string>()
-  /** Machines without power do not even refuse. */
-  readonly #dark = new Set<string>()
+  /** Powered-off machines. Connections to them time out instead of being refused. */
+  readonly #poweredOff = new Set<string>()
   readonly #streams = new Set<SimStream>()
   #nextPort = 30_000
   #nextConnection = 0
@@ -74,21 +74,23 @@ export class SimNetwork {
     }
   }
 
-  /** The network as one incarnation of a node sees it, on one of the two planes. */
+  /** Returns the `Network` for one incarnation of a node, on one of the two planes. */
   attach(node: NetworkNode, plane: Plane): Network {
-    this.#dark.delete(node.name)
+    this.#poweredOff.delete(node.name)
     return {
       listen: async (address, onStream) => this.#listen(node, plane, address, onStream),
       connect: (address, signal) => this.#connect(node, plane, address, signal),
     }
   }
 
-  /** The node's gate is closed: its sockets go the way its end goes. */
+  /**
+   * Removes the listeners of a dead node and breaks its connections, according to the crash kind.
+   */
   nodeDied(name: string, kind: CrashKind): void {
     for (const [key, { node }] of this.#listening) {
       if (node.name === name) this.#listening.delete(key)
     }
-    if (kind === 'power') this.#dark.add(name)
+    if (kind === 'power') this.#poweredOff.add(name)
     for (const stream of [...this.#streams]) {
       if (stream.node !== name) continue
       const keep = this.#random.below(stream.segmentsInFlight + 1)
@@ -108,7 +110,7 @@ export class SimNetwork {
     this.#links.setAll(options)
   }
 
-  /** Nothing gets from `from` to `to` any more; the way back stays as it is. */
+  /** Blocks traffic from `from` to `to`. The reverse direction is unchanged. */
   block(from: string, to: string, planes: readonly Plane[] = bothPlanes): void {
     for (const plane of planes) this.#links.link(from, to).block(plane)
   }
@@ -117,7 +119,7 @@ export class SimNetwork {
     for (const plane of planes) this.#links.link(from, to).unblock(plane)
   }
 
-  /** No node of one group reaches a node of another, in either direction. */
+  /** Blocks traffic between nodes of different groups, in both directions. */
   partition(groups: readonly (readonly string[])[], planes: readonly Plane[] = bothPlanes): void {
     for (const group of groups) {
       for (const other of groups) {
@@ -127,12 +129,12 @@ export class SimNetwork {
     }
   }
 
-  /** Holds back what goes from `from` to `to` for a while. */
+  /** Holds back traffic from `from` to `to` for `durationMs`. */
   clog(from: string, to: string, durationMs: number): void {
     this.#links.link(from, to).clog(durationMs)
   }
 
-  /** Breaks every connection between two nodes. New ones can be made at once. */
+  /** Breaks every connection between two nodes. They can reconnect immediately. */
   cut(a: string, b: string): void {
     for (const stream of [...this.#streams]) {
       const [here, there] = [stream.node, stream.otherNode]
@@ -142,17 +144,17 @@ export class SimNetwork {
     }
   }
 
-  /** Ends every blockade and clog. Delays and losses stay as they were set. */
+  /** Unblocks and unclogs every link. Latency and loss settings are unchanged. */
   heal(): void {
     this.#links.heal()
   }
 
-  /** Open ends of connections, for tests of leaks. */
+  /** The number of open connection ends, for leak tests. */
   get openStreams(): number {
     return this.#streams.size
   }
 
-  /** Those at one node. */
+  /** The number of open connection ends on one node. */
   openStreamsOf(name: string): number {
     let count = 0
     for (const stream of this.#streams) if (stream.node === name) count += 1
@@ -162,13 +164,13 @@ export class SimNetwork {
   #listen(
     node: NetworkNode,
     plane: Plane,
-    asked: Address,
+    requested: Address,
     onStream: (stream: ByteStream) => void,
   ): Listener {
-    const address = this.#boundAddress(node, asked)
+    const address = this.#boundAddress(node, requested)
     const key = addressText(address)
     if (this.#listening.has(key)) {
-      throw new NetworkError('addressInUse', `somebody listens on ${key} already`)
+      throw new NetworkError('addressInUse', `address ${key} is already in use`)
     }
     const listening = { node, plane, onStream }
     this.#listening.set(key, listening)
@@ -181,10 +183,10 @@ export class SimNetwork {
     }
   }
 
-  #boundAddress(node: NetworkNode, asked: Address): Address {
-    if (asked.kind !== 'tcp') return asked
-    const host = wildcardHosts.has(asked.host) ? node.name : asked.host
-    return { kind: 'tcp', host, port: asked.port === 0 ? this.#nextPort++ : asked.port }
+  #boundAddress(node: NetworkNode, requested: Address): Address {
+    if (requested.kind !== 'tcp') return requested
+    const host = wildcardHosts.has(requested.host) ? node.name : requested.host
+    return { kind: 'tcp', host, port: requested.port === 0 ? this.#nextPort++ : requested.port }
   }
 
   #connect(
@@ -196,27 +198,27 @@ export class SimNetwork {
     const attempt = new Attempt(node, this.#scheduler, address, signal)
     if (attempt.isOver) return attempt.promise
     attempt.failAfter(this.#options.connectTimeoutMs)
-    this.#knock(attempt, plane)
+    this.#sendSyn(attempt, plane)
     return attempt.promise
   }
 
-  /** Sends the first packet of a connection; sends it again while nothing gets through. */
-  #knock(attempt: Attempt, plane: Plane): void {
+  /** Sends a connection's SYN, and retries while the link or the target machine is down. */
+  #sendSyn(attempt: Attempt, plane: Plane): void {
     const from = attempt.node.name
     const to = this.#owners.get(attempt.key) ?? hostOf(attempt.address) ?? from
     const [there, back] = [this.#links.link(from, to), this.#links.link(to, from)]
     this.#scheduler.after(there.delayMs(), () => {
       if (attempt.isOver) return
-      if (!there.isOpen(plane) || !back.isOpen(plane) || this.#dark.has(to)) {
+      if (!there.isOpen(plane) || !back.isOpen(plane) || this.#poweredOff.has(to)) {
         this.#scheduler.after(synRetryMs, () => {
-          if (!attempt.isOver) this.#knock(attempt, plane)
+          if (!attempt.isOver) this.#sendSyn(attempt, plane)
         })
         return
       }
       const listening = this.#listening.get(attempt.key)
       const readyMs = this.#scheduler.nowMs + back.delayMs()
       if (listening === undefined) {
-        this.#scheduler.at(readyMs, () => attempt.fail('refused', 'nobody listens on'))
+        this.#scheduler.at(readyMs, () => attempt.fail('refused', 'connection refused by'))
       } else {
         this.#accept(attempt, plane, listening, readyMs)
       }
@@ -261,7 +263,7 @@ export class SimNetwork {
   }
 }
 
-/** One `connect` under way. Its outcome enters the node through the gate. */
+/** One `connect` in progress. Its outcome is delivered through the node's gate. */
 class Attempt {
   readonly node: NetworkNode
   readonly address: Address
@@ -294,7 +296,7 @@ class Attempt {
   }
 
   failAfter(timeoutMs: number): void {
-    this.#scheduler.after(timeoutMs, () => this.fail('timeout', 'nobody answers on'))
+    this.#scheduler.after(timeoutMs, () => this.fail('timeout', 'timed out connecting to'))
   }
 
   fail(code: 'refused' | 'timeout', what: string): void {
@@ -305,7 +307,7 @@ class Attempt {
   }
 
   succeed(stream: SimStream): void {
-    assert(!this.isOver, 'an attempt ends once')
+    assert(!this.isOver, 'a connection attempt must complete only once')
     this.#over()
     this.node.gate.enter(() => this.#settle.resolve(stream))
   }

@@ -76,7 +76,7 @@ test('a promise can be waited for in virtual time', async () => {
   expect(await scheduler.settle(after(500).then(() => after(250)))).toBe(750)
   const failing = after(10).then(() => Promise.reject(new Error('as expected')))
   await expect(scheduler.settle(failing)).rejects.toThrow('as expected')
-  await expect(scheduler.settle(new Promise(() => {}), 100)).rejects.toThrow('settles')
+  await expect(scheduler.settle(new Promise(() => {}), 100)).rejects.toThrow('must settle')
 })
 
 test('what an event throws ends the run', async () => {
@@ -96,6 +96,6 @@ test('two runs at once are a mistake', async () => {
   const scheduler = new Scheduler()
   scheduler.at(1, () => {})
   const running = scheduler.runUntil(10)
-  await expect(scheduler.runUntil(10)).rejects.toThrow('one run at a time')
+  await expect(scheduler.runUntil(10)).rejects.toThrow('must not be run concurrently')
   await running
 })

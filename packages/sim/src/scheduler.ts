@@ -1,6 +1,5 @@
-// The clock and the only source of events of a simulation. Virtual time jumps from one event to the
-// next; between two events every promise that can settle has settled, so time never passes while
-// somebody is still computing.
+// The simulation's clock and only source of events. Virtual time jumps from one event to the next.
+// All microtasks run between two events, so time never advances during a computation.
 
 import { assert, Heap } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -11,23 +10,25 @@ interface Event extends Timer {
   isCancelled: boolean
 }
 
-/** Events beyond this share of cancelled ones make the heap worth cleaning. */
+/** The heap is purged once it has this many cancelled events and they make up half of it. */
 const maxCancelledBeforeCleaning = 1_000
 
-/** Turns asked of the host at a time. Between two of them it runs all microtasks. */
+/**
+ * Maximum number of `setImmediate` callbacks queued at once. Node runs all microtasks between them.
+ */
 const maxTurnsAhead = 256
 
-/** Events run in order of time, then in the order they were set: the same each time. */
+/** Runs events deterministically: by time, then in the order they were scheduled. */
 export class Scheduler {
   readonly #heap = new Heap<Event>()
   #nowMs = 0
   #eventCount = 0
   #cancelledCount = 0
   #isRunning = false
-  /** Who works outside of the simulation meanwhile. */
+  /** The number of `outside` calls in progress. */
   #outsideCount = 0
 
-  /** Virtual milliseconds since the simulation began. May have a fraction. */
+  /** Virtual milliseconds since the simulation started. May be fractional. */
   get nowMs(): number {
     return this.#nowMs
   }
@@ -46,9 +47,9 @@ export class Scheduler {
     return this.at(this.#nowMs + Math.max(0, delayMs), run)
   }
 
-  /** A time that has passed means now, after everything already due now. */
+  /** Schedules `run` at `atMs`. A time in the past means now, after the events already due. */
   at(atMs: number, run: () => void): Timer {
-    assert(!Number.isNaN(atMs), 'an event has a time')
+    assert(!Number.isNaN(atMs), 'an event time must not be NaN')
     const event: Event = {
       atMs: Math.max(this.#nowMs, atMs),
       run,
@@ -59,7 +60,7 @@ export class Scheduler {
     return event
   }
 
-  /** Runs all events up to and including `endMs`; then it is `endMs`. */
+  /** Runs all events up to and including `endMs`, then advances the clock to `endMs`. */
   async runUntil(endMs: number): Promise<void> {
     await this.#drive(() => (this.#next()?.atMs ?? Number.POSITIVE_INFINITY) <= endMs)
     this.#nowMs = Math.max(this.#nowMs, endMs)
@@ -70,8 +71,8 @@ export class Scheduler {
   }
 
   /**
-   * Runs until `isDone`, which is asked before each event. Returns false when the time limit came
-   * first, or when nothing was left to happen.
+   * Runs until `isDone`, which is checked before each event. Returns false if the time limit is
+   * reached or the events run out first.
    */
   async runUntilTrue(isDone: () => boolean, limitMs: number): Promise<boolean> {
     const endMs = this.#nowMs + limitMs
@@ -84,7 +85,7 @@ export class Scheduler {
     return isReached
   }
 
-  /** Runs until the promise has settled, and gives its value. */
+  /** Runs until the promise settles, and returns its value. */
   async settle<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
     let isSettled = false
     const settled = promise.finally(() => {
@@ -92,11 +93,11 @@ export class Scheduler {
     })
     settled.catch(() => {})
     const isDone = await this.runUntilTrue(() => isSettled, limitMs)
-    assert(isDone, 'the promise settles in the simulated time given', () => `${limitMs} ms`)
+    assert(isDone, 'the promise must settle within the simulated time limit', () => `${limitMs} ms`)
     return settled
   }
 
-  /** Time stands still, and nothing happens, until the promise has settled: for real files. */
+  /** Pauses virtual time and all events until the promise settles. For real I/O, such as files. */
   async outside<T>(work: Promise<T>): Promise<T> {
     this.#outsideCount += 1
     try {
@@ -107,7 +108,7 @@ export class Scheduler {
   }
 
   /**
-   * Runs events as soon as there are any, until disposed: for code that knows nothing of virtual
+   * Runs events as soon as they are scheduled, until disposed. For code that is unaware of virtual
    * time, such as the contract suites.
    */
   pump(): Disposable {
@@ -125,11 +126,11 @@ export class Scheduler {
   }
 
   /**
-   * One event per turn of the host, each turn after all microtasks of the one before. Many turns
-   * are asked for at once, which spares a round through the host's event loop for each.
+   * Runs one event per `setImmediate` callback, so each follows the microtasks of the previous one.
+   * Callbacks are queued in batches, to avoid a full event loop iteration per event.
    */
-  #drive(mayGoOn: () => boolean): Promise<void> {
-    assert(!this.#isRunning, 'one run at a time drives the scheduler')
+  #drive(shouldContinue: () => boolean): Promise<void> {
+    assert(!this.#isRunning, 'the scheduler must not be run concurrently')
     this.#isRunning = true
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     let turnsAhead = 0
@@ -140,7 +141,7 @@ export class Scheduler {
       turnsAhead -= 1
       if (!isOver && this.#outsideCount === 0) {
         try {
-          if (mayGoOn()) this.#runNext()
+          if (shouldContinue()) this.#runNext()
           else isOver = true
         } catch (error) {
           isOver = true
@@ -149,19 +150,19 @@ export class Scheduler {
       }
       if (turnsAhead > 0) return
       if (!isOver) {
-        ask()
+        queueTurns()
         return
       }
       this.#isRunning = false
       if (failure === undefined) resolve()
       else reject(failure.error)
     }
-    const ask = (): void => {
+    const queueTurns = (): void => {
       batch = Math.min(maxTurnsAhead, batch * 2)
       turnsAhead = batch
       for (let i = 0; i < batch; i++) setImmediate(turn)
     }
-    ask()
+    queueTurns()
     return promise
   }
 
@@ -170,7 +171,7 @@ export class Scheduler {
     if (event === undefined) return
     this.#nowMs = event.atMs
     this.#eventCount += 1
-    // Cancelling from now on is without effect, and must not be counted.
+    // A later `cancel` must have no effect and must not be counted.
     event.isCancelled = true
     event.run()
   }

@@ -1,4 +1,4 @@
-// Secrets that are none: the same seed logs in with the same bytes, and at once.
+// Deterministic, insecure `Secrets`: random bytes follow from the seed, and hashing is synchronous.
 
 import { pbkdf2Sync } from 'node:crypto'
 import type { Random } from '@klamm/base'

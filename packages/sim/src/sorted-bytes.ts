@@ -1,5 +1,5 @@
-// Byte keys in order, with their values: one layer of a simulated environment. Appending is cheap,
-// copying shares the values.
+// A sorted map with byte keys: one layer of a simulated environment. Appending is cheap, and clones
+// share the values.
 
 import { compareBytes } from '@klamm/base'
 
@@ -12,7 +12,7 @@ export class SortedBytes {
     return this.#keys.length
   }
 
-  /** Bytes of all keys and values. */
+  /** Total size of all keys and values. */
   get bytes(): number {
     return this.#bytes
   }
@@ -59,7 +59,7 @@ export class SortedBytes {
     }
   }
 
-  /** Keys in [from, to), ascending, until `visit` returns false. */
+  /** Visits the keys in [from, to) in ascending order, until `visit` returns false. */
   visit(
     from: Uint8Array | undefined,
     to: Uint8Array | undefined,

@@ -263,7 +263,7 @@ test('an append-only environment refuses what does not append', async () => {
   const log = world.node('machine').start().storage.open('log', { appendOnly: true })
   await world.scheduler.settle(log.commit([put('b', 'x')]))
   await expect(log.commit([put('a', 'x')])).rejects.toThrow('ascend')
-  await expect(log.commit([put('c', null)])).rejects.toThrow('nothing is deleted')
+  await expect(log.commit([put('c', null)])).rejects.toThrow('must not be deleted')
 })
 
 function put(key: string, value: string | null): Put {

@@ -1,6 +1,5 @@
-// The simulated StorageEngine: what one process sees of its machine's disk. Commits
-// become visible first and durable later; flushes take time, fail, and are shared by the
-// commits that wait for one.
+// The simulated StorageEngine: one process's view of its machine's disk. Commits become visible
+// first and durable later. Flushes take time, can fail, and are shared by waiting commits.
 
 import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -15,7 +14,7 @@ import {
 import type { DiskFile, SimDisk, StoredPut } from './disk.ts'
 import type { Gate } from './gate.ts'
 
-/** Notes what happened: the node's trace. */
+/** Records an event in the node's trace. */
 export type RecordEvent = (kind: string, detail: string) => void
 
 export class SimStorage implements StorageEngine {
@@ -40,9 +39,13 @@ export class SimStorage implements StorageEngine {
   }
 
   open(name: string, options: EnvironmentOptions = {}): Environment {
-    assert(/^[a-z0-9-]{1,64}$/.test(name), 'an environment has a plain name', () => name)
+    assert(
+      /^[a-z0-9-]{1,64}$/.test(name),
+      'an environment name must match [a-z0-9-]{1,64}',
+      () => name,
+    )
     if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
-    assert(!this.#open.has(name), 'an environment is opened once at a time', () => name)
+    assert(!this.#open.has(name), 'an environment must not be opened twice', () => name)
     const environment = new SimEnvironment({
       name,
       disk: this.#disk,
@@ -58,7 +61,7 @@ export class SimStorage implements StorageEngine {
   }
 
   async drop(name: string): Promise<void> {
-    assert(!this.#open.has(name), 'only a closed environment is dropped', () => name)
+    assert(!this.#open.has(name), 'an environment must be closed before it is dropped', () => name)
     await new Promise<void>(resolve => {
       this.#gate.after(this.#disk.flushMs(0), () => {
         this.#disk.remove(name)
@@ -94,10 +97,10 @@ interface EnvironmentContext {
   readonly onClosed: () => void
 }
 
-/** What a dead process gets for its commits. */
+/** Returned for the commits of a dead process, which never settle. */
 const never = new Promise<void>(() => {})
 
-/** Somebody who waits for the commits up to a number. */
+/** A caller waiting for all commits up to number `upTo`. */
 interface Waiting {
   readonly upTo: number
   readonly isForFlush: boolean
@@ -112,7 +115,7 @@ class SimEnvironment implements Environment {
   #waiting: Waiting[] = []
   #isWriting = false
   #isClosed = false
-  /** The most that a commit may have on a full disk. */
+  /** The largest commit that still succeeds on a full disk; see `reserve`. */
   #spareBytes = 0
   #failure: StorageError | undefined
   #whenIdle: PromiseWithResolvers<void> | undefined
@@ -125,14 +128,14 @@ class SimEnvironment implements Environment {
 
   async commit(puts: readonly Put[]): Promise<void> {
     const { disk, gate, record, durability } = this.#context
-    this.#refuse()
+    this.#throwIfUnusable()
     if (!gate.isAlive) return never
     const stored = puts.map(put => this.#stored(put))
     let bytes = 0
     for (const put of stored) bytes += put.key.length + (put.value?.length ?? 0)
     if (bytes > Math.max(disk.freeBytes, this.#spareBytes)) {
       this.#fail(new StorageError('full', `no space left for ${bytes} bytes in ${this.name}`))
-      this.#refuse()
+      this.#throwIfUnusable()
     }
     if (stored.length > 0) {
       this.#file.pending.push({ puts: stored, bytes, isResolved: false })
@@ -153,7 +156,7 @@ class SimEnvironment implements Environment {
   }
 
   #peek(key: Uint8Array): Uint8Array | undefined {
-    this.#refuse()
+    this.#throwIfUnusable()
     return this.#file.visible.get(key)
   }
 
@@ -162,17 +165,17 @@ class SimEnvironment implements Environment {
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void {
-    this.#refuse()
+    this.#throwIfUnusable()
     this.#file.visible.visit(from, to, visit)
   }
 
   reserve(bytes: number): void {
-    this.#refuse()
+    this.#throwIfUnusable()
     if (this.#context.disk.freeBytes >= bytes) this.#spareBytes = bytes
   }
 
   async sync(): Promise<void> {
-    this.#refuse()
+    this.#throwIfUnusable()
     return this.#context.gate.isAlive ? this.#wait(true) : never
   }
 
@@ -185,22 +188,22 @@ class SimEnvironment implements Environment {
     await this.#whenIdle?.promise
   }
 
-  /** Number of the newest commit. */
+  /** The sequence number of the latest commit. */
   get #lastCommit(): number {
     return this.#file.hardenedCount + this.#file.pending.length
   }
 
-  #refuse(): void {
+  #throwIfUnusable(): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#isClosed) throw new StorageError('closed', `${this.name} is closed`)
   }
 
   #stored(put: Put): StoredPut {
-    assert(put.key.length >= 1 && put.key.length <= 64, 'a key has 1 to 64 bytes')
+    assert(put.key.length >= 1 && put.key.length <= 64, 'a key must be 1 to 64 bytes')
     if (this.#context.isAppendOnly) {
-      assert(put.value !== null, 'nothing is deleted from an append-only environment')
+      assert(put.value !== null, 'keys must not be deleted from an append-only environment')
     }
-    // Not `slice`: that of a Buffer is a view.
+    // Not `slice`: on a Buffer it returns a view, not a copy.
     const key = new Uint8Array(put.key)
     if (put.value === null) return { key, value: null }
     const parts = put.value instanceof Uint8Array ? [put.value] : put.value
@@ -214,7 +217,7 @@ class SimEnvironment implements Environment {
       let last = this.#file.visible.lastKey
       for (const { key } of commit.puts) {
         const isAbove = last === undefined || compareBytes(last, key) < 0
-        assert(isAbove, 'keys of an append-only environment ascend', () => this.name)
+        assert(isAbove, 'keys of an append-only environment must ascend', () => this.name)
         last = key
       }
     }
@@ -228,7 +231,7 @@ class SimEnvironment implements Environment {
     return promise
   }
 
-  /** One write or flush at a time; it covers all commits made before it began. */
+  /** Runs one write or flush at a time. Each covers all commits made before it started. */
   #write(): void {
     const { disk, gate } = this.#context
     if (this.#isWriting || this.#waiting.length === 0 || this.#failure !== undefined) return
@@ -248,7 +251,7 @@ class SimEnvironment implements Environment {
   #written(upTo: number, isFlush: boolean): void {
     if (this.#failure !== undefined) return
     const { disk, record, durability } = this.#context
-    // In memory there is no later: what a crash would have to decide is decided already.
+    // With durability 'memory' no flush will follow, so a write is final immediately.
     const unflushed = durability === 'memory' ? 'done' : 'lost'
     const outcome = isFlush ? disk.flushOutcome() : unflushed
     record(isFlush ? 'flush' : 'write', `${this.name} ${upTo} ${outcome}`)

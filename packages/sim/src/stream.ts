@@ -1,5 +1,5 @@
-// One end of a simulated connection. As on TCP, bytes arrive in order or the connection ends: what
-// a link delays, loses or blocks makes the stream stall, and a long stall makes it break.
+// One end of a simulated connection. As with TCP, bytes arrive in order or the connection closes.
+// Delay, loss or a block on the link stalls the stream, and a long stall breaks it.
 
 import { Buffer } from 'node:buffer'
 import { present, totalBytes } from '@klamm/base'
@@ -9,11 +9,13 @@ import type { Link, Plane } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Trace } from './trace.ts'
 
-/** Bytes in flight and unread above which `write` returns false, and below which it drains. */
+/**
+ * `write` returns false at the high mark of in-flight and unread bytes, and drains at the low mark.
+ */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 
-/** What travels: bytes, or the end of the stream, orderly or not. */
+/** A unit in flight: data, an orderly close (FIN) or a reset (RST). */
 type Segment =
   | { readonly kind: 'data'; readonly sentMs: number; arrivesMs: number; parts: Uint8Array[] }
   | { readonly kind: 'end'; arrivesMs: number }
@@ -26,17 +28,17 @@ interface Closing {
 export interface StreamEndOptions {
   readonly scheduler: Scheduler
   readonly trace: Trace
-  /** The node this end is in. */
+  /** The node that owns this end. */
   readonly node: string
   readonly otherNode: string
   readonly gate: Gate
   readonly plane: Plane
   readonly remoteAddress: string
-  /** The way from this end to the other. */
+  /** The link from this end to the other. */
   readonly link: Link
   /** Identifies the connection in the trace. */
   readonly connection: string
-  /** A blockade that lasts longer breaks the connection at the end that is sending, in ms. */
+  /** A block lasting longer than this, in ms, breaks the connection at the sending end. */
   readonly stallLimitMs: number
   readonly onClosed: (stream: SimStream) => void
 }
@@ -47,10 +49,10 @@ export class SimStream implements ByteStream {
   #other: SimStream | undefined
   #handlers: StreamHandlers | undefined
   #isPaused = false
-  /** `ending`: `end` was called; still sending. `closed`: nothing happens here any more. */
+  /** `ending`: `end` was called, but data is still being sent. `closed`: the final state. */
   #state: 'open' | 'ending' | 'closed' = 'open'
 
-  // What goes out.
+  // Outgoing state.
   #inFlight: Segment[] = []
   #isArmed = false
   #lastArrivalMs = 0
@@ -58,12 +60,12 @@ export class SimStream implements ByteStream {
   #queuedBytes = 0
   #mustDrain = false
 
-  // What has come in and was not delivered yet.
+  // Received data that has not been delivered yet.
   #inbox: Uint8Array[] = []
-  /** The other side has closed; this end follows once it has read everything. */
+  /** Set when the peer has closed. This end closes once it has delivered all data. */
   #closing: Closing | undefined
-  /** This end has closed, and its owner has yet to be told. */
-  #untold: Closing | undefined
+  /** Set when this end has closed and `onClose` has not been called yet. */
+  #unreportedClose: Closing | undefined
 
   constructor(options: StreamEndOptions) {
     this.#options = options
@@ -71,7 +73,7 @@ export class SimStream implements ByteStream {
     this.#lastArrivalMs = options.scheduler.nowMs
   }
 
-  /** Joins two ends. Bytes sent by `b` do not arrive before `readyMs`, when `a` knows of it. */
+  /** Connects two ends. Data from `b` does not arrive before `readyMs`, when `a` is connected. */
   static join(a: SimStream, b: SimStream, readyMs: number): void {
     a.#other = b
     b.#other = a
@@ -83,7 +85,7 @@ export class SimStream implements ByteStream {
   }
 
   get #far(): SimStream {
-    return present(this.#other, 'the two ends of a connection are joined')
+    return present(this.#other, 'the two ends of a connection must be joined')
   }
 
   get otherNode(): string {
@@ -124,8 +126,8 @@ export class SimStream implements ByteStream {
   end(): void {
     if (this.#state !== 'open' || !this.#options.gate.isAlive) return
     this.#state = 'ending'
-    // Nothing is read any more; the other side must not wait for it.
-    for (const chunk of this.#inbox.splice(0)) this.#far.#handedOver(chunk.length)
+    // Discard unread data, and count it as consumed so that the peer does not wait for it.
+    for (const chunk of this.#inbox.splice(0)) this.#far.#consumed(chunk.length)
     this.#send({ kind: 'end', arrivesMs: 0 })
     this.#deliverSoon()
   }
@@ -136,14 +138,14 @@ export class SimStream implements ByteStream {
     this.#close(error)
   }
 
-  /** How many segments are under way: what `vanish` can keep. */
+  /** The number of segments in flight, which is the most that `vanish` can keep. */
   get segmentsInFlight(): number {
     return this.#inFlight.length
   }
 
   /**
-   * The process of this end died. Bytes already under way may still arrive: the first
-   * `keepSegments` of them. The other end hears of the death after `noticeMs`.
+   * Handles the death of this end's process. The first `keepSegments` in-flight segments may still
+   * arrive. The peer receives a reset after `noticeMs`.
    */
   vanish(keepSegments: number, noticeMs: number): void {
     if (this.#state === 'closed') return
@@ -154,7 +156,7 @@ export class SimStream implements ByteStream {
     this.#close(undefined)
   }
 
-  /** The connection breaks: this end notices after `noticeMs`. */
+  /** Breaks the connection. This end notices after `noticeMs`. */
   break(reason: string, noticeMs: number): void {
     this.#options.scheduler.after(noticeMs, () => {
       if (this.#state !== 'closed') this.#close(new NetworkError('closed', reason))
@@ -164,7 +166,7 @@ export class SimStream implements ByteStream {
   #sendData(bytes: Uint8Array): void {
     const nowMs = this.#options.scheduler.nowMs
     const last = this.#inFlight.at(-1)
-    // Writes of one instant travel together, as they would through a socket's buffer.
+    // Writes at the same instant are coalesced, as they would be in a socket buffer.
     if (last?.kind === 'data' && last.sentMs === nowMs) {
       last.parts.push(bytes)
       last.arrivesMs += this.#options.link.transferMs(bytes.length)
@@ -176,7 +178,7 @@ export class SimStream implements ByteStream {
 
   #send(segment: Segment): void {
     const { scheduler, link } = this.#options
-    // In order: nothing arrives before what was sent before it, nor while that still arrives.
+    // Preserve order: a segment arrives only after the previous one has fully arrived.
     segment.arrivesMs = Math.max(this.#lastArrivalMs, scheduler.nowMs + link.delayMs())
     if (segment.kind === 'data') segment.arrivesMs += link.transferMs(totalBytes(segment.parts))
     this.#lastArrivalMs = segment.arrivesMs
@@ -194,7 +196,7 @@ export class SimStream implements ByteStream {
     })
   }
 
-  /** The first segments in flight have reached the other end, if the link lets them. */
+  /** Delivers the segments that are due to the other end, or stalls if the link is not open. */
   #arrive(): void {
     const { link, plane, scheduler } = this.#options
     if (this.#inFlight.length === 0) return
@@ -228,7 +230,9 @@ export class SimStream implements ByteStream {
     this.#breakAfter(stallLimitMs, scheduler.nowMs)
   }
 
-  /** Breaks a connection that is stuck since then, if it is a blockade and not only a clog. */
+  /**
+   * Breaks a connection still stalled since `sinceMs`, if the link is blocked and not just clogged.
+   */
   #breakAfter(delayMs: number, sinceMs: number): void {
     const { link, plane, scheduler } = this.#options
     scheduler.after(delayMs, () => {
@@ -237,10 +241,10 @@ export class SimStream implements ByteStream {
         this.#breakAfter(delayMs, sinceMs)
         return
       }
-      // The other end cannot know yet: it hears of it when the link opens.
+      // The peer receives the reset only when the link reopens.
       this.#inFlight = []
       this.#send({ kind: 'reset', arrivesMs: 0 })
-      this.#close(new NetworkError('closed', 'no acknowledgement came for too long'))
+      this.#close(new NetworkError('closed', 'connection timed out: the link is blocked'))
     })
   }
 
@@ -252,20 +256,21 @@ export class SimStream implements ByteStream {
 
   #receive(segment: Segment, link: Link): void {
     if (this.#state === 'closed') {
-      // Nobody is here to acknowledge. Usually the sender has heard of it by then.
+      // A closed end does not acknowledge, so the sender times out, unless it has closed by then.
       const { stallLimitMs } = this.#options
-      if (segment.kind === 'data') this.#far.break('nobody acknowledged', stallLimitMs)
+      if (segment.kind === 'data')
+        this.#far.break('connection timed out: the peer is closed', stallLimitMs)
       return
     }
     this.#record(segment)
     if (segment.kind === 'reset') {
-      // Unlike an end, a reset does not wait for what is unread.
+      // Unlike an orderly close, a reset discards unread data.
       this.#inbox = []
-      this.#closing = { error: new NetworkError('closed', 'the other side is gone') }
+      this.#closing = { error: new NetworkError('closed', 'connection reset by peer') }
     } else if (segment.kind === 'end') {
       this.#closing ??= { error: undefined }
     } else if (this.#state === 'ending') {
-      for (const part of segment.parts) this.#far.#handedOver(part.length)
+      for (const part of segment.parts) this.#far.#consumed(part.length)
     } else {
       this.#inbox.push(...split(segment.parts, link))
     }
@@ -288,25 +293,25 @@ export class SimStream implements ByteStream {
     while (this.#state === 'open' && !this.#isPaused) {
       const chunk = this.#inbox.shift()
       if (chunk === undefined) break
-      this.#far.#handedOver(chunk.length)
+      this.#far.#consumed(chunk.length)
       handlers.onData(chunk)
     }
     const closing = this.#closing
     if (this.#state !== 'closed' && closing !== undefined && this.#inbox.length === 0) {
-      // An orderly end is answered in kind.
+      // Respond to an orderly close with an orderly close.
       if (closing.error === undefined && this.#state === 'open') {
         this.#send({ kind: 'end', arrivesMs: 0 })
       }
       this.#close(closing.error)
     }
-    const untold = this.#untold
-    if (untold === undefined) return
-    this.#untold = undefined
-    handlers.onClose(untold.error)
+    const unreportedClose = this.#unreportedClose
+    if (unreportedClose === undefined) return
+    this.#unreportedClose = undefined
+    handlers.onClose(unreportedClose.error)
   }
 
-  /** The other side has taken `bytes`. */
-  #handedOver(bytes: number): void {
+  /** Records that the peer has consumed `bytes`. */
+  #consumed(bytes: number): void {
     this.#queuedBytes -= bytes
     if (!this.#mustDrain || this.#queuedBytes >= lowMarkBytes) return
     this.#mustDrain = false
@@ -318,7 +323,7 @@ export class SimStream implements ByteStream {
   #close(error: Error | undefined): void {
     this.#state = 'closed'
     this.#inbox = []
-    this.#untold = { error }
+    this.#unreportedClose = { error }
     this.#options.onClosed(this)
     this.#deliverSoon()
   }

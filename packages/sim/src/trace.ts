@@ -1,5 +1,5 @@
-// What happened in a simulation, in order: a running hash that two runs of one seed must agree on,
-// and the last lines as text for whoever has to understand a failure.
+// The ordered record of a simulation's events: a running hash that must match between two runs of
+// one seed, and the most recent events as text for debugging a failure.
 
 import { RollingHash } from '@klamm/base'
 
@@ -22,18 +22,18 @@ export class Trace {
     return this.#eventCount
   }
 
-  /** Of everything so far. The same seed and the same code give the same hash. */
+  /** The hash of all events so far. The same seed and the same code give the same hash. */
   get hash(): string {
     return this.#hash.digest()
   }
 
-  /** One thing that happened at `nowMs` at a node ('' for the world itself). */
+  /** Records an event at `nowMs` on a node ('' for the world itself). */
   event(nowMs: number, node: string, kind: string, detail = ''): void {
     this.#mix(nowMs, node, kind, detail)
     if (this.#keepLines > 0) this.#keep(nowMs, node, kind, detail)
   }
 
-  /** Bytes that arrived at a node by a connection: in the text, they are a hash of themselves. */
+  /** Records data received by a node on a connection. The text line shows a hash of the data. */
   data(nowMs: number, node: string, connection: string, parts: readonly Uint8Array[]): void {
     this.#mix(nowMs, node, 'data', connection)
     for (const part of parts) mixEnds(this.#hash, part)
@@ -53,7 +53,7 @@ export class Trace {
 
   #keep(nowMs: number, node: string, kind: string, detail: string): void {
     this.#lines.push(`${nowMs.toFixed(3)} ${node} ${kind} ${detail}`)
-    // Cut in large steps: shifting one line at a time would be linear for each event.
+    // Trim in batches: shifting one line at a time would cost linear time per event.
     if (this.#lines.length > 2 * this.#keepLines) this.#lines = this.#lines.slice(-this.#keepLines)
   }
 
@@ -63,10 +63,12 @@ export class Trace {
   }
 }
 
-/** Of the head and of the tail. */
+/** The number of bytes hashed at each end of a chunk. */
 const endBytes = 48
 
-/** Length, head and tail: enough to tell frames apart without reading megabytes. */
+/**
+ * Hashes only the length, head and tail: enough to distinguish frames without reading megabytes.
+ */
 function mixEnds(hash: RollingHash, bytes: Uint8Array): void {
   const { length } = bytes
   hash.u32(length)

@@ -1,6 +1,5 @@
-// A simulated world: machines with disks and clocks, a network between them, and one
-// seed from which everything follows. The real brokers and clients run in it on the Env
-// that a node gives them.
+// A simulated world: machines with disks and clocks, and a network between them, all determined by
+// one seed. Real brokers and clients run in it, on the Env provided by a node.
 
 import { assert, type Random, seededRandom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
@@ -18,9 +17,9 @@ export interface SimWorldOptions {
   readonly seed: number | string
   readonly trace?: TraceOptions
   readonly network?: SimNetworkOptions
-  /** What the disks of new nodes are like. */
+  /** Disk options for new nodes. */
   readonly disk?: Partial<DiskOptions>
-  /** The least that is traced of what nodes log; `info` when left out. */
+  /** The minimum level of log lines recorded in the trace. Default: `info`. */
   readonly logLevel?: LogLevel
 }
 
@@ -45,14 +44,14 @@ export class SimWorld {
   }
 
   /**
-   * A stream of random numbers of its own, by name: `faults`, `workload`. Taking more or fewer
-   * numbers from one never shifts another, so a failing run can be shrunk.
+   * Returns an independent random stream by name, such as `faults` or `workload`. Drawing from one
+   * stream never affects another, so a failing run can be shrunk.
    */
   random(name: string): Random {
     return this.#random.fork(name)
   }
 
-  /** The machine of that name, made at first use. It is down until it is started. */
+  /** Returns the named machine, creating it on first use. It is down until started. */
   node(name: string): SimNode {
     let node = this.#nodes.get(name)
     if (node === undefined) {
@@ -88,25 +87,27 @@ export class SimNode {
     return this.#gate !== undefined
   }
 
-  /** How often something has reached the process on it: since then, nothing changes in there. */
+  /**
+   * The number of events delivered to the current process, whose state changes only when this does.
+   */
   get entryCount(): number {
     return this.#gate?.entryCount ?? 0
   }
 
-  /** How many processes have run on it. */
+  /** The number of processes started on this machine. */
   get incarnation(): number {
     return this.#incarnation
   }
 
-  /** A new process on the machine: the Env for its broker or client. The machine must be down. */
+  /** Starts a process and returns the Env for its broker or client. The machine must be down. */
   start(): Env {
-    assert(this.#gate === undefined, 'one process at a time runs on a node', () => this.name)
+    assert(this.#gate === undefined, 'a node must be down before it is started', () => this.name)
     const { scheduler, network, logLevel } = this.#world
     const gate = new Gate(scheduler)
     this.#gate = gate
     this.#incarnation += 1
     this.#record('start', `${this.#incarnation}`)
-    // What a dead incarnation still says is not heard.
+    // Ignore events from a dead incarnation.
     const record = (kind: string, detail: string): void => {
       if (gate.isAlive) this.#record(kind, detail)
     }
@@ -123,7 +124,9 @@ export class SimNode {
     }
   }
 
-  /** The process, or the whole machine, dies in this instant. Does nothing when it is down. */
+  /**
+   * Kills the process or cuts the machine's power, immediately. Does nothing if the node is down.
+   */
   crash(kind: CrashKind = 'process'): void {
     if (this.#gate === undefined) return
     this.#record('crash', kind)
@@ -133,7 +136,7 @@ export class SimNode {
     this.disk.crashed(kind)
   }
 
-  /** The process ends after it has closed everything itself. */
+  /** Ends the process after a graceful shutdown. */
   stop(): void {
     if (this.#gate === undefined) return
     this.#record('stop', '')
@@ -142,23 +145,25 @@ export class SimNode {
     this.#world.network.nodeDied(this.name, 'process')
   }
 
-  /** The process stands still, as under SIGSTOP, and then finds everything overdue. */
+  /**
+   * Pauses the process, as with SIGSTOP. Events that become due meanwhile are delivered afterwards.
+   */
   freeze(durationMs: number): void {
     this.#record('freeze', `${durationMs}`)
     this.#gate?.freeze(durationMs)
   }
 
-  /** The process goes on, if it stood still. */
+  /** Resumes the process if it is frozen. */
   wake(): void {
     this.#gate?.wake()
   }
 
-  /** What the machine's wall clock shows. */
+  /** The machine's wall-clock time. */
   get wallMs(): number {
     return wallMsOf(this.#world.scheduler, this.#wall)
   }
 
-  /** Sets how far the machine's wall clock is off, in ms. */
+  /** Sets the skew of the machine's wall clock, in ms. */
   setWallOffset(offsetMs: number): void {
     this.#record('wall', `${offsetMs}`)
     this.#wall.offsetMs = offsetMs

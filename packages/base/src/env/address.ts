@@ -1,9 +1,9 @@
-// Addresses as text, for logs, error messages and tables of listeners.
+// Formats addresses for logs, error messages and listener tables.
 
 import { unreachable } from '../assert.ts'
 import type { Address } from './network.ts'
 
-/** `127.0.0.1:9092`, `[::1]:9092`, `unix:/run/klamm.sock` or `peer:2`. One text per address. */
+/** The canonical text: `127.0.0.1:9092`, `[::1]:9092`, `unix:/run/klamm.sock` or `peer:2`. */
 export function addressText(address: Address): string {
   switch (address.kind) {
     case 'tcp':

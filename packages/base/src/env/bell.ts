@@ -1,4 +1,4 @@
-// A pause that news can end.
+// Lets tasks wait for a notification, with an optional timeout.
 
 import type { Clock, Timer } from './clock.ts'
 
@@ -10,15 +10,15 @@ export class Bell {
     this.#clock = clock
   }
 
-  /** Ends every wait that has begun. Who waits later hears nothing of it. */
+  /** Wakes all current waiters. Has no effect on later waits. */
   ring(): void {
     if (this.#waiting.size === 0) return
-    for (const heard of [...this.#waiting]) heard()
+    for (const wake of [...this.#waiting]) wake()
   }
 
   /**
-   * Resolves when it rings, with true, or after `delayMs`, with false; undefined: it has to ring.
-   * Rejects with `signal.reason` as soon as the signal aborts.
+   * Resolves to true when notified, or to false after `delayMs` (undefined for no timeout). Rejects
+   * with `signal.reason` as soon as the signal aborts.
    */
   wait(delayMs: number | undefined, signal?: AbortSignal): Promise<boolean> {
     const { promise, resolve, reject } = Promise.withResolvers<boolean>()
@@ -29,10 +29,10 @@ export class Bell {
     let timer: Timer | undefined
     const end = (): void => {
       timer?.cancel()
-      this.#waiting.delete(heard)
+      this.#waiting.delete(wake)
       signal?.removeEventListener('abort', aborted)
     }
-    const heard = (): void => {
+    const wake = (): void => {
       end()
       resolve(true)
     }
@@ -40,7 +40,7 @@ export class Bell {
       end()
       reject(signal?.reason)
     }
-    this.#waiting.add(heard)
+    this.#waiting.add(wake)
     signal?.addEventListener('abort', aborted, { once: true })
     if (delayMs !== undefined) {
       timer = this.#clock.setTimer(delayMs, () => {

@@ -1,5 +1,5 @@
-// An AbortSignal that fires by the injected clock, so that a time-out in the simulator is as exact
-// as any other event (AbortSignal.timeout would run on real time).
+// An AbortSignal driven by the injected clock, so that timeouts are deterministic in the simulator
+// (AbortSignal.timeout uses real time).
 
 import type { Clock, Timer } from './clock.ts'
 import { TimeoutError } from './errors.ts'
@@ -13,7 +13,7 @@ export class Deadline implements Disposable {
   readonly #parent: AbortSignal | undefined
   #timer: Timer | undefined
 
-  /** `what` is what did not happen in time, for the message: "fetch from broker 2". */
+  /** `what` names the operation in the timeout message, such as "fetch from broker 2". */
   constructor(clock: Clock, delayMs: number, what: string, parent?: AbortSignal) {
     this.#parent = parent
     if (parent?.aborted === true) {

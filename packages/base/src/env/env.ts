@@ -1,5 +1,5 @@
-// Everything a driver may reach of the world, in one object. Nothing else in the core touches a
-// clock, a socket, a disk or a source of randomness, so a whole cluster runs under a simulator.
+// All of a driver's external dependencies in one object. The core accesses clocks, sockets, disks
+// and randomness only through it, so a whole cluster can run in a simulator.
 
 import type { Random } from '../random.ts'
 import type { Clock } from './clock.ts'
@@ -10,13 +10,13 @@ import type { StorageEngine } from './storage.ts'
 
 export interface Env {
   readonly clock: Clock
-  /** For jitter, election time-outs and ids. Seeded in the simulator, from the OS otherwise. */
+  /** For jitter, election timeouts and ids. Seeded by the simulator, or otherwise by the OS. */
   readonly random: Random
-  /** For logins. */
+  /** Cryptographic primitives for authentication. */
   readonly secrets: Secrets
-  /** Where clients are. */
+  /** The client-facing network. */
   readonly network: Network
-  /** The private network between brokers: only `peer` addresses. */
+  /** The private inter-broker network. Accepts only `peer` addresses. */
   readonly peers: Network
   readonly storage: StorageEngine
   readonly log: Logger

@@ -1,4 +1,4 @@
-// Failures of the world, told apart by class: a driver decides by these what to retry.
+// Errors from the environment. Drivers decide by their class whether to retry.
 
 export type NetworkErrorCode =
   | 'addressInUse'
@@ -7,10 +7,10 @@ export type NetworkErrorCode =
   | 'closed'
   | 'timeout'
   | 'permission'
-  /** TLS failed: a certificate is not trusted, or one side does not speak TLS. */
+  /** TLS failed: a certificate is not trusted, or one side does not use TLS. */
   | 'tls'
 
-/** A connection could not be made or was lost. Normal: the driver that owns it retries. */
+/** A connection failed or was lost. This is expected, and the driver that owns it retries. */
 export class NetworkError extends Error {
   override readonly name = 'NetworkError'
   readonly code: NetworkErrorCode
@@ -23,9 +23,7 @@ export class NetworkError extends Error {
 
 export type StorageErrorCode = 'io' | 'full' | 'corrupt' | 'closed' | 'inUse' | 'foreign'
 
-/**
- * The disk failed or what it holds cannot be trusted. Never retried: the store is taken offline.
- */
+/** A disk failed or its data cannot be trusted. Never retried: the store is taken offline. */
 export class StorageError extends Error {
   override readonly name = 'StorageError'
   readonly code: StorageErrorCode
@@ -41,7 +39,7 @@ export class TimeoutError extends Error {
   override readonly name = 'TimeoutError'
 }
 
-/** The operator asked for something that cannot be: one readable sentence, exit code 1. */
+/** Invalid configuration from the operator. Reported as one readable sentence, with exit code 1. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
 }

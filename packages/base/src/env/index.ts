@@ -1,4 +1,4 @@
-// The Env interfaces and the tools of asynchronous drivers. No I/O in here.
+// The Env interfaces and utilities for asynchronous drivers. Performs no I/O.
 
 export { hostProblem } from '../host.ts'
 export { addressText } from './address.ts'

@@ -1,6 +1,5 @@
-// A Network within one event loop, for brokers and clients that run inline. Bytes are copied
-// and handed over in a later turn, never from within a call, so the code above sees what it
-// would see on a socket.
+// An in-memory Network within one event loop, for brokers and clients that run inline. As with a
+// socket, bytes are copied and delivered in a later event loop iteration, never synchronously.
 
 import { addressText } from './address.ts'
 import type { Clock } from './clock.ts'
@@ -10,24 +9,24 @@ import type { Address, ByteStream, Listener, Network } from './network.ts'
 
 type OnStream = (stream: ByteStream) => void
 
-/** Reaches its own listeners only. Addresses of every kind will do; TCP ports are made up. */
+/** Reaches only its own listeners. Accepts any kind of address; TCP ports are virtual. */
 export class LocalNetwork implements Network {
   readonly #clock: Clock
   readonly #listening = new Map<string, OnStream>()
   #nextPort = 1
   #nextConnection = 1
 
-  /** The clock gives the turns: a timer without delay is the next one. */
+  /** Deliveries are scheduled with zero-delay timers on `clock`. */
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  async listen(asked: Address, onStream: OnStream): Promise<Listener> {
-    const isAnyPort = asked.kind === 'tcp' && asked.port === 0
-    const address = isAnyPort ? { ...asked, port: this.#freePort(asked.host) } : asked
+  async listen(requested: Address, onStream: OnStream): Promise<Listener> {
+    const isAnyPort = requested.kind === 'tcp' && requested.port === 0
+    const address = isAnyPort ? { ...requested, port: this.#freePort(requested.host) } : requested
     const key = addressText(address)
     if (this.#listening.has(key)) {
-      throw new NetworkError('addressInUse', `somebody listens on ${key} already`)
+      throw new NetworkError('addressInUse', `address ${key} is already in use`)
     }
     this.#listening.set(key, onStream)
     return {
@@ -42,7 +41,7 @@ export class LocalNetwork implements Network {
     await this.#clock.sleep(0, signal)
     const key = addressText(address)
     const onStream = this.#listening.get(key)
-    if (onStream === undefined) throw new NetworkError('refused', `nobody listens on ${key}`)
+    if (onStream === undefined) throw new NetworkError('refused', `connection refused by ${key}`)
     const { near, far } = LocalStream.pair(this.#clock, key, `local:${this.#nextConnection++}`)
     onStream(far)
     return near
@@ -54,6 +53,6 @@ export class LocalNetwork implements Network {
       this.#nextPort = (port % 65_535) + 1
       if (!this.#listening.has(addressText({ kind: 'tcp', host, port }))) return port
     }
-    throw new NetworkError('addressInUse', `every port of ${host} is taken`)
+    throw new NetworkError('addressInUse', `no free port on ${host}`)
   }
 }

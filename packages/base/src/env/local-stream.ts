@@ -7,7 +7,7 @@ import { NetworkError } from './errors.ts'
 import type { ByteStream, StreamHandlers } from './network.ts'
 import { NextTurn } from './next-turn.ts'
 
-/** Unread bytes above which `write` returns false, and below which it drains. */
+/** `write` returns false at the high mark of unread bytes, and drains below the low mark. */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 
@@ -21,24 +21,26 @@ export class LocalStream implements ByteStream {
   #other: LocalStream | undefined
   #handlers: StreamHandlers | undefined
   #isPaused = false
-  /** `ending`: `end` was called, nothing is read any more. `closed`: nothing happens any more. */
+  /** `ending`: `end` was called, so incoming data is discarded. `closed`: the final state. */
   #state: 'open' | 'ending' | 'closed' = 'open'
   #inbox: Uint8Array[] = []
-  /** Bytes written here that the other end has not been handed. */
+  /** Bytes written but not yet delivered at the other end. */
   #queuedBytes = 0
   #mustDrain = false
   #drains = false
-  /** The other end has closed; this one follows when it has read everything. */
+  /** Set when the peer has closed. This end closes once it has delivered all data. */
   #closing: Closing | undefined
-  /** This end has closed and its owner has yet to be told. */
-  #untold: Closing | undefined
+  /** Set when this end has closed and `onClose` has not been called yet. */
+  #unreportedClose: Closing | undefined
 
   private constructor(clock: Clock, remoteAddress: string) {
     this.#nextTurn = new NextTurn(clock, () => this.#turn())
     this.remoteAddress = remoteAddress
   }
 
-  /** `near` sees the address it connected to, `far` sees who connected. */
+  /**
+   * Creates a connection. The remote address of `near` is `address`; that of `far` is `connector`.
+   */
   static pair(
     clock: Clock,
     address: string,
@@ -65,7 +67,7 @@ export class LocalStream implements ByteStream {
     const bytes = totalBytes(chunks)
     if (bytes > 0) {
       this.#queuedBytes += bytes
-      // In memory of its own: the receiver may change what it receives.
+      // Copy, because the receiver may modify the chunk.
       this.#far.#receive(concatBytes(chunks))
     }
     if (this.#queuedBytes < highMarkBytes) return true
@@ -93,17 +95,17 @@ export class LocalStream implements ByteStream {
   destroy(error?: Error): void {
     if (this.#state === 'closed') return
     this.#discardInbox()
-    this.#far.#closedByOther(new NetworkError('closed', 'the other side is gone'))
+    this.#far.#closedByOther(new NetworkError('closed', 'connection reset by peer'))
     this.#close(error)
   }
 
   get #far(): LocalStream {
-    return present(this.#other, 'the two ends of a connection are joined')
+    return present(this.#other, 'the two ends of a connection must be joined')
   }
 
   #receive(chunk: Uint8Array): void {
     if (this.#state !== 'open') {
-      this.#far.#handedOver(chunk.length)
+      this.#far.#consumed(chunk.length)
       return
     }
     this.#inbox.push(chunk)
@@ -117,7 +119,10 @@ export class LocalStream implements ByteStream {
     this.#nextTurn.ask()
   }
 
-  /** Hands over what is here now. What comes meanwhile waits for the next turn: nobody starves. */
+  /**
+   * Delivers the queued chunks. New ones wait for the next iteration, so other streams do not
+   * starve.
+   */
   #turn(): void {
     const handlers = this.#handlers
     if (handlers === undefined) return
@@ -131,10 +136,10 @@ export class LocalStream implements ByteStream {
       if (closing.error === undefined) this.#far.#closedByOther(undefined)
       this.#close(closing.error)
     }
-    const untold = this.#untold
-    if (untold === undefined) return
-    this.#untold = undefined
-    handlers.onClose(untold.error)
+    const unreportedClose = this.#unreportedClose
+    if (unreportedClose === undefined) return
+    this.#unreportedClose = undefined
+    handlers.onClose(unreportedClose.error)
   }
 
   #deliver(handlers: StreamHandlers): void {
@@ -142,17 +147,17 @@ export class LocalStream implements ByteStream {
       if (this.#state !== 'open' || this.#isPaused) return
       const chunk = this.#inbox.shift()
       if (chunk === undefined) return
-      this.#far.#handedOver(chunk.length)
+      this.#far.#consumed(chunk.length)
       handlers.onData(chunk)
     }
     if (this.#inbox.length > 0) this.#nextTurn.ask()
   }
 
   #discardInbox(): void {
-    for (const chunk of this.#inbox.splice(0)) this.#far.#handedOver(chunk.length)
+    for (const chunk of this.#inbox.splice(0)) this.#far.#consumed(chunk.length)
   }
 
-  #handedOver(bytes: number): void {
+  #consumed(bytes: number): void {
     this.#queuedBytes -= bytes
     if (!this.#mustDrain || this.#queuedBytes >= lowMarkBytes) return
     this.#mustDrain = false
@@ -162,7 +167,7 @@ export class LocalStream implements ByteStream {
 
   #close(error: Error | undefined): void {
     this.#state = 'closed'
-    this.#untold = { error }
+    this.#unreportedClose = { error }
     this.#nextTurn.ask()
   }
 }

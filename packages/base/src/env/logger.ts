@@ -1,5 +1,5 @@
-// Structured logging: a constant message and fields. Real brokers log through pino, the simulator
-// into its trace.
+// Structured logging: a constant message plus fields. Real brokers log through pino; the simulator
+// logs to its trace.
 
 export type LogFields = Readonly<Record<string, unknown>>
 
@@ -12,7 +12,7 @@ export interface Logger {
   child(fields: LogFields): Logger
 }
 
-/** Swallows everything. */
+/** Discards all messages. */
 export const silentLogger: Logger = {
   debug() {},
   info() {},

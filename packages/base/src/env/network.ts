@@ -1,73 +1,72 @@
-// Streams of bytes between a client and a broker or between two brokers. TCP, unix sockets,
-// MessagePorts between threads and the simulated network are four implementations of this page.
+// Byte streams between a client and a broker, or between two brokers. Implemented by TCP, Unix
+// sockets, MessagePorts between threads, and the simulated network.
 
 /**
- * Where a listener is. `tcp` is host and port; `unix` a socket path; `peer` names a broker by id on
- * the private network between brokers, which no client can reach.
+ * A listener's address. `tcp` is a host and port, and `unix` is a socket path. `peer` identifies a
+ * broker on the private inter-broker network, which clients cannot reach.
  */
 export type Address =
   | { readonly kind: 'tcp'; readonly host: string; readonly port: number }
   | { readonly kind: 'unix'; readonly path: string }
   | { readonly kind: 'peer'; readonly brokerId: number }
 
-/** What a stream tells its owner. All calls come from the event loop, never re-entrantly. */
+/** A stream's callbacks. All are called from the event loop, never re-entrantly. */
 export interface StreamHandlers {
   /** Bytes in order. The chunk belongs to the receiver; it is never reused by the stream. */
   onData(chunk: Uint8Array): void
   /**
-   * Where the next bytes belong, one at least: a stream that can puts them there instead of into
-   * memory of its own, and gives `onData` the part that it filled, from the beginning on.
-   * Undefined: anywhere.
+   * Offers a non-empty buffer for the next bytes. A stream that supports it reads directly into the
+   * buffer and passes the filled prefix to `onData`. If undefined, the stream allocates its own.
    */
   room?(): Uint8Array | undefined
   /** The write queue has fallen below the low mark after `write` returned false. */
   onDrain?(): void
-  /** The stream has ended, for whatever reason. Called exactly once, last. */
+  /** The stream has closed, for any reason. Called exactly once, after all other callbacks. */
   onClose(error: Error | undefined): void
 }
 
 /** One connection. Bytes are delivered in order, exactly once, or the stream closes. */
 export interface ByteStream {
-  /** Who is at the other end, for logs and quotas: `127.0.0.1:51234`, `peer:2`. */
+  /** The remote address, for logs and quotas: `127.0.0.1:51234`, `peer:2`. */
   readonly remoteAddress: string
   /**
-   * Of the certificate by which the other end has proved who it is, in Kafka's RFC 2253 form:
-   * `CN=alice,O=Example`. Undefined: it has shown none, or there is no TLS.
+   * The subject of the peer's verified certificate, in Kafka's RFC 2253 form: `CN=alice,O=Example`.
+   * Undefined without TLS, or if the peer presented no certificate.
    */
   readonly certificateName?: string | undefined
   /** The same subject in OpenSSL's form, when that differs: `emailAddress=a@b,CN=alice`. */
   readonly certificateAlias?: string | undefined
-  /** Bytes accepted by `write` that the other side has not been handed yet. */
+  /** Bytes accepted by `write` but not yet delivered to the other side. */
   readonly queuedBytes: number
   /**
-   * Sets the receiver; data flows from then on. Must be called in the turn the stream was obtained
-   * in, before anything is awaited.
+   * Sets the handlers and starts delivering data. Must be called synchronously after obtaining the
+   * stream, before any `await`.
    */
   handle(handlers: StreamHandlers): void
   /**
-   * Queues the chunks, in order, without copying: they must not change afterwards. Returns false
-   * when the caller should stop until `onDrain` (the chunks are queued all the same). After the
-   * stream closed it does nothing and returns false.
+   * Queues the chunks in order, without copying, so the caller must not modify them afterwards.
+   * Returns false if the caller should wait for `onDrain` (the chunks are still queued). On a
+   * closed stream it does nothing and returns false.
    */
   write(chunks: readonly Uint8Array[]): boolean
-  /** Stops delivery of data (the peer is held back by the transport's own window). */
+  /** Pauses delivery of data. The transport's flow control applies backpressure to the peer. */
   pause(): void
   resume(): void
-  /** Sends what is queued, then closes. */
+  /** Sends the queued data, then closes. */
   end(): void
-  /** Closes now; what is queued may be lost. */
+  /** Closes immediately. Queued data may be lost. */
   destroy(error?: Error): void
 }
 
 export interface Listener {
-  /** The bound address: with the real port when 0 was asked for. */
+  /** The bound address, with the assigned port if port 0 was requested. */
   readonly address: Address
-  /** Stops accepting. Open streams stay open: they belong to whoever accepted them. */
+  /** Stops accepting connections. Streams already accepted stay open. */
   close(): Promise<void>
 }
 
 export interface Network {
-  /** Fails with NetworkError `addressInUse` when somebody listens there already. */
+  /** Fails with NetworkError `addressInUse` if the address already has a listener. */
   listen(address: Address, onStream: (stream: ByteStream) => void): Promise<Listener>
   /** Fails with NetworkError `refused`, `unreachable` or `timeout`. */
   connect(address: Address, signal?: AbortSignal): Promise<ByteStream>

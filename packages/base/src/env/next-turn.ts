@@ -1,23 +1,23 @@
-// Work that is asked for many times in one turn of the event loop, and done once in the next.
+// Coalesces the requests made in one event loop iteration into a single run in the next.
 
 import type { Clock } from './clock.ts'
 
 export class NextTurn {
   readonly #clock: Clock
   readonly #run: () => void
-  #isAsked = false
+  #isScheduled = false
 
   constructor(clock: Clock, run: () => void) {
     this.#clock = clock
     this.#run = run
   }
 
-  /** Nothing changes if it was asked for before; `run` may ask again. */
+  /** Schedules `run` unless it is already scheduled. May be called from `run`. */
   ask(): void {
-    if (this.#isAsked) return
-    this.#isAsked = true
+    if (this.#isScheduled) return
+    this.#isScheduled = true
     this.#clock.setTimer(0, () => {
-      this.#isAsked = false
+      this.#isScheduled = false
       this.#run()
     })
   }

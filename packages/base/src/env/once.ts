@@ -1,6 +1,8 @@
-// Stopping is asked for by many (a signal, a failure, a test) and done once.
+// Runs an async operation once, such as a shutdown requested by both a signal and a failure.
 
-/** A function that runs `work` at its first call and gives the same promise to every caller. */
+/**
+ * Returns a function that runs `work` on its first call and returns the same promise on every call.
+ */
 export function once(work: () => Promise<void>): () => Promise<void> {
   let running: Promise<void> | undefined
   return () => {

@@ -28,7 +28,7 @@ test('a kind without a network is unreachable', async () => {
   const address = { kind: 'unix', path: '/run/klamm.sock' } as const
   await expect(network.connect(address)).rejects.toMatchObject({
     code: 'unreachable',
-    message: 'no network reaches unix:/run/klamm.sock',
+    message: 'no route to unix:/run/klamm.sock',
   })
   await expect(network.listen(address, () => {})).rejects.toMatchObject({ code: 'unreachable' })
 })

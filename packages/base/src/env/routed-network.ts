@@ -1,5 +1,5 @@
-// One Network made of several, by kind of address: a broker in a worker thread listens on TCP for
-// the world and on a MessagePort for its own process.
+// A Network that delegates by address kind. For example, a broker in a worker thread listens on TCP
+// for external connections and on a MessagePort for those from its own process.
 
 import { addressText } from './address.ts'
 import { NetworkError } from './errors.ts'
@@ -25,6 +25,6 @@ export class RoutedNetwork implements Network {
   #route(address: Address): Network {
     const network = this.#routes[address.kind]
     if (network !== undefined) return network
-    throw new NetworkError('unreachable', `no network reaches ${addressText(address)}`)
+    throw new NetworkError('unreachable', `no route to ${addressText(address)}`)
   }
 }

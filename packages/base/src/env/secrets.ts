@@ -1,11 +1,11 @@
-// What logins need of the machine: randomness that nobody can guess, and work that takes long on
-// purpose. In the simulator both follow from the seed, and nothing takes any time.
+// Cryptographic primitives for authentication: secure random bytes and deliberately slow password
+// hashing. In the simulator both are deterministic and take no virtual time.
 
 export interface Secrets {
   random(byteLength: number): Uint8Array
   /**
-   * The password as SCRAM has it: PBKDF2 with HMAC, as many bytes as the hash has. Rejects with the
-   * reason of the signal when nobody waits for it any more.
+   * Computes SCRAM's SaltedPassword: PBKDF2 with HMAC, with the hash's output length. Rejects with
+   * `signal.reason` if the signal aborts.
    */
   salted(
     hash: 'sha256' | 'sha512',

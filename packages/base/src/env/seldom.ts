@@ -1,5 +1,5 @@
-// What is said often enough when it is said now and then: whoever knocks a thousand times a second
-// must not fill a disk with lines.
+// Rate-limits a log message, so that a client causing it a thousand times a second cannot fill the
+// disk.
 
 import type { Clock } from './clock.ts'
 
@@ -7,23 +7,23 @@ export class Seldom {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #pauseMs: number
   #lastMs = Number.NEGATIVE_INFINITY
-  #unsaid = 0
+  #suppressed = 0
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, pauseMs: number) {
     this.#clock = clock
     this.#pauseMs = pauseMs
   }
 
-  /** Calls `say` unless it did within the pause; with how often it did not since. */
-  tell(say: (unsaid: number) => void): void {
+  /** Calls `log` at most once per pause, with the number of calls suppressed since the last one. */
+  tell(log: (suppressed: number) => void): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#lastMs < this.#pauseMs) {
-      this.#unsaid += 1
+      this.#suppressed += 1
       return
     }
     this.#lastMs = nowMs
-    const unsaid = this.#unsaid
-    this.#unsaid = 0
-    say(unsaid)
+    const suppressed = this.#suppressed
+    this.#suppressed = 0
+    log(suppressed)
   }
 }

@@ -1,8 +1,8 @@
-// Sleeping in terms of timers: the same for every clock.
+// Implements sleeping with timers, for any clock.
 
 import type { Clock } from './clock.ts'
 
-/** What `Clock.sleep` promises, for implementers of Clock. */
+/** An implementation of `Clock.sleep`, shared by all clocks. */
 export function sleepOn(
   clock: Pick<Clock, 'setTimer'>,
   delayMs: number,

@@ -1,5 +1,5 @@
-// What the stores need from a disk: small ordered key-value environments with atomic commits. LMDB
-// and the simulated disk are the two implementations. Visible is not durable: see `commit`.
+// The storage interface: small, ordered key-value environments with atomic commits, implemented by
+// LMDB and the simulated disk. A visible write is not necessarily durable; see `commit`.
 
 /** One write of a commit. `value: null` deletes. Value parts are stored joined, without a copy. */
 export interface Put {
@@ -12,8 +12,8 @@ export interface EnvironmentOptions {
   /** A hint for the size of the memory map; not a quota. */
   readonly expectedBytes?: number
   /**
-   * Keys are only ever added, each greater than all before it, and nothing is deleted: lets the
-   * engine pack pages densely.
+   * Keys are only added, in strictly ascending order, and never deleted. This lets the engine pack
+   * pages densely.
    */
   readonly appendOnly?: boolean
 }
@@ -23,18 +23,18 @@ export interface Environment {
   readonly name: string
   /**
    * Applies all puts atomically. Commits take effect in call order. The writes become visible to
-   * `get` and `visit` some time before the promise resolves; they are durable (as far as the
-   * engine's durability promises) only once it has resolved. Several commits may be in flight.
+   * `get` and `visit` some time before the promise resolves, and are durable (at the engine's
+   * durability level) only once it has resolved. Several commits may be in flight.
    *
-   * A rejection is final: the environment refuses everything afterwards (StorageError) and the
-   * broker must end, because what is visible may never become durable.
+   * A rejection is fatal: all later calls fail with StorageError and the broker must stop, because
+   * visible writes may never become durable.
    */
   commit(puts: readonly Put[]): Promise<void>
-  /** The value, in memory of its own that the caller owns; undefined when the key is absent. */
+  /** Returns a copy of the value, owned by the caller, or undefined if the key is absent. */
   get(key: Uint8Array): Uint8Array | undefined
   /**
-   * Fills `target` with the value from byte `from` on. False when the key is absent or its value
-   * ends before; `target` may hold anything then.
+   * Fills `target` from the value, starting at byte `from`. Returns false if the key is absent or
+   * the value is too short, leaving the contents of `target` unspecified.
    */
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean
   /**
@@ -47,9 +47,9 @@ export interface Environment {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void
   /**
-   * Takes room for about so many bytes: they can be written when the disk has none any more, and
-   * again and again as long as as much is deleted. For what has to go on then, and is small. Does
-   * nothing when there is no room now. No commit may be under way.
+   * Reserves about `bytes` of space that stays writable on a full disk, and is reusable as data is
+   * deleted. For small, essential data. Does nothing if the space is not available now. No commit
+   * may be in flight.
    */
   reserve(bytes: number): void
   /** Makes everything committed so far durable, also when the engine does not flush each commit. */
@@ -58,14 +58,14 @@ export interface Environment {
   close(): Promise<void>
 }
 
-/** How much a resolved commit promises. */
+/** The guarantee given by a resolved commit. */
 export type Durability =
   /** Survives a power cut: flushed before the commit resolves. */
   | 'fsync'
   /**
-   * Survives the death of the process: in the page cache. That is for append-only environments, of
-   * which a power cut leaves all that `sync` has covered and a prefix of the later commits, taking
-   * them in the order of their names. Others are flushed as with 'fsync'.
+   * Survives a process crash: the data is in the page cache. Applies to append-only environments;
+   * others are flushed as with 'fsync'. After a power cut, everything covered by `sync` remains,
+   * plus a prefix of the later commits, with environments ordered by name.
    */
   | 'os'
   /** Survives nothing: kept in memory, or in temporary files. */
@@ -83,9 +83,9 @@ export interface StorageEngine {
   list(): readonly string[]
   /** Opens or creates. Names are `[a-z0-9-]{1,64}`. */
   open(name: string, options?: EnvironmentOptions): Environment
-  /** Removes a closed environment and gives its space back. */
+  /** Deletes a closed environment and frees its space. */
   drop(name: string): Promise<void>
-  /** On the device, for this process. May be asked often. */
+  /** Free space on the device that is available to this process. Cheap enough to call often. */
   freeBytes(): number
   /** Bytes free on the device, and bytes used by this engine. */
   usage(): { readonly freeBytes: number; readonly usedBytes: number }

@@ -1,15 +1,15 @@
-// Ownership of background work: what is spawned here ends before its owner does.
+// Structured concurrency: tasks spawned in a scope finish before its owner does.
 
 /**
- * Owns background work. Disposing the scope aborts its signal and waits until all of it has ended,
- * so nothing outlives its owner and no promise floats.
+ * Owns background tasks. Disposing the scope aborts its signal and waits for all tasks to finish,
+ * so no task outlives its owner and no promise is left floating.
  */
 export class TaskScope implements AsyncDisposable {
   readonly #abort = new AbortController()
   readonly #running = new Set<Promise<void>>()
   readonly #onFailure: (task: string, error: unknown) => void
 
-  /** `onFailure` hears of every failure that is not the consequence of disposal. */
+  /** `onFailure` is called for every task that fails before the scope is disposed. */
   constructor(onFailure: (task: string, error: unknown) => void) {
     this.#onFailure = onFailure
   }
@@ -18,7 +18,7 @@ export class TaskScope implements AsyncDisposable {
     return this.#abort.signal
   }
 
-  /** Starts `work`. After disposal it does nothing: the work would be aborted at once anyway. */
+  /** Starts `work`. Does nothing after disposal, since the work would be aborted immediately. */
   spawn(task: string, work: (signal: AbortSignal) => Promise<void>): void {
     if (this.signal.aborted) return
     const running = work(this.signal)

@@ -1,10 +1,14 @@
-// One side speaks TLS and the other does not: how that is noticed, and what is said to it. Closing
-// without a word looks like any lost connection, after which clients try again.
+// Detects and reports a connection on which only one side uses TLS. Closing it silently would look
+// like an ordinary lost connection, which clients retry.
 
-/** A fatal `unexpected_message` (RFC 8446, section 6); who speaks no TLS can tell what it is. */
+/**
+ * A fatal `unexpected_message` alert (RFC 8446, section 6), recognizable by a plaintext peer too.
+ */
 export const tlsMismatchAlert: Uint8Array = Uint8Array.of(21, 3, 3, 0, 2, 2, 10)
 
-/** Whether a stream begins with a handshake or an alert. No frame of Kafka's is so long. */
+/**
+ * Whether a stream starts with a TLS handshake or alert. As a Kafka frame size this is too large.
+ */
 export function beginsWithTls([type, major]: Uint8Array): boolean {
   return (type === 21 || type === 22) && major === 3
 }

@@ -34,7 +34,7 @@ const keywords: ReadonlyMap<string, string> = new Map([
 const tags = { utf8: 0x0c, printable: 0x13, teletex: 0x14, ia5: 0x16, bmp: 0x1e, version: 0xa0 }
 const byteStrings = [tags.utf8, tags.printable, tags.teletex, tags.ia5]
 
-/** Undefined: the subject is empty. */
+/** Returns undefined if the subject is empty. */
 export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | undefined {
   if (!subject) return undefined
   const fields = childrenOf(childrenOf(elementOf(raw))[0])

@@ -1,8 +1,8 @@
-// Real time. The only file that reads it.
+// The real clock. This is the only file that reads real time.
 
 import { type Clock, sleepOn, type Timer } from '../env/index.ts'
 
-/** The longest wait of the platform's timers; a longer one would fire at once. */
+/** The maximum delay of Node's timers; a longer one would fire immediately. */
 const maxDelayMs = 2 ** 31 - 1
 
 class ImmediateTimer implements Timer {
@@ -29,11 +29,11 @@ class TimeoutTimer implements Timer {
   }
 }
 
-/** The clocks of this machine. */
+/** The system's clocks and timers. */
 export const nodeClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
-  // No delay means the next turn of the event loop; a timeout would wait a millisecond.
+  // Zero delay means the next event loop iteration; `setTimeout` would wait a millisecond.
   setTimer: (delayMs, run) =>
     delayMs > 0 ? new TimeoutTimer(delayMs, run) : new ImmediateTimer(run),
   sleep: (delayMs, signal) => sleepOn(nodeClock, delayMs, signal),

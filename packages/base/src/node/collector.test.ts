@@ -20,7 +20,7 @@ test('V8 knows all of the flags, and gets back the values that it had', () => {
     const usual = hashOfFlags()
     collector.collectAfterStart()
     console.log('%j', hashOfFlags() === usual)
-    collector.withoutCollecting(() => console.log('%j', hashOfFlags() === usual))`
+    collector.withDefaultV8Flags(() => console.log('%j', hashOfFlags() === usual))`
   const args = ['--input-type=module', '-e', program]
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
   expect({ stdout, stderr }).toEqual({ stdout: 'false\ntrue\n', stderr: '' })

@@ -1,7 +1,8 @@
-// Where Node keeps compiled code between starts: from source one takes a third of the time then.
+// Chooses the directory of Node's compile cache, which cuts the time of a start from source to a
+// third.
 //
-// V8 runs what it finds there. Node's own choice is a place in the directory for temporary files,
-// which any user of the machine may have filled before; this one is of whoever runs Klamm.
+// V8 executes the cached code. Node's default is a shared temporary directory that any local user
+// could have populated, so Klamm uses a directory owned by the current user.
 
 import { lstatSync, mkdirSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
@@ -10,8 +11,8 @@ import { join } from 'node:path'
 import { systemCode } from './socket-errors.ts'
 
 /**
- * To be called before anything large is loaded. NODE_COMPILE_CACHE names another directory, and
- * NODE_DISABLE_COMPILE_CACHE=1 does without.
+ * Call this before loading any large module. NODE_COMPILE_CACHE overrides the directory, and
+ * NODE_DISABLE_COMPILE_CACHE=1 disables the cache.
  */
 export function openCompileCache(): void {
   if (process.env.NODE_COMPILE_CACHE) {
@@ -19,7 +20,7 @@ export function openCompileCache(): void {
     return
   }
   const uid = process.getuid?.()
-  // Windows has a place for each user, and nobody else may write there.
+  // On Windows, LOCALAPPDATA is per user and not writable by others.
   const parent = uid === undefined ? process.env.LOCALAPPDATA : tmpdir()
   if (parent === undefined) return
   const directory = join(parent, `klamm-code-${uid ?? 'own'}`)
@@ -34,7 +35,7 @@ function isOwn(directory: string, uid: number | undefined): boolean {
     if (code === undefined) throw error
     if (code !== 'EEXIST') return false
   }
-  // Old files there may be cleared away at any time.
+  // The system may clean up old temporary files at any time.
   const found = lstatSync(directory, { throwIfNoEntry: false })
   if (found?.isDirectory() !== true) return false
   return uid === undefined || (found.uid === uid && (found.mode & 0o022) === 0)

@@ -1,8 +1,8 @@
-// The files of a release, loaded together with what V8 has compiled of them.
+// Loads the files of a release with a V8 code cache.
 //
-// Node's compile cache keeps what is compiled while a file is loaded. Most functions are compiled
-// when they are called first, though, which is a fifth of all that a broker does until it serves.
-// So a few seconds after the start this keeps what has been compiled by then.
+// Node's compile cache stores only the code compiled while a file loads. Most functions are
+// compiled lazily on their first call, which takes a fifth of a broker's time to become ready. This
+// cache is therefore written a few seconds after startup, and includes those functions.
 
 import {
   closeSync,
@@ -22,21 +22,23 @@ import { fileURLToPath } from 'node:url'
 import { cachedDataVersionTag, deserialize, serialize } from 'node:v8'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
-import { withoutCollecting } from './collector.ts'
+import { withDefaultV8Flags } from './collector.ts'
 import { openCompileCache } from './compile-cache.ts'
 import { systemCode } from './socket-errors.ts'
 
-/** What a file had when its code was compiled: V8 itself compares no more than its length. */
+/** A file's cached code, with a checksum of its source. V8 itself checks only the source length. */
 interface Compiled {
   readonly sourceCrc: number
   readonly code: Uint8Array
 }
 
-interface Kept {
-  /** How many have added to it that ran for long enough; others may have ended by a failure. */
+interface CodeCache {
+  /**
+   * The number of contributing runs that lasted long enough. Shorter runs may have failed early.
+   */
   readonly wholeRuns: number
   readonly flags: number
-  /** By path. */
+  /** Keyed by path. */
   readonly files: Map<string, Compiled>
 }
 
@@ -49,24 +51,24 @@ type Wrapper = (
 ) => void
 
 const [head, foot] = ['(function(exports,require,module,__filename,__dirname){', '\n})']
-/** More than the largest file of a release has. */
-const usualRoomBytes = 2 * 1024 * 1024
+/** Larger than the largest file of a release. */
+const readBufferBytes = 2 * 1024 * 1024
 
-/** So many add what they have needed: a broker is not the controller each time, nor a leader. */
+/** The number of runs that add to the cache, since a broker is not controller or leader in each. */
 export const learningRuns = 5
 
-/** By then a broker has answered its first requests. */
+/** The delay before the cache is saved. By then a broker has handled its first requests. */
 const keepAfterMs = 5_000
 
 /**
- * Runs a CommonJS file of ASCII characters, by its absolute path, and when it requires them those
- * beside it. To be called once, by the file that a process or a thread begins with.
+ * Runs an ASCII CommonJS file, given its absolute path, and the sibling files it requires. Call
+ * this once, from the entry file of a process or thread.
  */
 export function start(path: string): void {
   openCompileCache()
-  const files = new CompiledFiles(placeFor(path))
+  const files = new CompiledFiles(cachePathFor(path))
   const keepEarly = (): void => files.keep(false)
-  // Once, and not at the end: V8 forgets in time what is not called any more.
+  // Save once, and not at exit: V8 eventually discards the bytecode of unused functions.
   const timer = setTimeout(() => {
     process.off('exit', keepEarly)
     files.keep(true)
@@ -76,32 +78,34 @@ export function start(path: string): void {
   files.load(path)
 }
 
-/** Most commands need something else compiled. Undefined: nothing is to be kept. */
-function placeFor(path: string): string | undefined {
+/**
+ * The cache file's path, per command since each runs different code. Undefined if caching is off.
+ */
+function cachePathFor(path: string): string | undefined {
   const directory = getCompileCacheDir()
   if (directory === undefined) return undefined
   const [, , command = ''] = process.argv
   const name = /^[a-z]+$/.test(command) ? `-${command}` : ''
-  // Another version of this file may write something else.
+  // Include this file's checksum, because another version may use a different cache format.
   const own = crc32(readFileSync(fileURLToPath(import.meta.url)))
   return join(directory, 'klamm', `${crc32(path, own).toString(16)}${name}`)
 }
 
 export class CompiledFiles {
-  readonly #place: string | undefined
-  readonly #kept: Kept
+  readonly #cachePath: string | undefined
+  readonly #cache: CodeCache
   readonly #loaded = new Map<string, { readonly script: Script; readonly sourceCrc: number }>()
-  /** What Node would give a file, by directory: it takes its time to make one. */
+  /** Node's `require` functions, cached by directory because they are slow to create. */
   readonly #requires = new Map<string, NodeJS.Require>()
-  /** V8 takes compiled code only from whoever had the same flags. */
+  /** V8 accepts cached code only if it was compiled with the same flags. */
   readonly #flags = cachedDataVersionTag()
   #hasNew = false
-  /** Into which files are read. */
-  #room: WeakRef<Buffer> | undefined
+  /** A reusable buffer for reading files. */
+  #buffer: WeakRef<Buffer> | undefined
 
-  constructor(place: string | undefined) {
-    this.#place = place
-    this.#kept = (place === undefined ? undefined : readKept(place)) ?? {
+  constructor(cachePath: string | undefined) {
+    this.#cachePath = cachePath
+    this.#cache = (cachePath === undefined ? undefined : readCache(cachePath)) ?? {
       wholeRuns: 0,
       flags: this.#flags,
       files: new Map(),
@@ -112,7 +116,7 @@ export class CompiledFiles {
     const directory = dirname(path)
     const others = this.#requires.get(directory) ?? createRequire(path)
     this.#requires.set(directory, others)
-    // Node's own register: what it loads by itself, as a library or a thread does, is there once.
+    // Use Node's module cache, so a file that Node also loads (as a library or thread) loads once.
     const known = others.cache[path]
     if (known !== undefined) return known.exports
     const { script, sourceCrc } = this.#compile(path)
@@ -121,7 +125,7 @@ export class CompiledFiles {
     others.cache[path] = module
     const require = (name: string): unknown => {
       if (!name.startsWith('./')) return others(name)
-      // Hundreds of times: `join` would run long enough for V8 to optimize it.
+      // Avoid `join`: hundreds of calls would make V8 spend time optimizing it.
       const beside = directory + sep + name.slice('./'.length)
       return others.cache[beside]?.exports ?? this.load(beside)
     }
@@ -140,8 +144,8 @@ export class CompiledFiles {
   #compile(path: string): { readonly script: Script; readonly sourceCrc: number } {
     const source = this.#wrapped(path)
     const sourceCrc = crc32(source)
-    const kept = this.#kept.files.get(path)
-    this.#kept.files.delete(path)
+    const kept = this.#cache.files.get(path)
+    this.#cache.files.delete(path)
     const cachedData = kept?.sourceCrc === sourceCrc ? kept.code : undefined
     const options = { filename: path, ...(cachedData === undefined ? {} : { cachedData }) }
     const script = new Script(source.toString('latin1'), options)
@@ -149,32 +153,35 @@ export class CompiledFiles {
     return { script, sourceCrc }
   }
 
-  /** The file as the body of a function, until the next call: a string would be copied thrice. */
+  /**
+   * The file wrapped in a function, valid until the next call. A string would be copied three
+   * times.
+   */
   #wrapped(path: string): Buffer {
     const file = openSync(path, 'r')
     try {
       const end = head.length + fstatSync(file).size
-      let room = this.#room?.deref()
-      if (room === undefined || room.length < end + foot.length) {
-        room = Buffer.allocUnsafeSlow(Math.max(end + foot.length, usualRoomBytes))
-        this.#room = new WeakRef(room)
+      let buffer = this.#buffer?.deref()
+      if (buffer === undefined || buffer.length < end + foot.length) {
+        buffer = Buffer.allocUnsafeSlow(Math.max(end + foot.length, readBufferBytes))
+        this.#buffer = new WeakRef(buffer)
       }
-      let at = room.write(head)
+      let at = buffer.write(head)
       for (let read = 1; read > 0 && at < end; at += read) {
-        read = readSync(file, room, at, end - at, null)
+        read = readSync(file, buffer, at, end - at, null)
       }
-      return room.subarray(0, at + room.write(foot, at))
+      return buffer.subarray(0, at + buffer.write(foot, at))
     } finally {
       closeSync(file)
     }
   }
 
-  /** What is loaded later is compiled anew at each start. */
+  /** Saves the code cache. Files loaded after this are recompiled at every start. */
   keep(isWhole: boolean): void {
-    if (this.#place === undefined) return
-    if (!this.#hasNew && (this.#kept.wholeRuns >= learningRuns || !isWhole)) return
-    // Also of files that other programs with the same beginning need; not of an earlier release.
-    const files = new Map([...this.#kept.files].filter(([path]) => existsSync(path)))
+    if (this.#cachePath === undefined) return
+    if (!this.#hasNew && (this.#cache.wholeRuns >= learningRuns || !isWhole)) return
+    // Keep the entries of other programs with the same entry file, but not those of deleted files.
+    const files = new Map([...this.#cache.files].filter(([path]) => existsSync(path)))
     const compile = (): void => {
       if (cachedDataVersionTag() !== this.#flags) return
       for (const [path, { script, sourceCrc }] of this.#loaded) {
@@ -182,15 +189,16 @@ export class CompiledFiles {
       }
     }
     if (cachedDataVersionTag() === this.#flags) compile()
-    else withoutCollecting(compile)
-    const wholeRuns = (this.#hasNew ? 0 : this.#kept.wholeRuns) + (isWhole ? 1 : 0)
+    else withDefaultV8Flags(compile)
+    const wholeRuns = (this.#hasNew ? 0 : this.#cache.wholeRuns) + (isWhole ? 1 : 0)
     const ours = { wholeRuns, flags: this.#flags, files }
-    if (files.size > 0 && !hasMore(readKept(this.#place), ours)) writeKept(this.#place, ours)
+    if (files.size > 0 && !hasMore(readCache(this.#cachePath), ours))
+      writeCache(this.#cachePath, ours)
   }
 }
 
-/** Of programs that have started together, the one counts that has needed most. */
-function hasMore(theirs: Kept | undefined, ours: Kept): boolean {
+/** Whether `theirs` should be kept. Among programs started together, the largest cache wins. */
+function hasMore(theirs: CodeCache | undefined, ours: CodeCache): boolean {
   if (theirs?.flags !== ours.flags || theirs.wholeRuns < ours.wholeRuns) return false
   let moreBytes = 0
   for (const [path, { sourceCrc, code }] of ours.files) {
@@ -203,35 +211,35 @@ function hasMore(theirs: Kept | undefined, ours: Kept): boolean {
 
 const crcBytes = 4
 
-function readKept(place: string): Kept | undefined {
-  const bytes = unlessRefused(() => readFileSync(place))
+function readCache(cachePath: string): CodeCache | undefined {
+  const bytes = ignoringSystemErrors(() => readFileSync(cachePath))
   if (bytes === undefined || bytes.length < crcBytes) return undefined
   const content = bytes.subarray(crcBytes)
-  // V8 would run whatever it finds.
+  // V8 would execute corrupt code without checking it.
   if (crc32(content) !== bytes.readUInt32LE()) return undefined
-  return deserialize(content) as Kept
+  return deserialize(content) as CodeCache
 }
 
-function writeKept(place: string, kept: Kept): void {
+function writeCache(cachePath: string, kept: CodeCache): void {
   const content = serialize(kept)
   const bytes = Buffer.alloc(crcBytes + content.length)
   bytes.writeUInt32LE(crc32(content))
   bytes.set(content, crcBytes)
-  // Other processes and threads may write it at the same time.
-  const written = `${place}.${process.pid}.${process.hrtime.bigint()}`
-  unlessRefused(() => {
-    mkdirSync(dirname(place), { recursive: true })
+  // Write and rename, because other processes and threads may write the cache concurrently.
+  const written = `${cachePath}.${process.pid}.${process.hrtime.bigint()}`
+  ignoringSystemErrors(() => {
+    mkdirSync(dirname(cachePath), { recursive: true })
     try {
       writeFileSync(written, bytes)
-      renameSync(written, place)
+      renameSync(written, cachePath)
     } finally {
       rmSync(written, { force: true })
     }
   })
 }
 
-/** Nothing depends on these files: without them a start takes longer. */
-function unlessRefused<T>(work: () => T): T | undefined {
+/** Ignores system errors. The cache is optional: without it, startup is only slower. */
+function ignoringSystemErrors<T>(work: () => T): T | undefined {
   try {
     return work()
   } catch (error) {

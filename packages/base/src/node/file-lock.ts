@@ -14,15 +14,15 @@ import { nodeModule } from './node-module.ts'
 
 const fileName = '.klamm.lock'
 
-/** Two processes that start together get in each other's way; after this long one has won. */
+/** The busy timeout. Two processes that start together block each other; by then one has won. */
 const contentionMs = 200
 
 const sqliteBusy = 5
 
-/** The garbage collector would close a database that its holder no longer refers to. */
+/** Keeps held locks reachable; the garbage collector would close an unreferenced database. */
 const held = new Set<DatabaseSync>()
 
-/** Locks a directory that exists. Undefined: it is locked. Throws StorageError `io`. */
+/** Locks an existing directory. Returns undefined if already locked. Throws StorageError `io`. */
 export function tryLockExclusive(directory: string): Disposable | undefined {
   const file = join(directory, fileName)
   return tryLock(file, false, database => {
@@ -35,8 +35,8 @@ export function tryLockExclusive(directory: string): Disposable | undefined {
 }
 
 /**
- * The same for readers, who exclude only `tryLockExclusive`. It creates nothing: a directory that
- * was never locked stays unlocked.
+ * Takes a shared lock for readers, which conflicts only with `tryLockExclusive`. It creates no
+ * file, so a directory that was never locked stays unlocked.
  */
 export function tryLockShared(directory: string): Disposable | undefined {
   const file = join(directory, fileName)

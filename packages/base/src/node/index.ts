@@ -1,4 +1,4 @@
-// The real Env: the only part of the foundations that touches the machine.
+// The Node.js implementation of Env: the only part of this package that accesses the OS.
 
 export { nodeClock } from './clock.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'

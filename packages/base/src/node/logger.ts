@@ -1,4 +1,4 @@
-// Logging for real brokers: one line of JSON per entry, by pino.
+// The logger of real brokers: one line of JSON per entry, using pino.
 
 import { type DestinationStream, type Logger as Pino, pino, stdSerializers } from 'pino'
 import type { LogFields, Logger } from '../env/index.ts'
@@ -6,11 +6,11 @@ import type { LogFields, Logger } from '../env/index.ts'
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
 
 export interface LoggerOptions {
-  /** The least that is written; `info` when left out. */
+  /** The minimum level to log. Default: `info`. */
   readonly level?: LogLevel
-  /** On every line: broker id, cluster id. */
+  /** Fields added to every line, such as the broker id and cluster id. */
   readonly fields?: LogFields
-  /** Standard output when left out. */
+  /** Default: standard output. */
   readonly destination?: DestinationStream
 }
 

@@ -1,4 +1,5 @@
-// Modules of Node that a start should not wait for, or of which not every version has all.
+// Built-in modules loaded lazily, because they slow startup or are incomplete in some Node
+// versions.
 
 interface Late {
   readonly child_process: typeof import('node:child_process')
@@ -10,8 +11,8 @@ interface Late {
 }
 
 /**
- * The module, loaded when this is called first. `import` would load it at the start, and of
- * `node:http` also the clients for fetch and web sockets, which takes longer than all the rest.
+ * Loads the module on first use. `import` would load it at startup, and for `node:http` would also
+ * load the fetch and WebSocket clients, which take longer than all the rest.
  */
 export function nodeModule<Name extends keyof Late>(name: Name): Late[Name] {
   return process.getBuiltinModule(`node:${name}`) as Late[Name]

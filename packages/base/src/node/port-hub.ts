@@ -1,15 +1,15 @@
-// The meeting point of a PortNetwork, in the thread that starts the others. It knows who listens
-// and hands out pairs of MessagePorts; the bytes then go from thread to thread without it.
+// The hub of a PortNetwork, in the parent thread. It tracks listeners and creates a MessagePort
+// pair for each connection; data then flows directly between the threads.
 
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 
-/** What a thread asks of the hub. Each request is answered once, under its number. */
+/** A request from a thread to the hub. Each gets one response with the same request number. */
 export type HubRequest =
   | { readonly kind: 'listen'; readonly request: number; readonly brokerId: number }
   | { readonly kind: 'unlisten'; readonly request: number; readonly brokerId: number }
   | { readonly kind: 'connect'; readonly request: number; readonly brokerId: number }
 
-/** What the hub says: answers, and connections that somebody makes. */
+/** A message from the hub: a response, or an incoming connection. */
 export type HubMessage =
   | { readonly kind: 'done'; readonly request: number }
   | { readonly kind: 'refused'; readonly request: number }
@@ -31,8 +31,8 @@ export class PortHub {
   readonly #listening = new Map<number, Party>()
 
   /**
-   * A port for a party, to be handed to `PortNetwork` in whatever thread it lives. Attaching a name
-   * again (a broker that was restarted) shuts out whoever had it.
+   * Returns a control port to pass to a `PortNetwork` in any thread. Attaching the same name again
+   * (for a restarted broker) closes the previous port.
    */
   attach(name: string): MessagePort {
     const { port1: control, port2: theirs } = new MessageChannel()
@@ -40,13 +40,13 @@ export class PortHub {
     this.#parties.get(name)?.control.close()
     this.#parties.set(name, party)
     control.on('message', (request: HubRequest) => this.#onRequest(party, request))
-    control.on('close', () => this.#forget(party))
-    // The hub alone keeps no process alive.
+    control.on('close', () => this.#detach(party))
+    // The hub alone must not keep the process alive.
     control.unref()
     return theirs
   }
 
-  /** Nobody connects through this hub any more. Streams that are open stay open. */
+  /** Stops creating connections. Open streams stay open. */
   close(): void {
     for (const party of this.#parties.values()) party.control.close()
   }
@@ -54,11 +54,11 @@ export class PortHub {
   #onRequest(party: Party, { kind, request, brokerId }: HubRequest): void {
     switch (kind) {
       case 'listen':
-        this.#answer(party, { kind: this.#listen(party, brokerId) ? 'done' : 'refused', request })
+        this.#respond(party, { kind: this.#listen(party, brokerId) ? 'done' : 'refused', request })
         return
       case 'unlisten':
         if (this.#listening.get(brokerId) === party) this.#listening.delete(brokerId)
-        this.#answer(party, { kind: 'done', request })
+        this.#respond(party, { kind: 'done', request })
         return
       case 'connect':
         this.#connect(party, request, brokerId)
@@ -75,10 +75,10 @@ export class PortHub {
   #connect(party: Party, request: number, brokerId: number): void {
     const listener = this.#listening.get(brokerId)
     if (listener === undefined) {
-      this.#answer(party, { kind: 'refused', request })
+      this.#respond(party, { kind: 'refused', request })
       return
     }
-    // If either thread is dead already, its port closes, and the other side hears of it.
+    // If either thread has already exited, its port closes and the other side is notified.
     const { port1, port2 } = new MessageChannel()
     const accept: HubMessage = { kind: 'accept', brokerId, port: port1, from: party.name }
     listener.control.postMessage(accept, [port1])
@@ -86,11 +86,11 @@ export class PortHub {
     party.control.postMessage(connected, [port2])
   }
 
-  #answer(party: Party, message: HubMessage): void {
+  #respond(party: Party, message: HubMessage): void {
     party.control.postMessage(message)
   }
 
-  #forget(party: Party): void {
+  #detach(party: Party): void {
     for (const [brokerId, listener] of this.#listening) {
       if (listener === party) this.#listening.delete(brokerId)
     }

@@ -21,7 +21,7 @@ interface Pending {
 
 type OnStream = (stream: ByteStream) => void
 
-/** Knows only `peer` addresses. When its thread dies, the other ends of its streams close. */
+/** Supports only `peer` addresses. If its thread exits, the other ends of its streams close. */
 export class PortNetwork implements Network, AsyncDisposable {
   readonly #control: MessagePort
   readonly #pending = new Map<number, Pending>()
@@ -29,7 +29,7 @@ export class PortNetwork implements Network, AsyncDisposable {
   #nextRequest = 1
   #isClosed = false
 
-  /** `control` comes from `PortHub.attach`, and belongs to the network from now on. */
+  /** Takes ownership of `control`, which comes from `PortHub.attach`. */
   constructor(control: MessagePort) {
     this.#control = control
     control.on('message', (message: HubMessage) => this.#onMessage(message))
@@ -40,12 +40,12 @@ export class PortNetwork implements Network, AsyncDisposable {
   async listen(address: Address, onStream: OnStream): Promise<Listener> {
     const brokerId = brokerOf(address)
     const text = addressText(address)
-    const refusal = new NetworkError('addressInUse', `somebody listens on ${text} already`)
+    const refusal = new NetworkError('addressInUse', `address ${text} is already in use`)
     if (this.#listening.has(brokerId)) throw refusal
-    // Before the hub is asked: its answer may come together with the first connection.
+    // Register first: the hub's response may arrive together with the first connection.
     this.#listening.set(brokerId, onStream)
     try {
-      await this.#ask('listen', brokerId, refusal)
+      await this.#request('listen', brokerId, refusal)
     } catch (error) {
       this.#listening.delete(brokerId)
       this.#keepAlive()
@@ -58,14 +58,14 @@ export class PortNetwork implements Network, AsyncDisposable {
     const brokerId = brokerOf(address)
     signal?.throwIfAborted()
     const text = addressText(address)
-    const refusal = new NetworkError('refused', `nobody listens on ${text}`)
-    const asking = this.#ask('connect', brokerId, refusal)
-    const port = await (signal === undefined ? asking : unlessAborted(asking, signal))
+    const refusal = new NetworkError('refused', `connection refused by ${text}`)
+    const response = this.#request('connect', brokerId, refusal)
+    const port = await (signal === undefined ? response : unlessAborted(response, signal))
     if (port === undefined) throw refusal
     return new PortStream(port, text)
   }
 
-  /** No more connections, in or out. Streams that are open stay open. */
+  /** Stops accepting and making connections. Open streams stay open. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#isClosed) return
     this.#onHubGone()
@@ -77,11 +77,11 @@ export class PortNetwork implements Network, AsyncDisposable {
     this.#listening.delete(brokerId)
     this.#keepAlive()
     if (this.#isClosed) return
-    // Answered, so that whoever connects after this is refused.
-    await this.#ask('unlisten', brokerId, new NetworkError('closed', 'the hub is gone'))
+    // Wait for the hub's response, so that any later connection is refused.
+    await this.#request('unlisten', brokerId, new NetworkError('closed', 'the port hub is closed'))
   }
 
-  #ask(
+  #request(
     kind: HubRequest['kind'],
     brokerId: number,
     refusal: NetworkError,
@@ -112,12 +112,12 @@ export class PortNetwork implements Network, AsyncDisposable {
   #onHubGone(): void {
     this.#isClosed = true
     this.#listening.clear()
-    const gone = new NetworkError('unreachable', 'the hub of this network is gone')
+    const gone = new NetworkError('unreachable', 'the port hub of this network is closed')
     for (const pending of this.#pending.values()) pending.fail(gone)
     this.#pending.clear()
   }
 
-  /** As with sockets, listening and asking keep the thread alive; being able to does not. */
+  /** As with sockets, only listeners and pending requests keep the thread alive. */
   #keepAlive(): void {
     if (this.#pending.size > 0 || this.#listening.size > 0) this.#control.ref()
     else this.#control.unref()
@@ -126,23 +126,25 @@ export class PortNetwork implements Network, AsyncDisposable {
 
 function brokerOf(address: Address): number {
   if (address.kind === 'peer') return address.brokerId
-  throw new NetworkError('unreachable', `no thread is at ${addressText(address)}`)
+  throw new NetworkError('unreachable', `${addressText(address)} is not a peer address`)
 }
 
-/** The port, unless the signal aborts first; then a port that comes later is closed. */
+/**
+ * Resolves to the port unless the signal aborts first. A port that arrives after that is closed.
+ */
 function unlessAborted(
-  asking: Promise<MessagePort | undefined>,
+  response: Promise<MessagePort | undefined>,
   signal: AbortSignal,
 ): Promise<MessagePort | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<MessagePort | undefined>()
   const onAbort = (): void => {
     reject(signal.reason)
-    asking.then(
+    response.then(
       port => port?.close(),
       () => {},
     )
   }
   signal.addEventListener('abort', onAbort, { once: true })
-  asking.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
+  response.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   return promise
 }

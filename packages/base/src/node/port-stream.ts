@@ -1,17 +1,17 @@
-// A ByteStream on a MessagePort between two threads. What is written in one turn leaves in one
-// message, and no more is on its way than the other side has room for.
+// A ByteStream over a MessagePort between two threads. Writes in one event loop iteration are
+// batched into one message, and a window limits the unacknowledged data.
 
 import type { MessagePort } from 'node:worker_threads'
 import { assert } from '../assert.ts'
 import { totalBytes } from '../bytes.ts'
 import { type ByteStream, NetworkError, type StreamHandlers } from '../env/index.ts'
 
-/**
- * Bytes sent and not acknowledged, at most: what the other thread may have to hold for a reader.
- */
+/** Maximum unacknowledged bytes, which bounds the data the other thread has to buffer. */
 const windowBytes = 8 << 20
 
-/** Bytes queued or unacknowledged above which `write` returns false, and below which it drains. */
+/**
+ * `write` returns false at the high mark of queued or unacknowledged bytes; drains at the low mark.
+ */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 
@@ -20,7 +20,7 @@ const maxMessageBytes = 1 << 20
 
 interface StreamMessage {
   readonly data?: Uint8Array
-  /** Bytes handed to the reader since the last message that said so. */
+  /** Bytes delivered to the reader since the last acknowledgement. */
   readonly acked?: number
   readonly end?: true
 }
@@ -33,25 +33,25 @@ export class PortStream implements ByteStream {
   readonly remoteAddress: string
   readonly #port: MessagePort
   #handlers: StreamHandlers | undefined
-  /** `ending`: `end` was called, nothing is read any more. `closed`: nothing happens any more. */
+  /** `ending`: `end` was called, so incoming data is discarded. `closed`: the final state. */
   #state: 'open' | 'ending' | 'closed' = 'open'
   #isPaused = false
 
   #outbox: Uint8Array[] = []
-  /** Bytes of the first chunk in the outbox that have left already. */
+  /** Bytes of the outbox's first chunk that were already sent. */
   #sentOfFirst = 0
   #outboxBytes = 0
   #unackedBytes = 0
-  #isFlushAsked = false
+  #isFlushScheduled = false
   #isEndSent = false
   #mustDrain = false
 
   #inbox: Uint8Array[] = []
   #toAckBytes = 0
   #closing: Closing | undefined
-  #untold: Closing | undefined
+  #unreportedClose: Closing | undefined
 
-  /** From now on the port belongs to the stream. */
+  /** Takes ownership of `port`. */
   constructor(port: MessagePort, remoteAddress: string) {
     this.#port = port
     this.remoteAddress = remoteAddress
@@ -73,7 +73,7 @@ export class PortStream implements ByteStream {
     if (this.#state !== 'open') return false
     for (const chunk of chunks) if (chunk.length > 0) this.#outbox.push(chunk)
     this.#outboxBytes += totalBytes(chunks)
-    this.#askFlush()
+    this.#scheduleFlush()
     if (this.queuedBytes < highMarkBytes) return true
     this.#mustDrain = true
     return false
@@ -93,7 +93,7 @@ export class PortStream implements ByteStream {
     if (this.#state !== 'open') return
     this.#state = 'ending'
     for (const chunk of this.#inbox.splice(0)) this.#toAckBytes += chunk.length
-    this.#askFlush()
+    this.#scheduleFlush()
     setImmediate(() => this.#deliver())
   }
 
@@ -103,11 +103,11 @@ export class PortStream implements ByteStream {
     setImmediate(() => this.#deliver())
   }
 
-  #askFlush(): void {
-    if (this.#isFlushAsked) return
-    this.#isFlushAsked = true
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
     setImmediate(() => {
-      this.#isFlushAsked = false
+      this.#isFlushScheduled = false
       this.#flush()
     })
   }
@@ -127,15 +127,15 @@ export class PortStream implements ByteStream {
     if (this.#toAckBytes > 0) this.#post({ acked: this.#takeAck() })
   }
 
-  /** The next `count` bytes of the outbox in memory that can change hands. */
+  /** Moves the next `count` bytes of the outbox into a transferable buffer. */
   #take(count: number): Uint8Array<ArrayBuffer> {
-    // Never from the pool: the whole ArrayBuffer goes to the other thread.
+    // Never use the Buffer pool: the whole ArrayBuffer is transferred to the other thread.
     const data = new Uint8Array(Buffer.allocUnsafeSlow(count).buffer)
     let filled = 0
     let wholeChunks = 0
     while (filled < count) {
       const chunk = this.#outbox[wholeChunks]
-      assert(chunk !== undefined, 'the outbox holds as many bytes as it counts')
+      assert(chunk !== undefined, 'the outbox must match its byte count')
       const part = chunk.subarray(this.#sentOfFirst, this.#sentOfFirst + count - filled)
       data.set(part, filled)
       filled += part.length
@@ -172,7 +172,7 @@ export class PortStream implements ByteStream {
 
   #onAck(bytes: number): void {
     this.#unackedBytes -= bytes
-    if (this.#outboxBytes > 0) this.#askFlush()
+    if (this.#outboxBytes > 0) this.#scheduleFlush()
     if (!this.#mustDrain || this.queuedBytes >= lowMarkBytes) return
     this.#mustDrain = false
     if (this.#state === 'open') this.#handlers?.onDrain?.()
@@ -180,7 +180,7 @@ export class PortStream implements ByteStream {
 
   #ack(bytes: number): void {
     this.#toAckBytes += bytes
-    this.#askFlush()
+    this.#scheduleFlush()
   }
 
   #deliver(): void {
@@ -196,33 +196,33 @@ export class PortStream implements ByteStream {
       if (!this.#isEndSent) this.#post({ acked: this.#takeAck(), end: true })
       this.#close(undefined)
     }
-    const untold = this.#untold
-    if (untold === undefined) return
-    this.#untold = undefined
-    handlers.onClose(untold.error)
+    const unreportedClose = this.#unreportedClose
+    if (unreportedClose === undefined) return
+    this.#unreportedClose = undefined
+    handlers.onClose(unreportedClose.error)
   }
 
-  /** The other side is gone; when this side closed the port itself, it knows already. */
+  /** Handles the peer closing the port. Does nothing if this side closed it. */
   #onPortClosed(): void {
     if (this.#state === 'closed') return
     const { remoteAddress } = this
-    // An end that has arrived is an orderly end, read or not: the port closes right behind it.
+    // If `end` was received, even with data unread, the close is orderly: the port closes after it.
     if (this.#closing === undefined) {
       this.#inbox = []
-      this.#closing = { error: new NetworkError('closed', `${remoteAddress} is gone`) }
+      this.#closing = { error: new NetworkError('closed', `connection reset by ${remoteAddress}`) }
     }
     if (this.#closing.error !== undefined) this.#close(this.#closing.error)
     this.#deliver()
   }
 
-  /** What was posted before still arrives at the other side. */
+  /** Messages posted before the close are still delivered to the other side. */
   #close(error: Error | undefined): void {
     this.#state = 'closed'
     this.#inbox = []
     this.#outbox = []
     this.#outboxBytes = 0
     this.#unackedBytes = 0
-    this.#untold = { error }
+    this.#unreportedClose = { error }
     this.#port.close()
   }
 }

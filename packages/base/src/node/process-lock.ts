@@ -1,6 +1,6 @@
-// A directory is used by one process at a time. The lock is that of file-lock.ts. Klamm 0.1.0 knows
-// only another one, a listening socket, so that is held too. The system releases both when their
-// owner dies, however it dies: there is no stale lock to clean up.
+// Restricts a directory to one process at a time, using the lock in file-lock.ts. Klamm 0.1.0 uses
+// only a listening socket as its lock, so that is held too. The OS releases both however the owner
+// exits, so there is no stale lock to clean up.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, statSync, unlinkSync } from 'node:fs'
@@ -11,20 +11,20 @@ import { StorageError } from '../env/index.ts'
 import { tryLockExclusive } from './file-lock.ts'
 import { systemCode } from './socket-errors.ts'
 
-/** Held until disposed, or until the process is gone. */
+/** Held until it is disposed or the process exits. */
 export interface ProcessLock extends AsyncDisposable {
   readonly directory: string
 }
 
 /**
- * Locks a directory, which is made when it does not exist. Throws StorageError `inUse` while any
- * thread of any process has it, also one in another container that shares the volume.
+ * Locks a directory, creating it if necessary. Throws StorageError `inUse` while any thread of any
+ * process holds the lock, even one in another container that shares the volume.
  */
 export async function lockDirectory(directory: string): Promise<ProcessLock> {
   mkdirSync(directory, { recursive: true })
   const inUse = (): StorageError => new StorageError('inUse', `another process uses ${directory}`)
   await using stack = new AsyncDisposableStack()
-  // The socket first: the directory of a process that holds only that one is left untouched.
+  // Take the socket first, so the directory of a process that holds only the socket is untouched.
   const path = lockPath(directory)
   const server = (await tryLock(path)) ?? (await tryStale(path))
   if (server === undefined) throw inUse()
@@ -35,28 +35,28 @@ export async function lockDirectory(directory: string): Promise<ProcessLock> {
   return { directory, [Symbol.asyncDispose]: () => locks.disposeAsync() }
 }
 
-/** The directory's identity, not its name: two names of one directory are one lock. */
+/** Derives the socket path from device and inode, so all paths to one directory share one lock. */
 function lockPath(directory: string): string {
   const { dev, ino } = statSync(directory, { bigint: true })
   const name = createHash('sha256').update(`${dev}:${ino}`).digest('hex').slice(0, 32)
-  // Linux has names for sockets that are no files, and vanish with the socket.
+  // Linux has abstract socket names, which are not files and disappear with the socket.
   if (process.platform === 'linux') return `\0klamm-lock-${name}`
   return join(tmpdir(), `klamm-${name}.lock`)
 }
 
-/** The server that is the lock; undefined when the path is taken. */
+/** Returns the server that holds the lock, or undefined if the path is in use. */
 function tryLock(path: string): Promise<Server | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<Server | undefined>()
   const server = createServer(socket => socket.destroy())
   server.once('error', (error: Error) => {
     if (systemCode(error) === 'EADDRINUSE') resolve(undefined)
-    else reject(new StorageError('io', `locking: ${error.message}`, { cause: error }))
+    else reject(new StorageError('io', `cannot lock directory: ${error.message}`, { cause: error }))
   })
   server.listen({ path, exclusive: true }, () => resolve(server))
   return promise
 }
 
-/** Where the lock is a file, a killed process leaves it: nobody answers on it then. */
+/** Replaces a socket file left by a killed process, detected by a refused connection. */
 async function tryStale(path: string): Promise<Server | undefined> {
   if (path.startsWith('\0') || (await isAnswered(path))) return undefined
   unlinkSync(path)

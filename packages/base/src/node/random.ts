@@ -1,9 +1,9 @@
-// Randomness that nobody can predict at start-up: a fast generator seeded by the operating system.
+// A fast random generator seeded by the operating system.
 
 import { randomBytes } from 'node:crypto'
 import { type Random, seededRandom } from '../random.ts'
 
-/** A new generator, different in each process. Not for secrets: those come from node:crypto. */
+/** Returns a new, unpredictably seeded generator. Not for secrets: use node:crypto for those. */
 export function systemRandom(): Random {
   return seededRandom(randomBytes(16).toString('hex'))
 }

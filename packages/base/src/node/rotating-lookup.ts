@@ -1,5 +1,5 @@
-// Addresses of names that have several: each attempt to connect begins with another one. A server
-// that accepts connections and then hangs is not chosen for ever because its address comes first.
+// A DNS lookup that rotates a host's addresses on each connection attempt. Otherwise a server that
+// accepts connections and then hangs would be chosen forever if its address came first.
 
 import { type LookupAddress, type LookupOptions, lookup } from 'node:dns'
 import type { LookupFunction } from 'node:net'
@@ -10,7 +10,7 @@ type Resolve = (
   done: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
 ) => void
 
-/** For `net.connect`, which tries the addresses in turn: an unreachable one costs little. */
+/** For `net.connect`, which tries the addresses in order, so an unreachable one costs little. */
 export function rotatingLookup(resolve: Resolve = lookup): LookupFunction {
   const turns = new Map<string, number>()
   return (name, options, done) => {

@@ -1,4 +1,4 @@
-// Secrets of the operating system, and hashing on the threads of libuv.
+// Secure random bytes from the operating system, and password hashing on the libuv thread pool.
 
 import { pbkdf2, randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
@@ -7,9 +7,9 @@ import type { Secrets } from '../env/index.ts'
 const derive = promisify(pbkdf2)
 
 /**
- * Passwords are hashed one after the other: disks need those threads as well, and whoever tries
- * passwords must not have them all. The last one comes first: when there are more than can be
- * hashed, those that have waited for long give up soon, and nobody would get through.
+ * Passwords are hashed one at a time, so that a brute-force attack cannot occupy the threads that
+ * disk I/O also needs. The queue is LIFO: under overload the oldest requests are about to time out,
+ * so with FIFO no client would get through.
  */
 export function systemSecrets(): Secrets {
   const waiting: (() => Promise<void>)[] = []

@@ -1,11 +1,11 @@
-// What the operating system says about sockets, in the words of NetworkError.
+// Converts the operating system's socket errors to NetworkError.
 
 import { NetworkError, type NetworkErrorCode } from '../env/index.ts'
 
 const codes: ReadonlyMap<string, NetworkErrorCode> = new Map([
   ['EADDRINUSE', 'addressInUse'],
   ['ECONNREFUSED', 'refused'],
-  // The path of a unix socket that nobody has made.
+  // The Unix socket path does not exist.
   ['ENOENT', 'refused'],
   ['EACCES', 'permission'],
   ['EPERM', 'permission'],
@@ -18,13 +18,13 @@ const codes: ReadonlyMap<string, NetworkErrorCode> = new Map([
   ['EADDRNOTAVAIL', 'unreachable'],
   ['ENOTFOUND', 'unreachable'],
   ['EAI_AGAIN', 'unreachable'],
-  // What OpenSSL says when the other side does not speak TLS, or wants a certificate of ours.
+  // Reported by OpenSSL when the peer does not use TLS, or requires a client certificate.
   ['EPROTO', 'tls'],
   // A path too long for a unix socket, or a malformed address.
   ['EINVAL', 'unreachable'],
 ])
 
-/** `attempt` is what was being done, on what: "connecting to 127.0.0.1:9092". */
+/** `attempt` describes the failed operation, such as "connecting to 127.0.0.1:9092". */
 export function networkError(
   error: unknown,
   attempt: string,
@@ -37,16 +37,18 @@ export function networkError(
   return new NetworkError(kind, `${attempt}: ${text || code}`, { cause: error })
 }
 
-/** Without addresses in memory and lines of source code; undefined for errors of others. */
+/**
+ * An OpenSSL error's reason, without memory addresses and source lines; undefined for other errors.
+ */
 function opensslText(error: unknown): string | undefined {
   const isOurs = error instanceof Error && 'reason' in error && 'library' in error
   if (!isOurs || typeof error.reason !== 'string') return undefined
-  // The first is what the other side says to a handshake that it cannot read.
+  // The first pattern is the alert that a plaintext peer sends in response to a TLS handshake.
   const isPlain = /alert unexpected message|wrong version number/.test(error.reason)
-  return isPlain ? 'the other side speaks no TLS' : error.reason
+  return isPlain ? 'the peer does not use TLS' : error.reason
 }
 
-/** What X.509 verification says has no common name: CERT_HAS_EXPIRED, UNABLE_TO_GET_ISSUER_CERT. */
+/** X.509 error codes have no common prefix: CERT_HAS_EXPIRED, UNABLE_TO_GET_ISSUER_CERT. */
 const certificateCodes =
   /CERT|_LEAF_|^ERR_(?:SSL|TLS)_|^HOSTNAME_MISMATCH$|^INVALID_(?:CA|PURPOSE)$/
 
@@ -55,7 +57,7 @@ function kindOf(code: string | undefined): NetworkErrorCode | undefined {
   return codes.get(code) ?? (certificateCodes.test(code) ? 'tls' : undefined)
 }
 
-/** `ECONNREFUSED` and the like; undefined when the error is none of the system's. */
+/** The error's system code, such as `ECONNREFUSED`, or undefined if it has none. */
 export function systemCode(error: unknown): string | undefined {
   if (!(error instanceof Error) || !('code' in error)) return undefined
   return typeof error.code === 'string' ? error.code : undefined

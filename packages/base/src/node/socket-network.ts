@@ -1,4 +1,4 @@
-// TCP and unix sockets as a Network, with TLS on them when it is asked for.
+// A Network over TCP and Unix sockets, with optional TLS.
 
 import { unlinkSync } from 'node:fs'
 import {
@@ -31,21 +31,24 @@ import { tcpPlace } from './tcp-place.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
- * Also what Node goes on reading of a paused socket under TLS, beyond the chunk it has begun:
- * thousands of connections can be paused at once.
+ * The high-water mark of accepted sockets. It is small because it also bounds how much Node reads
+ * ahead on a paused TLS socket, and thousands of connections can be paused at once.
  */
 const acceptedMarkBytes = 16 * 1024
 
 export interface SocketNetworkOptions {
-  /** How long `connect` waits for the other side, in ms; 10 s when left out. */
+  /** The timeout of `connect`, in ms. Default: 10 s. */
   readonly connectTimeoutMs?: number
-  /** Connections the system holds ready before they are accepted; 511 when left out. */
+  /** The listen backlog: the maximum number of connections waiting to be accepted. Default: 511. */
   readonly backlog?: number
-  /** Connections are made over TLS, with these options of `tls.connect`. */
+  /** Enables TLS for outgoing connections, with these `tls.connect` options. */
   readonly tlsConnect?: TlsConnectOptions
   /** Listeners accept TLS only, with these options of `tls.createServer`. */
   readonly tlsListen?: TlsListenOptions | TlsSource
-  /** Makes the sockets of connections instead; `onConnect` says when one can be written to. */
+  /**
+   * A custom socket factory for outgoing connections. It calls `onConnect` once the socket is
+   * writable.
+   */
   readonly openSocket?: OpenSocket
 }
 
@@ -97,7 +100,7 @@ export class SocketNetwork implements Network {
     }
     const fail = (error: unknown): void => {
       settle()
-      // Errors of an attempt that is over have nobody to tell.
+      // Ignore further errors from the failed attempt.
       socket.on('error', () => {})
       socket.destroy()
       reject(error)
@@ -105,22 +108,27 @@ export class SocketNetwork implements Network {
     const onAbort = (): void => fail(signal?.reason)
     const onError = (error: Error): void =>
       fail(networkError(error, `connecting to ${text}`, 'unreachable'))
-    // Who has closed before TLS was agreed on may never say why.
+    // A peer that closes during the TLS handshake may not cause an error event.
     const onClose = (): void =>
-      fail(new NetworkError('closed', `connecting to ${text}: the other side closed`))
+      fail(new NetworkError('closed', `connecting to ${text}: connection closed by peer`))
     const onConnect = (): void => {
-      // It may have ended in the meantime.
+      // The socket may have closed in the meantime.
       if (socket.destroyed) return
       settle()
       resolve(new SocketStream(socket, text, reads))
     }
     const timeout = setTimeout(() => {
-      fail(new NetworkError('timeout', `connecting to ${text}: nobody answered`))
+      fail(
+        new NetworkError(
+          'timeout',
+          `connecting to ${text}: timed out after ${this.#connectTimeoutMs} ms`,
+        ),
+      )
     }, this.#connectTimeoutMs)
     signal?.addEventListener('abort', onAbort, { once: true })
     socket.once('error', onError)
     socket.once('close', onClose)
-    // Not within the call: whoever makes the socket may say so before it is here.
+    // Deferred, because a custom factory may call `onConnect` before it returns the socket.
     void connected.promise.then(onConnect)
     return promise
   }
@@ -137,7 +145,9 @@ export class SocketNetwork implements Network {
     return { socket: createConnection(options, onConnect), reads }
   }
 
-  /** A socket path left behind by a process that was killed: it exists and nobody answers. */
+  /**
+   * Whether a socket file was left behind by a killed process: it exists but refuses connections.
+   */
   async #isStale(address: Address): Promise<boolean> {
     try {
       const stream = await this.connect(address)
@@ -149,7 +159,7 @@ export class SocketNetwork implements Network {
   }
 }
 
-/** Undefined without options: then there is no TLS. */
+/** Returns a TLS socket factory, or undefined if there are no TLS options. */
 function tlsOpener(
   tls: TlsConnectOptions | undefined,
   lookup: LookupFunction,
@@ -171,11 +181,14 @@ function connectOptions(address: Address, lookup: LookupFunction): NetConnectOpt
     case 'unix':
       return { ...marks, path: address.path }
     case 'peer':
-      throw new NetworkError('unreachable', `no socket reaches ${addressText(address)}`)
+      throw new NetworkError(
+        'unreachable',
+        `cannot connect to ${addressText(address)} with a socket`,
+      )
   }
 }
 
-/** What certificate to ask for, and to expect; an address of IP cannot be asked for. */
+/** The server name for SNI and certificate verification. SNI does not allow IP addresses. */
 function serverNameOf(address: Address): TlsConnectOptions {
   if (address.kind !== 'tcp' || isIP(address.host) !== 0) return {}
   return { servername: address.host }
@@ -191,7 +204,7 @@ function listenOnce(
 ): Promise<Listener> {
   const { promise, resolve, reject } = Promise.withResolvers<Listener>()
   if (address.kind === 'peer') {
-    throw new NetworkError('unreachable', `no socket listens on ${addressText(address)}`)
+    throw new NetworkError('unreachable', `cannot listen on ${addressText(address)} with a socket`)
   }
   const options = { noDelay: true, keepAlive: true, highWaterMark: acceptedMarkBytes }
   const server =
@@ -209,7 +222,7 @@ function listenOnce(
     address.kind === 'tcp' ? tcpPlace(address.host, address.port) : { path: address.path },
     backlog,
     () => {
-      // A server that listens only has errors of single connections, such as too many open files.
+      // Once listening, errors such as too many open files affect only single connections.
       server.removeAllListeners('error')
       server.on('error', () => {})
       resolve({ address: boundAddress(server, address), close: () => closed(server) })
@@ -226,13 +239,13 @@ function plainStream(accepted: Socket, remoteAddress: string): SocketStream {
     : new SocketStream(socket, remoteAddress, reads)
 }
 
-function boundAddress(server: Server, asked: Address): Address {
+function boundAddress(server: Server, requested: Address): Address {
   const bound = server.address()
-  if (asked.kind !== 'tcp' || bound === null || typeof bound === 'string') return asked
-  return { kind: 'tcp', host: asked.host, port: bound.port }
+  if (requested.kind !== 'tcp' || bound === null || typeof bound === 'string') return requested
+  return { kind: 'tcp', host: requested.host, port: bound.port }
 }
 
-/** Node's own callback would wait for all connections to end, and those are not the listener's. */
+/** Does not use Node's close callback, which would wait for all accepted connections to close. */
 function closed(server: Server): Promise<void> {
   if (server.listening) server.close()
   return new Promise(resolve => setImmediate(resolve))

@@ -1,5 +1,5 @@
-// Reads of a socket that go straight to where the receiver wants them. Without it Node makes an
-// object and memory for every 64 KiB that come, and who joins them copies everything once more.
+// Reads from a socket directly into the receiver's buffer. By default Node allocates a buffer for
+// every 64 KiB received, and joining those buffers copies all data again.
 
 import { Buffer } from 'node:buffer'
 import { type OnReadOpts, Socket } from 'node:net'
@@ -7,41 +7,44 @@ import { assert } from '../assert.ts'
 import type { StreamHandlers } from '../env/index.ts'
 
 /**
- * Where bytes go when nobody says where to. One for all sockets of the thread, so that those which
- * wait have none: Node tells of each read before it begins the next.
+ * The read buffer used when the receiver offers none. All sockets of the thread share it, so idle
+ * ones need no buffer. This is safe because Node reports each read before it starts the next.
  */
-const commonRoom = Buffer.allocUnsafeSlow(64 * 1024)
-/** Who has had a place for something large likely has one for the next, once it knows of it. */
-const glimpseRoom = commonRoom.subarray(0, 1024)
+const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+/**
+ * Used after a direct read: the receiver will likely offer a buffer again once it sees the next
+ * header.
+ */
+const peekBuffer = sharedBuffer.subarray(0, 1024)
 
 /**
- * A pause does not stop the socket before something has come, which is held back: so it is seen
- * when the other side just goes away, as with the streams of Node.
+ * A paused socket keeps reading until one chunk arrives, which is held back. This way a peer that
+ * disconnects is still noticed, as with Node's streams.
  */
 export class SocketReads {
-  /** For the socket, when it is made. */
+  /** The `onread` option with which to create the socket. */
   readonly options: OnReadOpts = {
-    buffer: () => this.#room(),
+    buffer: () => this.#nextBuffer(),
     callback: (byteLength, room) => {
-      assert(this.#held === undefined, 'nothing is read while something is held back')
+      assert(this.#held === undefined, 'the socket must not be read while a chunk is held')
       const filled = room.subarray(0, byteLength)
-      this.#hadPlace = room !== commonRoom && room !== glimpseRoom
-      const chunk = this.#hadPlace ? filled : copyOf(filled)
+      this.#wasDirectRead = room !== sharedBuffer && room !== peekBuffer
+      const chunk = this.#wasDirectRead ? filled : copyOf(filled)
       if (this.#isPaused) this.#held = chunk
       else this.#deliver(chunk)
       return this.#held === undefined
     },
   }
-  /** Undefined: what comes is for nobody. */
+  /** While undefined, incoming data is discarded. */
   receiver: StreamHandlers | undefined
   #socket: Socket | undefined
-  /** The last bytes went where the receiver said. */
-  #hadPlace = false
+  /** Whether the last read went into the receiver's buffer. */
+  #wasDirectRead = false
   #isPaused = true
-  /** While there is one, the socket is not read. */
+  /** A chunk received while paused. The socket is not read while it is set. */
   #held: Uint8Array | undefined
 
-  /** Of the socket that was made with `options`. It begins paused. */
+  /** Attaches the socket that was created with `options`. Delivery starts paused. */
   attach(socket: Socket): void {
     this.#socket = socket
   }
@@ -56,10 +59,10 @@ export class SocketReads {
   }
 
   /**
-   * A socket that reads this way, for the connection of one that was accepted and has not begun to
-   * read. That one is of no use afterwards. Node's servers cannot make such sockets, and have no
-   * public way to hand a connection over (decision 23); undefined: this version has not the private
-   * one either, and nothing has changed.
+   * Moves the connection of an accepted socket, which has not started reading, to a new socket that
+   * uses `options`, and destroys the original. Node's servers cannot create such sockets, and there
+   * is no public API to move a connection (decision 23). Returns undefined, changing nothing, if
+   * this Node version lacks the private API.
    */
   takeOver(accepted: Socket): Socket | undefined {
     const handle: unknown = Reflect.get(accepted, '_handle')
@@ -76,17 +79,17 @@ export class SocketReads {
     return new Socket(options)
   }
 
-  #room(): Uint8Array {
-    // The receiver would name the place again that what is held back has taken.
+  #nextBuffer(): Uint8Array {
+    // While a chunk is held, the receiver would offer the same memory that the chunk occupies.
     const place = this.#held === undefined ? this.receiver?.room?.() : undefined
-    return place ?? (this.#hadPlace ? glimpseRoom : commonRoom)
+    return place ?? (this.#wasDirectRead ? peekBuffer : sharedBuffer)
   }
 
   #deliver(chunk: Uint8Array): void {
     try {
       this.receiver?.onData(chunk)
     } catch (error) {
-      // Node would go on reading into the same room, over what the receiver has by now.
+      // Otherwise Node would read into the same buffer again, overwriting the receiver's data.
       this.#socket?.destroy()
       throw error
     }
@@ -101,7 +104,7 @@ export class SocketReads {
   }
 }
 
-/** Not in Node's pool: a few bytes that stay would keep all of it. */
+/** Copies outside Node's Buffer pool, where a few retained bytes would pin the whole slab. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   copy.set(bytes)

@@ -1,13 +1,15 @@
-// A ByteStream on a socket of Node's: TCP, unix, or TLS over either. Writes of one turn of the
-// event loop leave in one system call.
+// A ByteStream over a Node socket: TCP, Unix, or TLS over either. Writes in one event loop
+// iteration are batched into one system call.
 
 import type { Socket } from 'node:net'
 import type { ByteStream, StreamHandlers } from '../env/index.ts'
 import { networkError } from './socket-errors.ts'
 import type { SocketReads } from './socket-reads.ts'
-import { provenSubject } from './tls-listener.ts'
+import { verifiedSubject } from './tls-listener.ts'
 
-/** Bytes queued above which `write` returns false; the socket's own mark, see `socketOptions`. */
+/**
+ * The writable high-water mark of outgoing connections: `write` returns false at this many bytes.
+ */
 export const highMarkBytes = 256 * 1024
 
 /** How long the other side may take to close after `end`, in ms. */
@@ -19,7 +21,7 @@ export class SocketStream implements ByteStream {
   readonly certificateAlias: string | undefined
   readonly #socket: Socket
   readonly #reads: SocketReads | undefined
-  /** Whichever hands on what comes. */
+  /** The source of incoming data: the `SocketReads` if there is one, otherwise the socket. */
   readonly #source: Pick<SocketReads, 'pause' | 'resume'>
   #handlers: StreamHandlers | undefined
   #isCorked = false
@@ -28,35 +30,35 @@ export class SocketStream implements ByteStream {
   #isPaused = false
   #error: Error | undefined
   #isClosed = false
-  #isTold = false
+  #isCloseReported = false
   #linger: NodeJS.Timeout | undefined
 
   /**
-   * The socket must be connected. From now on it belongs to the stream. `reads` when it was made
-   * with their options.
+   * Takes ownership of `socket`, which must be connected. Pass `reads` if the socket was created
+   * with `reads.options`.
    */
   constructor(socket: Socket, remoteAddress: string, reads?: SocketReads) {
     this.#socket = socket
     this.#reads = reads
     this.remoteAddress = remoteAddress
-    const subject = provenSubject(socket)
+    const subject = verifiedSubject(socket)
     this.certificateName = subject?.name
     this.certificateAlias = subject?.alias
     reads?.attach(socket)
     this.#source = reads ?? socket
-    // What a program makes its connections of need not be a socket of Node's in everything.
+    // A socket from a custom factory may not implement all of `net.Socket`.
     if ('setNoDelay' in socket) socket.setNoDelay(true)
     socket.on('drain', () => this.#onDrain())
     socket.on('error', (error: Error) => {
       this.#error ??= networkError(error, `connection with ${remoteAddress}`, 'closed')
     })
-    // Node closes by itself when what is queued has been written; under TLS it may wait for that
-    // for ever when the other side has gone meanwhile. What has not left by now nobody reads.
+    // Node closes the socket once queued data is written, but with TLS it may wait forever if the
+    // peer has disconnected. The peer would not read the remaining data anyway.
     if ('encrypted' in socket) socket.on('end', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(this.#linger)
       this.#isClosed = true
-      this.#tell()
+      this.#reportClose()
     })
   }
 
@@ -76,8 +78,8 @@ export class SocketStream implements ByteStream {
     }
     if (this.#isPaused) this.#source.pause()
     else this.#source.resume()
-    // It may have closed between being made and being handled.
-    if (this.#isClosed) setImmediate(() => this.#tell())
+    // The socket may have closed before `handle` was called.
+    if (this.#isClosed) setImmediate(() => this.#reportClose())
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
@@ -110,7 +112,7 @@ export class SocketStream implements ByteStream {
     if (this.#reads !== undefined) this.#reads.receiver = undefined
     this.#uncork()
     this.#socket.end()
-    // What still comes in is thrown away, but it must be read to see the other side close.
+    // Further input is discarded, but must be read to see the peer close.
     this.#source.resume()
     this.#linger = setTimeout(() => this.#socket.destroy(), lingerMs)
     this.#linger.unref()
@@ -120,7 +122,7 @@ export class SocketStream implements ByteStream {
     if (this.#socket.destroyed) return
     this.#isEnding = true
     this.#error ??= error
-    // Not passed on: an error of the caller is none of the socket's.
+    // The caller's error is not passed on, because it is not a socket error.
     this.#socket.destroy()
   }
 
@@ -136,9 +138,9 @@ export class SocketStream implements ByteStream {
     this.#handlers?.onDrain?.()
   }
 
-  #tell(): void {
-    if (this.#isTold || this.#handlers === undefined) return
-    this.#isTold = true
+  #reportClose(): void {
+    if (this.#isCloseReported || this.#handlers === undefined) return
+    this.#isCloseReported = true
     this.#handlers.onClose(this.#error)
   }
 }

@@ -1,17 +1,17 @@
-// Where a server listens for TCP, as Node's `listen` takes it.
+// Builds the options of Node's `listen` for a TCP server.
 
 import type { ListenOptions } from 'node:net'
 import { nodeModule } from './node-module.ts'
 import { systemCode } from './socket-errors.ts'
 
 /**
- * The port may be taken already, so this is for `listen` at once; that reports all errors. It is
- * not shared with other workers of `node:cluster`.
+ * May already bind the port, so pass the result to `listen` immediately; `listen` reports all
+ * errors. The port is not shared with other `node:cluster` workers.
  */
 export function tcpPlace(host: string, port: number): ListenOptions {
   const net = nodeModule('net')
-  // By itself `listen` asks of every host whether it is IPv6, with a pattern that V8 makes 160 kB
-  // of machine code of. Early versions of Node 24 have no other way.
+  // Given a host, `listen` tests for IPv6 with a regular expression that V8 compiles to 160 kB of
+  // machine code. `BoundSocket` avoids that, but early versions of Node 24 lack it.
   if (net.BoundSocket !== undefined && net.isIPv4(host)) {
     try {
       return { handle: new net.BoundSocket({ host, port }) }

@@ -1,5 +1,5 @@
-// The side of TLS that listens: certificates that can change while it does, and who the other side
-// has proved to be. Whoever does not get done with his handshake is not waited for.
+// The server side of TLS: certificate reloading, client certificate verification, and limits on the
+// duration and number of handshakes.
 
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -9,22 +9,27 @@ import { type SubjectNames, subjectNames } from './certificate-subject.ts'
 import { nodeModule } from './node-module.ts'
 import { systemCode } from './socket-errors.ts'
 
-/** What a server shows and demands, now and later. */
+/**
+ * A server's TLS options (its certificate and client authentication), which may change at runtime.
+ */
 export interface TlsSource {
   readonly options: TlsOptions
-  /** Calls back with others for connections to come. Returns what ends that. */
+  /**
+   * Calls `onChange` with new options for future connections. Returns a function that stops
+   * watching.
+   */
   watch(onChange: (options: TlsOptions) => void): () => void
 }
 
-/** How long a client may take to agree on TLS, in ms. */
+/** The TLS handshake timeout, in ms. */
 const handshakeTimeoutMs = 10_000
 
-/** Clients that may be at it at once: it is work for a processor, and memory. */
+/** Maximum number of concurrent handshakes, each of which costs CPU and memory. */
 export const maxHandshakes = 200
 
 /**
- * How long a client may go on with what it agreed on before, in ms: who gets hold of the key of the
- * tickets reads no more than that, and a certificate that is trusted no longer ends by then.
+ * The rotation interval of the session ticket keys, in ms. It bounds the traffic exposed by a
+ * stolen key, and how long a certificate that is no longer trusted can resume its session.
  */
 export const ticketKeysMs = 3_600_000
 
@@ -40,7 +45,7 @@ export function createTlsListener(
     ...withDefaults(source.options),
   })
   applyPartialTrust(server, source.options)
-  // One that cannot listen watches nothing.
+  // Start watching only once listening, so that a failed `listen` leaks no watcher.
   server.once('listening', () => {
     const stop = source.watch(options => {
       // The new context has new ticket keys: no session of the old trust store is resumed.
@@ -59,9 +64,9 @@ export function createTlsListener(
     const peer = peerOf(socket)
     handshakes.set(peer, socket)
     socket.once('close', () => handshakes.delete(peer))
-    if (handshakes.size > maxHandshakes) oldestOfMost([...handshakes.values()])?.destroy()
+    if (handshakes.size > maxHandshakes) oldestOfBusiestAddress([...handshakes.values()])?.destroy()
   })
-  // Node leaves it open when the time is up, and says nothing to who speaks no TLS.
+  // Node leaves the socket open after a handshake timeout, and sends nothing to a plaintext client.
   server.on('tlsClientError', (error, socket: TLSSocket) => {
     const isPlain = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|HTTP_REQUEST)$/.test(systemCode(error) ?? '')
     const below = isPlain ? handshakes.get(peerOf(socket)) : undefined
@@ -70,7 +75,8 @@ export function createTlsListener(
   })
   server.on('secureConnection', (socket: TLSSocket) => {
     handshakes.delete(peerOf(socket))
-    // Asked for and not demanded: none is fine, a wrong one is not.
+    // With optional client authentication, a missing certificate is accepted but an invalid one is
+    // not.
     const isWrong = !socket.authorized && socket.getPeerX509Certificate() !== undefined
     if (isWrong) socket.destroy()
     else onSocket(socket)
@@ -92,8 +98,10 @@ function peerOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
-/** Of the address with the most: nobody keeps others out by coming often. */
-function oldestOfMost(sockets: readonly Socket[]): Socket | undefined {
+/**
+ * The oldest socket of the address with the most sockets, so one client cannot crowd out others.
+ */
+function oldestOfBusiestAddress(sockets: readonly Socket[]): Socket | undefined {
   const byAddress = Map.groupBy(sockets, ({ remoteAddress }) => remoteAddress)
   const [most = []] = [...byAddress.values()].sort((a, b) => b.length - a.length)
   return most[0]
@@ -104,7 +112,7 @@ function withDefaults(options: TlsOptions): TlsOptions {
 }
 
 /** The subject of the peer's certificate; undefined without a certificate that was verified. */
-export function provenSubject(socket: Socket): SubjectNames | undefined {
+export function verifiedSubject(socket: Socket): SubjectNames | undefined {
   if (!('authorized' in socket) || socket.authorized !== true) return undefined
   const certificate = (socket as TLSSocket).getPeerX509Certificate()
   return certificate && subjectNames(certificate)

@@ -7,8 +7,8 @@ export interface TrackedTask {
   /** Runs `work` as this task, without affecting the context of the caller. */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
-   * Makes the rest of the running async function part of this task, and disowns timers and promises
-   * that the task created earlier. Costs about as much as two awaits.
+   * Makes the rest of the running async function part of this task, and detaches timers and
+   * promises that the task created earlier. Costs about as much as two awaits.
    */
   enter(): void
   readonly isCurrent: boolean
@@ -65,14 +65,14 @@ class TaskInContext implements TrackedTask {
   }
 }
 
-/** How many frames may lie between the task and the code that asks. */
+/** Maximum number of stack frames between the task and the caller of `isCurrent`. */
 const maxFrames = 200
 
 let lastTaskId = 0
 
 /**
- * Finds the task in V8's async stack trace, which costs nothing until it is asked for. It follows
- * awaits from `run`, but not timers or events, and `enter` has no effect.
+ * Finds the task in V8's async stack trace, which costs nothing until `isCurrent` is read. It
+ * follows awaits from `run`, but not timers or events, and `enter` has no effect.
  */
 class TaskOnStack implements TrackedTask {
   readonly #name = `klammTask${++lastTaskId}$`

@@ -1,5 +1,5 @@
-// Where a worker's entry file is: beside the caller, with the caller's own ending, so that the same
-// code runs from source (.ts) and from a package (.js).
+// Locates a worker's entry file next to the caller, with the caller's file extension, so that the
+// same code runs from source (.ts) and from a package (.js).
 
 /**
  * `siblingUrl('worker', import.meta.url)`: the URL of `worker.ts` or `worker.js` beside the caller.

@@ -14,7 +14,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Gives a replica of the metadata a vote (KIP-853).
+ * Adds a voter to the metadata quorum (KIP-853).
  *
  * v1 adds ackWhenCommitted (KIP-1186).
  */
@@ -36,7 +36,7 @@ export const AddRaftVoter = apiSchema({
     ackWhenCommitted: bool({ since: 1, default: true }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

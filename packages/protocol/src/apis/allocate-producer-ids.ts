@@ -14,7 +14,7 @@ export const AllocateProducerIds = apiSchema({
     brokerEpoch: int64({ default: -1 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     /** First id of the block. */

@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Changes what users, clients and addresses may use of the brokers (KIP-546).
+ * Changes the quotas of users, client ids and IP addresses (KIP-546).
  *
  * v1 is flexible (KIP-482).
  */
@@ -26,7 +26,7 @@ export const AlterClientQuotas = apiSchema({
     entries: array({
       entity: array({
         entityType: string(),
-        /** Null for the default of all. */
+        /** Null for the default entity. */
         entityName: nullableString(),
       }),
       ops: array({
@@ -38,14 +38,14 @@ export const AlterClientQuotas = apiSchema({
     validateOnly: bool(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     entries: array({
       errorCode: int16(),
       errorMessage: nullableString(),
       entity: array({
         entityType: string(),
-        /** Null for the default of all. */
+        /** Null for the default entity. */
         entityName: nullableString(),
       }),
     }),

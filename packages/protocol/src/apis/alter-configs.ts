@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Replaces all dynamic configs of resources (KIP-133); IncrementalAlterConfigs took its place.
+ * Replaces all dynamic configs of resources (KIP-133). Superseded by IncrementalAlterConfigs.
  *
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482).
  */
@@ -35,7 +35,7 @@ export const AlterConfigs = apiSchema({
     validateOnly: bool(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     responses: array({
       errorCode: int16(),

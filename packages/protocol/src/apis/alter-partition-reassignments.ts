@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Moves partitions to other brokers, or cancels moves (KIP-455).
+ * Starts or cancels partition reassignments (KIP-455).
  *
  * v1 adds allowReplicationFactorChange (KIP-860).
  */
@@ -29,13 +29,13 @@ export const AlterPartitionReassignments = apiSchema({
       name: string(),
       partitions: array({
         partitionIndex: int32(),
-        /** Null cancels the move. */
+        /** Null cancels the reassignment. */
         replicas: nullableArray(int32(), { default: null }),
       }),
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     allowReplicationFactorChange: bool({ since: 1, default: true }),
     errorCode: int16(),

@@ -5,8 +5,8 @@ import { apiSchema, array, int8, int16, int32, int64, type Message, uuid } from 
 /**
  * A partition leader proposes a new in-sync replica set to the controller (KIP-497).
  *
- * v1 adds leaderRecoveryState (KIP-704), v2 names topics by id (KIP-841), v3 replaces newIsr by
- * newIsrWithEpochs, which fences replicas that restarted (KIP-903). v0 and v1 are gone.
+ * v1 adds leaderRecoveryState (KIP-704), v2 identifies topics by id (KIP-841), v3 replaces newIsr
+ * by newIsrWithEpochs, which fences replicas that restarted (KIP-903). v0 and v1 were removed.
  */
 export const AlterPartition = apiSchema({
   key: 56,
@@ -22,7 +22,7 @@ export const AlterPartition = apiSchema({
       partitions: array({
         partitionIndex: int32(),
         leaderEpoch: int32(),
-        /** Since v3 newIsrWithEpochs. */
+        /** Replaced by newIsrWithEpochs in v3. */
         newIsr: array(int32(), { until: 2 }),
         newIsrWithEpochs: array(
           {
@@ -34,13 +34,13 @@ export const AlterPartition = apiSchema({
         ),
         /** 0 recovered, 1 recovering from an unclean election. */
         leaderRecoveryState: int8({ since: 1 }),
-        /** Expected: the change is refused when the partition has changed since. */
+        /** The expected partition epoch. The change is rejected if it is stale. */
         partitionEpoch: int32(),
       }),
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     topics: array({

@@ -3,7 +3,7 @@
 import { apiSchema, array, int16, int32, type Message, string } from '../schema.ts'
 
 /**
- * Moves replicas to other data directories of the broker that is asked (KIP-113).
+ * Moves replicas between the log directories of the receiving broker (KIP-113).
  *
  * v2 is flexible (KIP-482).
  */
@@ -22,7 +22,7 @@ export const AlterReplicaLogDirs = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     results: array({
       topicName: string(),

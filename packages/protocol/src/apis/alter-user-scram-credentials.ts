@@ -13,7 +13,8 @@ import {
 } from '../schema.ts'
 
 /**
- * Sets and deletes passwords for SASL/SCRAM (KIP-554). Salted here: the broker never sees them.
+ * Sets and deletes SCRAM credentials (KIP-554). The client salts the passwords, so the broker never
+ * sees them.
  */
 export const AlterUserScramCredentials = apiSchema({
   key: 51,
@@ -35,7 +36,7 @@ export const AlterUserScramCredentials = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     results: array({
       user: string(),

@@ -13,14 +13,14 @@ import {
 } from '../schema.ts'
 
 /**
- * What the broker speaks: the first request of a connection.
+ * Lists the API versions that the broker supports. The first request on a connection.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 is flexible and
- * adds the client's software (KIP-511) and features (KIP-584), v4 may tell features whose lowest
- * version is 0, v5 says which cluster and node the client means to reach (KIP-1242).
+ * adds the client's software (KIP-511) and features (KIP-584), v4 allows features whose minimum
+ * version is 0, v5 adds the cluster and node that the client expects to reach (KIP-1242).
  *
- * The response header is always version 0, and a version that is not served is answered in v0 with
- * UNSUPPORTED_VERSION and the list (KIP-511).
+ * The response header is always version 0, and a request with an unsupported version gets a v0
+ * response with UNSUPPORTED_VERSION and the supported versions (KIP-511).
  */
 export const ApiVersions = apiSchema({
   key: 18,
@@ -42,9 +42,9 @@ export const ApiVersions = apiSchema({
       minVersion: int16(),
       maxVersion: int16(),
     }),
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
-    /** Levels this broker supports. */
+    /** The feature levels that this broker supports. */
     supportedFeatures: array(
       {
         name: string(),
@@ -55,7 +55,7 @@ export const ApiVersions = apiSchema({
     ),
     /** -1 when unknown. */
     finalizedFeaturesEpoch: int64({ since: 3, tag: 1, default: -1 }),
-    /** Levels the cluster has agreed on. */
+    /** The cluster-wide finalized feature levels. */
     finalizedFeatures: array(
       {
         name: string(),

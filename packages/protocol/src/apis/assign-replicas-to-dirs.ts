@@ -3,8 +3,8 @@
 import { apiSchema, array, int16, int32, int64, type Message, uuid } from '../schema.ts'
 
 /**
- * A broker tells the controller in which of its directories replicas are (KIP-858). The reserved
- * directory `oneUuid` says that their log is lost.
+ * Reports the log directory of a broker's replicas to the controller (KIP-858). The reserved
+ * directory id `oneUuid` means that the replica's log is lost.
  */
 export const AssignReplicasToDirs = apiSchema({
   key: 73,
@@ -24,7 +24,7 @@ export const AssignReplicasToDirs = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     directories: array({

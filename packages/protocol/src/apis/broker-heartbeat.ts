@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * A broker tells the controller that it is alive and what it wants (KIP-631).
+ * Keeps a broker's session with the controller alive, and requests fencing or shutdown (KIP-631).
  *
  * v1 adds offlineLogDirs (KIP-858), v2 cordonedLogDirs (KIP-1066).
  */
@@ -28,22 +28,22 @@ export const BrokerHeartbeat = apiSchema({
     brokerEpoch: int64({ default: -1 }),
     /** Last metadata offset that was applied. */
     currentMetadataOffset: int64(),
-    /** The broker wants to be (or stay) fenced: lead nothing. */
+    /** The broker asks to be (or stay) fenced, so that it leads no partitions. */
     wantFence: bool(),
-    /** The broker wants to leave: move its leaderships away first. */
+    /** The broker requests a controlled shutdown, which moves its leaderships away first. */
     wantShutDown: bool(),
     offlineLogDirs: array(uuid(), { since: 1, tag: 0 }),
-    /** Log dirs that get no new partitions; null when the broker cannot tell. */
+    /** Log directories that get no new partitions; null if unknown. */
     cordonedLogDirs: nullableArray(uuid(), { since: 2, tag: 1, default: null }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
-    /** It knows the metadata well enough to be unfenced. */
+    /** Whether the broker's metadata is recent enough for it to be unfenced. */
     isCaughtUp: bool(),
     isFenced: bool({ default: true }),
-    /** It leads nothing any more and may stop. */
+    /** Whether the broker leads no more partitions and may shut down. */
     shouldShutDown: bool(),
   },
 })

@@ -15,7 +15,7 @@ import {
 } from '../schema.ts'
 
 /**
- * A broker makes itself known to the controller when it starts (KIP-631).
+ * Registers a broker with the controller at startup (KIP-631).
  *
  * v1 adds isMigratingZkBroker (KIP-866), v2 logDirs (KIP-858), v3 previousBrokerEpoch (KIP-966), v4
  * allows features whose lowest version is 0 (KIP-1022).
@@ -28,7 +28,7 @@ export const BrokerRegistration = apiSchema({
   request: {
     brokerId: int32(),
     clusterId: string(),
-    /** New with every start of the process. */
+    /** Generated each time the broker process starts. */
     incarnationId: uuid(),
     listeners: array({
       name: string(),
@@ -49,7 +49,7 @@ export const BrokerRegistration = apiSchema({
     previousBrokerEpoch: int64({ since: 3, default: -1 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     /** -1 on error. */

@@ -12,9 +12,10 @@ import {
 } from '../schema.ts'
 
 /**
- * Allows or denies something to somebody (KIP-140).
+ * Creates ACLs (KIP-140).
  *
- * v1 knows patterns of names (KIP-290), v2 is flexible (KIP-482), v3 knows users as resources.
+ * v1 adds resource pattern types (KIP-290), v2 is flexible (KIP-482), v3 adds the user resource
+ * type.
  */
 export const CreateAcls = apiSchema({
   key: 30,
@@ -34,7 +35,7 @@ export const CreateAcls = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     /** In the order of the request. */
     results: array({

@@ -15,7 +15,7 @@ import {
 /**
  * Adds partitions to topics (KIP-195).
  *
- * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482), v3 may answer
+ * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482), v3 may return
  * THROTTLING_QUOTA_EXCEEDED (KIP-599).
  */
 export const CreatePartitions = apiSchema({
@@ -26,7 +26,7 @@ export const CreatePartitions = apiSchema({
   request: {
     topics: array({
       name: string(),
-      /** Number of partitions afterwards. */
+      /** The new total number of partitions. */
       count: int32(),
       /** One per new partition; null for automatic placement. */
       assignments: nullableArray({
@@ -37,7 +37,7 @@ export const CreatePartitions = apiSchema({
     validateOnly: bool(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     results: array({
       name: string(),

@@ -15,11 +15,11 @@ import {
 } from '../schema.ts'
 
 /**
- * Creates topics, with automatic or given placement.
+ * Creates topics, with automatic or manual replica assignment.
  *
  * v3 throttles after the response is sent (KIP-219), v4 allows -1 for the broker's default number
- * of partitions and replicas (KIP-464), v5 is flexible and answers the configs of the new topic
- * (KIP-525), v6 may answer THROTTLING_QUOTA_EXCEEDED (KIP-599), v7 adds topicId (KIP-516).
+ * of partitions and replicas (KIP-464), v5 is flexible and returns the new topic's configs
+ * (KIP-525), v6 may return THROTTLING_QUOTA_EXCEEDED (KIP-599), v7 adds topicId (KIP-516).
  */
 export const CreateTopics = apiSchema({
   key: 19,
@@ -29,11 +29,11 @@ export const CreateTopics = apiSchema({
   request: {
     topics: array({
       name: string(),
-      /** -1 for the default, and with assignments. */
+      /** -1 for the default, or when `assignments` is set. */
       numPartitions: int32(),
-      /** -1 for the default, and with assignments. */
+      /** -1 for the default, or when `assignments` is set. */
       replicationFactor: int16(),
-      /** Placement by hand; empty for automatic placement. */
+      /** Manual replica assignment; empty for automatic placement. */
       assignments: array({
         partitionIndex: int32(),
         /** The first is the preferred leader. */
@@ -48,18 +48,18 @@ export const CreateTopics = apiSchema({
     validateOnly: bool({ since: 1 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 2 }),
     topics: array({
       name: string(),
       topicId: uuid({ since: 7 }),
       errorCode: int16(),
       errorMessage: nullableString({ since: 1 }),
-      /** Why configs are missing. */
+      /** The error that prevented returning `configs`. */
       topicConfigErrorCode: int16({ since: 5, tag: 0 }),
       numPartitions: int32({ since: 5, default: -1 }),
       replicationFactor: int16({ since: 5, default: -1 }),
-      /** Null when the asker may not see them. */
+      /** Null if the client is not authorized to describe the configs. */
       configs: nullableArray(
         {
           name: string(),

@@ -12,9 +12,10 @@ import {
 } from '../schema.ts'
 
 /**
- * Takes away the ACLs that filters match (KIP-140). What a filter may say is in DescribeAcls.
+ * Deletes the ACLs that match filters (KIP-140). See DescribeAcls for the filter values.
  *
- * v1 knows patterns of names (KIP-290), v2 is flexible (KIP-482), v3 knows users as resources.
+ * v1 adds resource pattern types (KIP-290), v2 is flexible (KIP-482), v3 adds the user resource
+ * type.
  */
 export const DeleteAcls = apiSchema({
   key: 31,
@@ -33,7 +34,7 @@ export const DeleteAcls = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     /** In the order of the request. */
     filterResults: array({

@@ -17,7 +17,7 @@ export const DeleteGroups = apiSchema({
     groupsNames: array(string()),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     results: array({
       groupId: string(),

@@ -33,7 +33,7 @@ export const DeleteRecords = apiSchema({
     timeoutMs: int32(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     topics: array({
       name: string(),

@@ -14,9 +14,9 @@ import {
 /**
  * Deletes topics.
  *
- * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 may answer
- * TOPIC_DELETION_DISABLED (KIP-322), v4 is flexible (KIP-482), v5 adds errorMessage and may answer
- * THROTTLING_QUOTA_EXCEEDED (KIP-599), v6 names topics by name or id (KIP-516).
+ * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 may return
+ * TOPIC_DELETION_DISABLED (KIP-322), v4 is flexible (KIP-482), v5 adds errorMessage and may return
+ * THROTTLING_QUOTA_EXCEEDED (KIP-599), v6 identifies topics by name or id (KIP-516).
  */
 export const DeleteTopics = apiSchema({
   key: 20,
@@ -24,7 +24,7 @@ export const DeleteTopics = apiSchema({
   versions: [1, 6],
   flexibleSince: 4,
   request: {
-    /** By name or id. Before v6 topicNames. */
+    /** Topics by name or id. Replaces topicNames in v6. */
     topics: array(
       {
         name: nullableString(),
@@ -36,7 +36,7 @@ export const DeleteTopics = apiSchema({
     timeoutMs: int32(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     responses: array({
       name: nullableString({ nullableSince: 6 }),

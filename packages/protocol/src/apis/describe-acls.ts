@@ -12,9 +12,10 @@ import {
 } from '../schema.ts'
 
 /**
- * Who may do what: the ACLs that a filter matches (KIP-140).
+ * Lists the ACLs that match a filter (KIP-140).
  *
- * v1 knows patterns of names (KIP-290), v2 is flexible (KIP-482), v3 knows users as resources.
+ * v1 adds resource pattern types (KIP-290), v2 is flexible (KIP-482), v3 adds the user resource
+ * type.
  */
 export const DescribeAcls = apiSchema({
   key: 29,
@@ -26,7 +27,7 @@ export const DescribeAcls = apiSchema({
     resourceTypeFilter: int8(),
     /** Null for any, as with principal and host. */
     resourceNameFilter: nullableString(),
-    /** 1 for any, 2 for those that cover the name, 3 literal, 4 prefixed. */
+    /** 1 for any, 2 for any pattern that matches the name, 3 literal, 4 prefixed. */
     patternTypeFilter: int8({ default: 3 }),
     principalFilter: nullableString(),
     hostFilter: nullableString(),
@@ -36,7 +37,7 @@ export const DescribeAcls = apiSchema({
     permissionType: int8(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

@@ -15,7 +15,7 @@ import {
 } from '../schema.ts'
 
 /**
- * What users, clients and addresses may use of the brokers (KIP-546).
+ * Describes the quotas of users, client ids and IP addresses (KIP-546).
  *
  * v1 is flexible (KIP-482).
  */
@@ -28,22 +28,22 @@ export const DescribeClientQuotas = apiSchema({
     components: array({
       /** `user`, `client-id` or `ip`. */
       entityType: string(),
-      /** 0 this one, 1 the default, 2 any. */
+      /** 0 exact name, 1 the default entity, 2 any. */
       matchType: int8(),
       match: nullableString(),
     }),
-    /** Whether entities that have more components are left out. */
+    /** Whether to exclude entities that have additional components. */
     strict: bool(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),
     entries: nullableArray({
       entity: array({
         entityType: string(),
-        /** Null for the default of all. */
+        /** Null for the default entity. */
         entityName: nullableString(),
       }),
       values: array({

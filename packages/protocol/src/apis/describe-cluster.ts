@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Brokers, controller and id of the cluster (KIP-700).
+ * Describes the cluster's brokers, controller and id (KIP-700).
  *
  * v1 adds endpointType (KIP-919), v2 fenced brokers (KIP-1073).
  */
@@ -29,7 +29,7 @@ export const DescribeCluster = apiSchema({
     includeFencedBrokers: bool({ since: 2 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),
@@ -43,7 +43,7 @@ export const DescribeCluster = apiSchema({
       rack: nullableString(),
       isFenced: bool({ since: 2 }),
     }),
-    /** Bit field; the minimum of int32 when not asked for. */
+    /** Bit field; the minimum int32 if not requested. */
     clusterAuthorizedOperations: int32({ default: -0x80000000 }),
   },
 })

@@ -14,7 +14,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Effective configs of topics, brokers and other resources.
+ * Describes the effective configs of topics, brokers and other resources.
  *
  * v1 adds synonyms and configSource (KIP-226), v2 throttles after the response is sent (KIP-219),
  * v3 adds configType and documentation (KIP-569), v4 is flexible (KIP-482).
@@ -36,7 +36,7 @@ export const DescribeConfigs = apiSchema({
     includeDocumentation: bool({ since: 3 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     results: array({
       errorCode: int16(),

@@ -13,10 +13,10 @@ import {
 } from '../schema.ts'
 
 /**
- * State and members of classic groups, for tools.
+ * Describes the state and members of classic groups.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 adds authorized
- * operations (KIP-430), v4 groupInstanceId (KIP-345), v5 is flexible (KIP-482), v6 answers
+ * operations (KIP-430), v4 groupInstanceId (KIP-345), v5 is flexible (KIP-482), v6 returns
  * GROUP_ID_NOT_FOUND with errorMessage instead of a dead group (KIP-1043).
  */
 export const DescribeGroups = apiSchema({
@@ -29,7 +29,7 @@ export const DescribeGroups = apiSchema({
     includeAuthorizedOperations: bool({ since: 3 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     groups: array({
       errorCode: int16(),
@@ -38,7 +38,7 @@ export const DescribeGroups = apiSchema({
       /** PreparingRebalance, CompletingRebalance, Stable, Empty or Dead. */
       groupState: string(),
       protocolType: string(),
-      /** The assignor chosen; empty while there is none. */
+      /** The selected assignor; empty while there is none. */
       protocolData: string(),
       members: array({
         memberId: string(),
@@ -49,7 +49,7 @@ export const DescribeGroups = apiSchema({
         memberMetadata: bytes(),
         memberAssignment: bytes(),
       }),
-      /** Bit field; the minimum of int32 when not asked for. */
+      /** Bit field; the minimum int32 if not requested. */
       authorizedOperations: int32({ since: 3, default: -0x80000000 }),
     }),
   },

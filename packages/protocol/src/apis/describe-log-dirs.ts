@@ -14,7 +14,7 @@ import {
 } from '../schema.ts'
 
 /**
- * The data directories of one broker and the sizes of what is in them (KIP-113).
+ * Describes a broker's log directories and the sizes of their partitions (KIP-113).
  *
  * v2 is flexible (KIP-482), v3 adds errorCode, v4 the sizes of the volumes (KIP-827), v5 isCordoned
  * (KIP-1066).
@@ -32,7 +32,7 @@ export const DescribeLogDirs = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16({ since: 3 }),
     results: array({

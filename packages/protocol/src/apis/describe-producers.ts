@@ -12,7 +12,7 @@ import {
   string,
 } from '../schema.ts'
 
-/** The producers that are active in partitions, for tools (KIP-664). */
+/** Describes the active producers of partitions (KIP-664). */
 export const DescribeProducers = apiSchema({
   key: 61,
   name: 'DescribeProducers',
@@ -25,7 +25,7 @@ export const DescribeProducers = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     topics: array({
       name: string(),

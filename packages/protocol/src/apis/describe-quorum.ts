@@ -17,14 +17,14 @@ const replicaState = {
   replicaId: int32(),
   replicaDirectoryId: uuid({ since: 2 }),
   logEndOffset: int64(),
-  /** Ms since 1970; -1 when unknown. */
+  /** Ms since the Unix epoch; -1 when unknown. */
   lastFetchTimestamp: int64({ since: 1, default: -1 }),
-  /** Ms since 1970; -1 when unknown. */
+  /** Ms since the Unix epoch; -1 when unknown. */
   lastCaughtUpTimestamp: int64({ since: 1, default: -1 }),
 }
 
 /**
- * State of the controller quorum (KIP-595).
+ * Describes the state of the controller quorum (KIP-595).
  *
  * v1 adds the times of the last fetch and of the last catch-up (KIP-836), v2 adds directory ids,
  * error messages and nodes (KIP-853).

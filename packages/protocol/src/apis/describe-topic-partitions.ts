@@ -14,7 +14,7 @@ import {
   uuid,
 } from '../schema.ts'
 
-/** Partitions of topics, page by page (KIP-966). */
+/** Describes the partitions of topics, with pagination (KIP-966). */
 export const DescribeTopicPartitions = apiSchema({
   key: 75,
   name: 'DescribeTopicPartitions',
@@ -27,14 +27,14 @@ export const DescribeTopicPartitions = apiSchema({
     }),
     /** Partitions per page. */
     responsePartitionLimit: int32({ default: 2000 }),
-    /** First partition wanted; null to begin. */
+    /** The first partition to return; null for the first page. */
     cursor: nullableStruct({
       topicName: string(),
       partitionIndex: int32(),
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     topics: array({
       errorCode: int16(),
@@ -48,7 +48,7 @@ export const DescribeTopicPartitions = apiSchema({
         leaderEpoch: int32({ default: -1 }),
         replicaNodes: array(int32()),
         isrNodes: array(int32()),
-        /** Null before the feature is on (KIP-966). */
+        /** Null unless the feature is enabled (KIP-966). */
         eligibleLeaderReplicas: nullableArray(int32(), { default: null }),
         lastKnownElr: nullableArray(int32(), { default: null }),
         offlineReplicas: array(int32()),
@@ -56,7 +56,7 @@ export const DescribeTopicPartitions = apiSchema({
       /** Bit field. */
       topicAuthorizedOperations: int32({ default: -0x80000000 }),
     }),
-    /** Where the next page begins; null on the last. */
+    /** The cursor of the next page; null on the last page. */
     nextCursor: nullableStruct({
       topicName: string(),
       partitionIndex: int32(),

@@ -12,9 +12,7 @@ import {
   string,
 } from '../schema.ts'
 
-/**
- * Which users have passwords for SASL/SCRAM, and how those are kept (KIP-554).
- */
+/** Lists users' SCRAM credentials, with their mechanisms and iterations (KIP-554). */
 export const DescribeUserScramCredentials = apiSchema({
   key: 50,
   name: 'DescribeUserScramCredentials',
@@ -27,7 +25,7 @@ export const DescribeUserScramCredentials = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

@@ -13,7 +13,7 @@ import {
 } from '../schema.ts'
 
 /**
- * Elects leaders of partitions: the preferred ones (KIP-183), or unclean ones.
+ * Triggers preferred (KIP-183) or unclean leader elections for partitions.
  *
  * v1 adds electionType and errorCode (KIP-460), v2 is flexible (KIP-482).
  */
@@ -33,7 +33,7 @@ export const ElectLeaders = apiSchema({
     timeoutMs: int32({ default: 60000 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16({ since: 1 }),
     replicaElectionResults: array({

@@ -2,7 +2,7 @@
 
 import { apiSchema, bytes, int16, type Message, nullableBytes } from '../schema.ts'
 
-/** A request of a client that a broker passes on to the controller, whole (KIP-590). */
+/** Wraps a client request that a broker forwards to the controller (KIP-590). */
 export const Envelope = apiSchema({
   key: 58,
   name: 'Envelope',
@@ -11,7 +11,7 @@ export const Envelope = apiSchema({
   request: {
     /** Header and body. */
     requestData: bytes(),
-    /** Who asks; null when the broker did not authenticate it. */
+    /** The client's principal; null when the broker did not authenticate it. */
     requestPrincipal: nullableBytes(),
     /** 4 or 16 bytes. */
     clientHostAddress: bytes(),

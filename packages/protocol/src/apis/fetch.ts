@@ -18,15 +18,16 @@ import {
 } from '../schema.ts'
 
 /**
- * Reads records from partitions: for consumers, and for brokers that replicate.
+ * Reads records from partitions: for consumers and follower replicas.
  *
  * v4 adds isolationLevel, lastStableOffset and abortedTransactions (KIP-98), v5 logStartOffset
- * (KIP-107), v6 may answer KAFKA_STORAGE_ERROR (KIP-112), v7 adds sessions (KIP-227), v8 throttles
+ * (KIP-107), v6 may return KAFKA_STORAGE_ERROR (KIP-112), v7 adds sessions (KIP-227), v8 throttles
  * after the response is sent (KIP-219), v9 adds currentLeaderEpoch (KIP-320), v10 allows zstd
  * (KIP-110), v11 adds rackId and preferredReadReplica (KIP-392), v12 is flexible and adds
- * lastFetchedEpoch and divergingEpoch (KIP-595), v13 names topics by id (KIP-516), v14 may answer
- * OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405), v15 replaces replicaId by replicaState (KIP-903), v16
- * adds nodeEndpoints (KIP-951), v17 replicaDirectoryId (KIP-853), v18 highWatermark (KIP-1166).
+ * lastFetchedEpoch and divergingEpoch (KIP-595), v13 identifies topics by id (KIP-516), v14 may
+ * return OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405), v15 replaces replicaId by replicaState
+ * (KIP-903), v16 adds nodeEndpoints (KIP-951), v17 replicaDirectoryId (KIP-853), v18 highWatermark
+ * (KIP-1166).
  */
 export const Fetch = apiSchema({
   key: 1,
@@ -57,28 +58,28 @@ export const Fetch = apiSchema({
     isolationLevel: int8({ since: 4 }),
     /** 0 for no session. */
     sessionId: int32({ since: 7 }),
-    /** -1 for a full fetch without session, 0 to begin a session. */
+    /** -1 for a full fetch without session, 0 to create a session. */
     sessionEpoch: int32({ since: 7, default: -1 }),
     topics: array({
       topic: string({ until: 12 }),
       topicId: uuid({ since: 13 }),
       partitions: array({
         partition: int32(),
-        /** Epoch the client knows of the leader; -1 skips the check. */
+        /** The leader epoch known to the client; -1 skips the check. */
         currentLeaderEpoch: int32({ since: 9, default: -1 }),
-        /** First offset wanted. It may lie inside a batch, which is sent whole. */
+        /** The offset to fetch from. If it is inside a batch, the whole batch is returned. */
         fetchOffset: int64Clamped(),
         /** Epoch of the follower's last record; -1 for none, and for consumers. */
         lastFetchedEpoch: int32({ since: 12, default: -1 }),
-        /** The follower's first offset; -1 for consumers. */
+        /** The follower's log start offset; -1 for consumers. */
         logStartOffset: int64({ since: 5, default: -1 }),
         partitionMaxBytes: int32(),
         replicaDirectoryId: uuid({ since: 17, tag: 0 }),
-        /** The follower's high watermark (exclusive); MAX_SAFE_INTEGER when not told. */
+        /** The follower's high watermark (exclusive); MAX_SAFE_INTEGER if not sent. */
         highWatermark: int64Clamped({ since: 18, tag: 1, default: Number.MAX_SAFE_INTEGER }),
       }),
     }),
-    /** To be removed from the session. */
+    /** Partitions to remove from the fetch session. */
     forgottenTopicsData: array(
       {
         topic: string({ until: 12 }),
@@ -90,7 +91,7 @@ export const Fetch = apiSchema({
     rackId: string({ since: 11 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16({ since: 7 }),
     sessionId: int32({ since: 7 }),
@@ -105,7 +106,7 @@ export const Fetch = apiSchema({
         /** First offset of an open transaction, or the high watermark; -1 unknown. */
         lastStableOffset: int64({ since: 4, default: -1 }),
         logStartOffset: int64({ since: 5, default: -1 }),
-        /** Where the follower's log parts from the leader's; -1 when it does not. */
+        /** Where the follower's log diverges from the leader's; -1 if it does not. */
         divergingEpoch: struct(
           {
             epoch: int32({ default: -1 }),
@@ -114,7 +115,7 @@ export const Fetch = apiSchema({
           },
           { since: 12, tag: 0 },
         ),
-        /** Where to go instead; -1 when there is nothing to say. */
+        /** The current leader, for the client to retry on; -1 if not provided. */
         currentLeader: struct(
           {
             leaderId: int32({ default: -1 }),
@@ -122,7 +123,7 @@ export const Fetch = apiSchema({
           },
           { since: 12, tag: 1 },
         ),
-        /** Of the metadata log only. */
+        /** Used only for the metadata log. */
         snapshotId: struct(
           {
             endOffset: int64({ default: -1 }),
@@ -130,7 +131,7 @@ export const Fetch = apiSchema({
           },
           { since: 12, tag: 2 },
         ),
-        /** By ascending firstOffset; null unless read committed was asked for. */
+        /** Sorted by firstOffset; null unless the isolation level is read committed. */
         abortedTransactions: nullableArray(
           {
             producerId: int64(),

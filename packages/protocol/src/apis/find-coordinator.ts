@@ -15,8 +15,8 @@ import {
  * Finds the broker that coordinates a group, a transactional id or a share partition.
  *
  * v1 adds keyType and errorMessage (KIP-98), v2 throttles after the response is sent (KIP-219), v3
- * is flexible (KIP-482), v4 asks for many keys at once (KIP-699), v5 may answer
- * TRANSACTION_ABORTABLE (KIP-890), v6 finds share coordinators (KIP-932).
+ * is flexible (KIP-482), v4 batches multiple keys (KIP-699), v5 may return TRANSACTION_ABORTABLE
+ * (KIP-890), v6 finds share coordinators (KIP-932).
  */
 export const FindCoordinator = apiSchema({
   key: 10,
@@ -24,14 +24,14 @@ export const FindCoordinator = apiSchema({
   versions: [0, 6],
   flexibleSince: 3,
   request: {
-    /** Before v4, which has coordinatorKeys. */
+    /** Replaced by coordinatorKeys in v4. */
     key: string({ until: 3 }),
     /** 0 group, 1 transactional id, 2 share partition. */
     keyType: int8({ since: 1 }),
     coordinatorKeys: array(string(), { since: 4 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16({ until: 3 }),
     errorMessage: nullableString({ since: 1, until: 3 }),

@@ -3,7 +3,7 @@
 import { apiSchema, int16, int32, type Message, nullableString, string } from '../schema.ts'
 
 /**
- * A member of a classic group tells the coordinator that it is alive.
+ * Keeps the session of a classic group's member alive.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 adds
  * groupInstanceId (KIP-345), v4 is flexible (KIP-482).
@@ -15,14 +15,14 @@ export const Heartbeat = apiSchema({
   flexibleSince: 4,
   request: {
     groupId: string(),
-    /** Generation the member believes it is in. */
+    /** The group generation known to the member. */
     generationId: int32(),
     memberId: string(),
     /** Set by a static member; null for a dynamic one. */
     groupInstanceId: nullableString({ since: 3 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16(),
   },

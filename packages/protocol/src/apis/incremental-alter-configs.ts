@@ -12,7 +12,7 @@ import {
   string,
 } from '../schema.ts'
 
-/** Changes single dynamic configs of resources (KIP-339). v1 is flexible (KIP-482). */
+/** Changes individual dynamic configs of resources (KIP-339). v1 is flexible (KIP-482). */
 export const IncrementalAlterConfigs = apiSchema({
   key: 44,
   name: 'IncrementalAlterConfigs',
@@ -32,7 +32,7 @@ export const IncrementalAlterConfigs = apiSchema({
     validateOnly: bool(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     responses: array({
       errorCode: int16(),

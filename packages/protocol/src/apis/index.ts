@@ -1,4 +1,4 @@
-// Every API table, in key order: what tools, tests and the fake broker walk over.
+// All API schemas in key order, for tools, tests and the fake broker to iterate over.
 
 import type { ApiSchema } from '../schema.ts'
 import { AddRaftVoter } from './add-raft-voter.ts'

@@ -13,10 +13,10 @@ import {
 } from '../schema.ts'
 
 /**
- * A consumer joins a classic group, or joins again because it rebalances.
+ * Joins a classic group, or rejoins it during a rebalance.
  *
  * v1 adds rebalanceTimeoutMs (KIP-62), v2 throttleTimeMs, v3 throttles after the response is sent
- * (KIP-219), v4 refuses a first join without member id by MEMBER_ID_REQUIRED (KIP-394), v5 adds
+ * (KIP-219), v4 rejects a first join without a member id with MEMBER_ID_REQUIRED (KIP-394), v5 adds
  * groupInstanceId (KIP-345), v6 is flexible (KIP-482), v7 adds protocolType to the response
  * (KIP-559), v8 reason (KIP-800), v9 skipAssignment (KIP-814).
  */
@@ -29,33 +29,33 @@ export const JoinGroup = apiSchema({
     groupId: string(),
     /** The member is removed after this long without a heartbeat, in ms. */
     sessionTimeoutMs: int32(),
-    /** How long it may take to join again, in ms; -1: the session timeout. */
+    /** How long the member may take to rejoin, in ms; -1 for the session timeout. */
     rebalanceTimeoutMs: int32({ since: 1, default: -1 }),
-    /** Empty when it joins for the first time. */
+    /** Empty on the member's first join. */
     memberId: string(),
     /** Set by a static member; null for a dynamic one. */
     groupInstanceId: nullableString({ since: 5 }),
     /** consumer, connect, … */
     protocolType: string(),
-    /** Assignors in order of preference, with what each needs to know. */
+    /** Assignors in order of preference, each with its metadata. */
     protocols: array({
       name: string(),
       metadata: bytes(),
     }),
-    /** Why it joins, for the log. */
+    /** The reason for joining, for logging. */
     reason: nullableString({ since: 8 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 2 }),
     errorCode: int16(),
     generationId: int32({ default: -1 }),
     protocolType: nullableString({ since: 7 }),
-    /** The assignor chosen. */
+    /** The selected assignor. */
     protocolName: nullableString({ nullableSince: 7 }),
     /** Member id of the leader. */
     leader: string(),
-    /** The leader must not assign again. */
+    /** Whether the leader must skip computing a new assignment. */
     skipAssignment: bool({ since: 9 }),
     memberId: string(),
     /** All members, for the leader; empty for the others. */

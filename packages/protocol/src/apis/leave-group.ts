@@ -3,10 +3,10 @@
 import { apiSchema, array, int16, int32, type Message, nullableString, string } from '../schema.ts'
 
 /**
- * Members leave a group at once instead of timing out.
+ * Removes members from a group without waiting for their session timeout.
  *
- * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 removes many
- * members at once, also static ones (KIP-345), v4 is flexible (KIP-482), v5 adds reason (KIP-800).
+ * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 removes multiple
+ * members, including static ones (KIP-345), v4 is flexible (KIP-482), v5 adds reason (KIP-800).
  */
 export const LeaveGroup = apiSchema({
   key: 13,
@@ -15,11 +15,11 @@ export const LeaveGroup = apiSchema({
   flexibleSince: 4,
   request: {
     groupId: string(),
-    /** Before v3, which has members. */
+    /** Replaced by members in v3. */
     memberId: string({ until: 2 }),
     members: array(
       {
-        /** Before v3, which has members. */
+        /** Replaces the top-level memberId in v3. */
         memberId: string(),
         /** Set by a static member; null for a dynamic one. */
         groupInstanceId: nullableString(),
@@ -29,7 +29,7 @@ export const LeaveGroup = apiSchema({
     ),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16(),
     members: array(

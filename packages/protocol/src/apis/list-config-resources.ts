@@ -3,7 +3,7 @@
 import { apiSchema, array, int8, int16, int32, type Message, string } from '../schema.ts'
 
 /**
- * The resources that have dynamic configs.
+ * Lists the resources that have dynamic configs.
  *
  * v0 lists client metrics subscriptions only (KIP-714), v1 any type (KIP-1142).
  */
@@ -17,7 +17,7 @@ export const ListConfigResources = apiSchema({
     resourceTypes: array(int8(), { since: 1 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     configResources: array({

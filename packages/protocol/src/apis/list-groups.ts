@@ -3,7 +3,7 @@
 import { apiSchema, array, int16, int32, type Message, string } from '../schema.ts'
 
 /**
- * The groups that a broker coordinates, for tools.
+ * Lists the groups that a broker coordinates.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 is flexible
  * (KIP-482), v4 filters by state (KIP-518), v5 by type (KIP-848).
@@ -20,7 +20,7 @@ export const ListGroups = apiSchema({
     typesFilter: array(string(), { since: 5 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16(),
     groups: array({

@@ -13,12 +13,12 @@ import {
 } from '../schema.ts'
 
 /**
- * Finds an offset by timestamp: -1 the end, -2 the beginning.
+ * Finds an offset by timestamp: -1 for the latest offset, -2 for the earliest.
  *
- * v1 answers one offset instead of many (KIP-79), v2 adds isolationLevel (KIP-98), v3 throttles
- * after the response is sent (KIP-219), v4 adds leader epochs (KIP-320), v5 may answer
+ * v1 returns one offset instead of many (KIP-79), v2 adds isolationLevel (KIP-98), v3 throttles
+ * after the response is sent (KIP-219), v4 adds leader epochs (KIP-320), v5 may return
  * OFFSET_NOT_AVAILABLE (KIP-207), v6 is flexible (KIP-482), v7 allows -3, the largest timestamp
- * (KIP-734), v8 allows -4, the beginning of the local log (KIP-405), v9 allows -5, the end of the
+ * (KIP-734), v8 allows -4, the local log start offset (KIP-405), v9 allows -5, the end of the
  * tiered log (KIP-1005), v10 adds timeoutMs (KIP-1075), v11 allows -6, the first offset not yet
  * tiered (KIP-1023).
  */
@@ -36,9 +36,9 @@ export const ListOffsets = apiSchema({
       name: string(),
       partitions: array({
         partitionIndex: int32(),
-        /** Epoch the client knows of the leader; -1 skips the check. */
+        /** The leader epoch known to the client; -1 skips the check. */
         currentLeaderEpoch: int32({ since: 4, default: -1 }),
-        /** Ms since 1970, or one of the negative values of the head comment. */
+        /** Ms since the Unix epoch, or one of the special negative values listed above. */
         timestamp: int64Rounded(),
       }),
     }),
@@ -46,14 +46,14 @@ export const ListOffsets = apiSchema({
     timeoutMs: int32({ since: 10 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 2 }),
     topics: array({
       name: string(),
       partitions: array({
         partitionIndex: int32(),
         errorCode: int16(),
-        /** Of the record found; -1 when none was. */
+        /** The timestamp of the record found; -1 if there is none. */
         timestamp: int64Rounded({ since: 1, default: -1 }),
         /** -1 when no record was found. */
         offset: int64({ since: 1, default: -1 }),

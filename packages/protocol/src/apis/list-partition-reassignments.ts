@@ -11,7 +11,7 @@ import {
   string,
 } from '../schema.ts'
 
-/** The moves of partitions that are under way (KIP-455). */
+/** Lists the partition reassignments in progress (KIP-455). */
 export const ListPartitionReassignments = apiSchema({
   key: 46,
   name: 'ListPartitionReassignments',
@@ -29,7 +29,7 @@ export const ListPartitionReassignments = apiSchema({
     ),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

@@ -14,10 +14,10 @@ import {
 } from '../schema.ts'
 
 /**
- * Who leads which partition, and where the brokers are.
+ * Returns the brokers' addresses, and the partitions and leaders of topics.
  *
- * v1 adds racks, controllerId and isInternal, and tells all topics (null) from none (empty); v2
- * adds clusterId (KIP-78), v3 throttleTimeMs, v4 allowAutoTopicCreation (KIP-204), v5
+ * v1 adds racks, controllerId and isInternal, and distinguishes all topics (null) from none
+ * (empty); v2 adds clusterId (KIP-78), v3 throttleTimeMs, v4 allowAutoTopicCreation (KIP-204), v5
  * offlineReplicas (KIP-112), v6 throttles after the response is sent (KIP-219), v7 adds leaderEpoch
  * (KIP-320), v8 authorized operations (KIP-430), v9 is flexible (KIP-482), v10 adds topicId
  * (KIP-516), v11 moves the cluster's authorized operations to DescribeCluster (KIP-700), v12 finds
@@ -43,7 +43,7 @@ export const Metadata = apiSchema({
     includeTopicAuthorizedOperations: bool({ since: 8 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 3 }),
     brokers: array({
       nodeId: int32(),
@@ -56,7 +56,7 @@ export const Metadata = apiSchema({
     controllerId: int32({ since: 1, default: -1 }),
     topics: array({
       errorCode: int16(),
-      /** Null when a topic asked for by id does not exist. */
+      /** Null when a topic requested by id does not exist. */
       name: nullableString({ nullableSince: 12 }),
       topicId: uuid({ since: 10 }),
       isInternal: bool({ since: 1 }),
@@ -68,13 +68,13 @@ export const Metadata = apiSchema({
         leaderEpoch: int32({ since: 7, default: -1 }),
         replicaNodes: array(int32()),
         isrNodes: array(int32()),
-        /** Replicas on brokers or log dirs that are not up. */
+        /** Replicas on brokers or log directories that are offline. */
         offlineReplicas: array(int32(), { since: 5 }),
       }),
-      /** Bit field; the minimum of int32 when not asked for. */
+      /** Bit field; the minimum int32 if not requested. */
       topicAuthorizedOperations: int32({ since: 8, default: -0x80000000 }),
     }),
-    /** Bit field; the minimum of int32 when not asked for. */
+    /** Bit field; the minimum int32 if not requested. */
     clusterAuthorizedOperations: int32({ since: 8, until: 10, default: -0x80000000 }),
     errorCode: int16({ since: 13 }),
   },

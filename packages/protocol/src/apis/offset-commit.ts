@@ -13,12 +13,12 @@ import {
 } from '../schema.ts'
 
 /**
- * Stores how far a group has consumed.
+ * Commits a group's offsets.
  *
  * v3 adds throttleTimeMs, v4 throttles after the response is sent (KIP-219), v5 removes
  * retentionTimeMs (KIP-211), v6 adds committedLeaderEpoch (KIP-320), v7 groupInstanceId (KIP-345),
- * v8 is flexible (KIP-482), v9 serves members of consumer groups, whose epoch takes the place of
- * the generation (KIP-848), v10 names topics by id (KIP-848).
+ * v8 is flexible (KIP-482), v9 supports members of consumer groups, whose epoch replaces the
+ * generation (KIP-848), v10 identifies topics by id (KIP-848).
  */
 export const OffsetCommit = apiSchema({
   key: 8,
@@ -27,7 +27,7 @@ export const OffsetCommit = apiSchema({
   flexibleSince: 8,
   request: {
     groupId: string(),
-    /** -1 when the group has no members (offsets by hand). */
+    /** -1 when the group has no members (manual partition assignment). */
     generationIdOrMemberEpoch: int32({ since: 1, default: -1 }),
     memberId: string({ since: 1 }),
     /** Set by a static member; null for a dynamic one. */
@@ -42,13 +42,13 @@ export const OffsetCommit = apiSchema({
         /** The next offset to consume. */
         committedOffset: int64(),
         committedLeaderEpoch: int32({ since: 6, default: -1 }),
-        /** Whatever the client wants to keep with it. */
+        /** Arbitrary client metadata stored with the offset. */
         committedMetadata: nullableString(),
       }),
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 3 }),
     topics: array({
       name: string({ until: 9 }),

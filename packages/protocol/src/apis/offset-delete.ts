@@ -2,7 +2,7 @@
 
 import { apiSchema, array, int16, int32, type Message, string } from '../schema.ts'
 
-/** Forgets committed offsets of a group for topics nobody of it subscribes to (KIP-496). */
+/** Deletes a group's committed offsets for topics that no member subscribes to (KIP-496). */
 export const OffsetDelete = apiSchema({
   key: 47,
   name: 'OffsetDelete',
@@ -19,7 +19,7 @@ export const OffsetDelete = apiSchema({
   },
   response: {
     errorCode: int16(),
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     topics: array({
       name: string(),

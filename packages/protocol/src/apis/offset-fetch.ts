@@ -15,12 +15,12 @@ import {
 } from '../schema.ts'
 
 /**
- * Reads how far groups have consumed.
+ * Fetches the committed offsets of groups.
  *
- * v1 reads what is stored in Kafka, v2 allows null for all topics and adds errorCode, v3 adds
+ * v1 reads offsets stored in Kafka, v2 allows null for all topics and adds errorCode, v3 adds
  * throttleTimeMs, v4 throttles after the response is sent (KIP-219), v5 adds committedLeaderEpoch
- * (KIP-320), v6 is flexible (KIP-482), v7 adds requireStable (KIP-447), v8 asks for many groups at
- * once (KIP-709), v9 adds memberId and memberEpoch (KIP-848), v10 names topics by id (KIP-848).
+ * (KIP-320), v6 is flexible (KIP-482), v7 adds requireStable (KIP-447), v8 batches multiple groups
+ * (KIP-709), v9 adds memberId and memberEpoch (KIP-848), v10 identifies topics by id (KIP-848).
  */
 export const OffsetFetch = apiSchema({
   key: 9,
@@ -28,7 +28,7 @@ export const OffsetFetch = apiSchema({
   versions: [1, 10],
   flexibleSince: 6,
   request: {
-    /** Before v8, which has groups. */
+    /** Replaced by groups in v8. */
     groupId: string({ until: 7 }),
     /** Null for all topics. */
     topics: nullableArray(
@@ -40,10 +40,10 @@ export const OffsetFetch = apiSchema({
     ),
     groups: array(
       {
-        /** Before v8, which has groups. */
+        /** Replaces the top-level groupId in v8. */
         groupId: string(),
         memberId: nullableString({ since: 9 }),
-        /** -1 when the asker is no member of a consumer group. */
+        /** -1 if the client is not a member of a consumer group. */
         memberEpoch: int32({ since: 9, default: -1 }),
         /** Null for all topics. */
         topics: nullableArray({
@@ -54,11 +54,11 @@ export const OffsetFetch = apiSchema({
       },
       { since: 8 },
     ),
-    /** UNSTABLE_OFFSET_COMMIT instead of offsets of an open transaction. */
+    /** Whether to return UNSTABLE_OFFSET_COMMIT while a transaction has pending offsets. */
     requireStable: bool({ since: 7 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 3 }),
     topics: array(
       {

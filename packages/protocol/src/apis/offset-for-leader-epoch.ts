@@ -3,9 +3,9 @@
 import { apiSchema, array, int16, int32, int64, type Message, string } from '../schema.ts'
 
 /**
- * Where a leader epoch ended: how a follower or consumer finds the point where logs part.
+ * Returns the end offset of a leader epoch, so a follower or consumer can detect log divergence.
  *
- * v2 adds currentLeaderEpoch (KIP-320), v3 replicaId, so that consumers may ask (KIP-320), v4 is
+ * v2 adds currentLeaderEpoch (KIP-320), v3 replicaId, so that consumers can use it (KIP-320), v4 is
  * flexible (KIP-482).
  */
 export const OffsetForLeaderEpoch = apiSchema({
@@ -20,22 +20,22 @@ export const OffsetForLeaderEpoch = apiSchema({
       topic: string(),
       partitions: array({
         partition: int32(),
-        /** Epoch the client knows of the leader; -1 skips the check. */
+        /** The leader epoch known to the client; -1 skips the check. */
         currentLeaderEpoch: int32({ since: 2, default: -1 }),
-        /** The epoch whose end is wanted. */
+        /** The epoch whose end offset is requested. */
         leaderEpoch: int32(),
       }),
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 2 }),
     topics: array({
       topic: string(),
       partitions: array({
         errorCode: int16(),
         partition: int32(),
-        /** Largest epoch that is not above the one asked for; -1 when unknown. */
+        /** The largest epoch at or below the requested one; -1 when unknown. */
         leaderEpoch: int32({ since: 1, default: -1 }),
         /** Exclusive; -1 when unknown. */
         endOffset: int64({ default: -1 }),

@@ -19,15 +19,15 @@ import {
  * Appends record batches to partitions.
  *
  * v1 adds throttleTimeMs, v2 logAppendTimeMs (KIP-32), v3 transactionalId and record batches of
- * magic 2 (KIP-98), v4 may answer KAFKA_STORAGE_ERROR (KIP-112), v5 adds logStartOffset (KIP-107),
+ * magic 2 (KIP-98), v4 may return KAFKA_STORAGE_ERROR (KIP-112), v5 adds logStartOffset (KIP-107),
  * v6 throttles after the response is sent (KIP-219), v7 allows zstd (KIP-110), v8 adds recordErrors
  * and errorMessage (KIP-467), v9 is flexible (KIP-482), v10 adds currentLeader and nodeEndpoints
- * (KIP-951), v11 may answer TRANSACTION_ABORTABLE (KIP-890), v12 adds partitions to a transaction
- * implicitly when transaction.version is 2 (KIP-890), v13 names topics by id (KIP-516).
+ * (KIP-951), v11 may return TRANSACTION_ABORTABLE (KIP-890), v12 adds partitions to a transaction
+ * implicitly when transaction.version is 2 (KIP-890), v13 identifies topics by id (KIP-516).
  *
- * v0 to v2 carry message sets of the old formats. They stand here because ApiVersions must
- * advertise them (KAFKA-18659: older librdkafka turns compression off otherwise); no broker of
- * today serves them.
+ * v0 to v2 carry message sets of the old formats. They are listed because ApiVersions must
+ * advertise them (KAFKA-18659: older librdkafka turns compression off otherwise); current brokers
+ * do not accept them.
  */
 export const Produce = apiSchema({
   key: 0,
@@ -59,10 +59,10 @@ export const Produce = apiSchema({
         errorCode: int16(),
         /** Offset of the first record appended; -1 on error. */
         baseOffset: int64(),
-        /** -1 unless the topic uses the time of the append. */
+        /** -1 unless the topic uses LogAppendTime. */
         logAppendTimeMs: int64Rounded({ since: 2, default: -1 }),
         logStartOffset: int64({ since: 5, default: -1 }),
-        /** Why single records made the batch fail. */
+        /** The individual records that caused the batch to be rejected. */
         recordErrors: array(
           {
             /** Index of the record in the batch. */
@@ -72,7 +72,7 @@ export const Produce = apiSchema({
           { since: 8 },
         ),
         errorMessage: nullableString({ since: 8 }),
-        /** Where to go instead, with NOT_LEADER_OR_FOLLOWER. */
+        /** The current leader, returned with NOT_LEADER_OR_FOLLOWER. */
         currentLeader: struct(
           {
             leaderId: int32({ default: -1 }),
@@ -82,7 +82,7 @@ export const Produce = apiSchema({
         ),
       }),
     }),
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     /** Addresses of the leaders named in currentLeader. */
     nodeEndpoints: array(

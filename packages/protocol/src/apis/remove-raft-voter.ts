@@ -2,7 +2,7 @@
 
 import { apiSchema, int16, int32, type Message, nullableString, uuid } from '../schema.ts'
 
-/** Takes the vote of a replica of the metadata away (KIP-853). */
+/** Removes a voter from the metadata quorum (KIP-853). */
 export const RemoveRaftVoter = apiSchema({
   key: 81,
   name: 'RemoveRaftVoter',
@@ -14,7 +14,7 @@ export const RemoveRaftVoter = apiSchema({
     voterDirectoryId: uuid(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

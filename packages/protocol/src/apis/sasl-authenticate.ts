@@ -19,7 +19,7 @@ export const SaslAuthenticate = apiSchema({
     errorCode: int16(),
     errorMessage: nullableString(),
     authBytes: bytes(),
-    /** After this long the client has to authenticate again; 0 for never. */
+    /** The time after which the client must re-authenticate; 0 for never. */
     sessionLifetimeMs: int64({ since: 1 }),
   },
 })

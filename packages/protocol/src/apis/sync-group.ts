@@ -12,7 +12,7 @@ import {
 } from '../schema.ts'
 
 /**
- * The leader of a classic group hands in the assignment, every member gets its own.
+ * The leader of a classic group submits the assignment, and each member receives its part.
  *
  * v1 adds throttleTimeMs, v2 throttles after the response is sent (KIP-219), v3 adds
  * groupInstanceId (KIP-345), v4 is flexible (KIP-482), v5 adds protocolType and protocolName
@@ -38,7 +38,7 @@ export const SyncGroup = apiSchema({
     }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32({ since: 1 }),
     errorCode: int16(),
     protocolType: nullableString({ since: 5 }),

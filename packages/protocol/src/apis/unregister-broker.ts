@@ -2,7 +2,7 @@
 
 import { apiSchema, int16, int32, type Message, nullableString } from '../schema.ts'
 
-/** Removes a broker that will not come back from the cluster's metadata (KIP-631). */
+/** Removes a decommissioned broker from the cluster metadata (KIP-631). */
 export const UnregisterBroker = apiSchema({
   key: 64,
   name: 'UnregisterBroker',
@@ -12,7 +12,7 @@ export const UnregisterBroker = apiSchema({
     brokerId: int32(),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

@@ -15,8 +15,8 @@ import {
 /**
  * Raises or lowers the finalized levels of cluster features (KIP-584).
  *
- * v1 adds upgradeType and validateOnly, replacing allowDowngrade (KIP-778), v2 answers with one
- * error for all (KIP-1022).
+ * v1 adds upgradeType and validateOnly, replacing allowDowngrade (KIP-778), v2 returns a single
+ * error for all features (KIP-1022).
  */
 export const UpdateFeatures = apiSchema({
   key: 57,
@@ -36,7 +36,7 @@ export const UpdateFeatures = apiSchema({
     validateOnly: bool({ since: 1 }),
   },
   response: {
-    /** How long the client is asked to wait before its next request, in ms. */
+    /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
     errorCode: int16(),
     errorMessage: nullableString(),

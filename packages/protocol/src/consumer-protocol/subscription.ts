@@ -1,5 +1,5 @@
-// What a consumer tells its group's leader when it joins: the metadata inside JoinGroup, opaque to
-// the coordinator.
+// A consumer's subscription, sent to the group leader. It is carried as JoinGroup metadata, and is
+// opaque to the coordinator.
 
 import {
   array,
@@ -22,11 +22,11 @@ export const ConsumerProtocolSubscription = dataSchema({
   flexibleSince: Number.POSITIVE_INFINITY,
   fields: {
     topics: array(string()),
-    /** Whatever the assignor wants to keep. */
+    /** Assignor-specific data. */
     userData: nullableBytes(),
-    /** What the member has now and wants to keep. */
+    /** The partitions that the member currently owns. */
     ownedPartitions: array({ topic: string(), partitions: array(int32()) }, { since: 1 }),
-    /** In which ownedPartitions were assigned; -1 when unknown. */
+    /** The generation in which ownedPartitions were assigned; -1 when unknown. */
     generationId: int32({ since: 2, default: -1 }),
     rackId: nullableString({ since: 3 }),
   },
@@ -38,7 +38,7 @@ export function encodeSubscription(subscription: Subscription, version = 3): Uin
   return encodeVersioned(ConsumerProtocolSubscription, version, subscription)
 }
 
-/** Versions newer than ours are read as our last: they only add fields. Throws DecodeError. */
+/** Reads newer versions as the latest known one, since they only add fields. Throws DecodeError. */
 export function decodeSubscription(bytes: Uint8Array): Subscription {
   return decodeVersioned(ConsumerProtocolSubscription, bytes, 'asLast')
 }

@@ -1,17 +1,17 @@
-// The keys of SCRAM (RFC 5802 section 3). A broker keeps what checks a password, never the password
-// nor what could be shown instead of it. Deriving the salted password takes long on purpose, and is
-// left to the caller.
+// SCRAM key derivation (RFC 5802 section 3). A broker stores only a verifier, never the password or
+// anything that could be used in its place. Deriving the salted password is deliberately slow, and
+// is left to the caller.
 
 import { createHmac, hash as digest, timingSafeEqual } from 'node:crypto'
 
 export const scramHashes = { 'SCRAM-SHA-256': 'sha256', 'SCRAM-SHA-512': 'sha512' } as const
 
-/** As long as the hash, and so is a salted password. */
+/** The hash length, which is also the length of a salted password. */
 export const digestBytes = { 'SCRAM-SHA-256': 32, 'SCRAM-SHA-512': 64 } as const
 
 export type ScramMechanism = keyof typeof scramHashes
 
-/** What a password is checked with. */
+/** The stored credential against which a password is verified. */
 export interface ScramVerifier {
   readonly salt: Uint8Array
   readonly iterations: number
@@ -19,7 +19,7 @@ export interface ScramVerifier {
   readonly serverKey: Uint8Array
 }
 
-/** Of a salted password: PBKDF2 of the password, as long as the hash is. */
+/** Derives the verifier from a salted password (PBKDF2 output of the hash's length). */
 export function verifierOf(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,
@@ -33,7 +33,7 @@ export function verifierOf(
   }
 }
 
-/** Whether the salted password is the one of the verifier. */
+/** Whether the salted password matches the verifier. */
 export function isPasswordOf(
   mechanism: ScramMechanism,
   { storedKey }: ScramVerifier,
@@ -42,7 +42,7 @@ export function isPasswordOf(
   return areEqual(hashed(mechanism, clientKeyOf(mechanism, saltedPassword)), storedKey)
 }
 
-/** What a client shows to prove that it has the password. */
+/** The ClientProof, with which a client proves that it knows the password. */
 export function proofOf(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,
@@ -63,7 +63,7 @@ export function isProofOf(
   return areEqual(hashed(mechanism, xor(proof, signature)), storedKey)
 }
 
-/** What a broker shows to prove that it knows the user. */
+/** The ServerSignature, with which a broker proves that it has the user's credential. */
 export function signatureOf(
   mechanism: ScramMechanism,
   serverKey: Uint8Array,
@@ -76,7 +76,7 @@ export function serverKeyOf(mechanism: ScramMechanism, saltedPassword: Uint8Arra
   return hmac(mechanism, saltedPassword, 'Server Key')
 }
 
-/** In a time that tells nothing about where they differ. */
+/** Compares in constant time. */
 export function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.byteLength === b.byteLength && timingSafeEqual(a, b)
 }

@@ -120,7 +120,7 @@ test('old librdkafka says its part of the nonce twice, and is let in all the sam
 test('a broker that does not know the password is found out', () => {
   const { client } = exchange('right')
   for (const last of ['v=AAAA', 'e=other-error', '']) {
-    expect(() => client.check(bytes(last))).toThrow('it is not who it says')
+    expect(() => client.check(bytes(last))).toThrow('invalid SCRAM server signature')
   }
 })
 

@@ -1,5 +1,5 @@
-// Both sides of a SCRAM exchange (RFC 5802, RFC 7677) as machines: bytes in, bytes out. Names and
-// passwords are taken as they are typed: Kafka's clients do not prepare them (RFC 4013) either.
+// The client and server sides of a SCRAM exchange (RFC 5802, RFC 7677), as state machines without
+// I/O. As in Kafka's clients, user names and passwords are not normalized with SASLprep (RFC 4013).
 
 import { Buffer } from 'node:buffer'
 import { assert } from '@klamm/base'
@@ -14,16 +14,16 @@ import {
   signatureOf,
 } from './scram-keys.ts'
 
-/** No channel binding, which clients of Kafka do not know. */
+/** The GS2 header for no channel binding, which Kafka clients do not support. */
 const header = 'n,,'
 
-/** A broker that asks for more wants to keep the client busy. */
+/** The upper bound stops a malicious broker from exhausting the client's CPU. */
 const maxIterations = 1_048_576
 const minIterations = 4_096
 
 /**
- * What a broker does: `begin`, `challenge` with what is known of the user, `finish`. Bytes that are
- * no such message are a DecodeError.
+ * The broker's side: call `begin`, then `challenge` with the user's verifier, then `finish`. A
+ * malformed message throws DecodeError.
  */
 export class ScramServer {
   readonly #mechanism: ScramMechanism
@@ -31,32 +31,33 @@ export class ScramServer {
   #gs2Header = ''
   #clientNonce = ''
   #nonce = ''
-  /** What was said so far, as both sides sign it. */
-  #said = ''
+  /** The messages exchanged so far: the start of the AuthMessage that both sides sign. */
+  #transcript = ''
   #verifier: ScramVerifier | undefined
 
-  /** The nonce is printable, has no comma, and nobody can know it before. */
+  /** The nonce must be printable and unpredictable, and must not contain a comma. */
   constructor(mechanism: ScramMechanism, nonce: string) {
     this.#mechanism = mechanism
     this.#ownNonce = nonce
   }
 
-  /** Takes the first message; returns who wants to log in. */
+  /** Parses the client-first message and returns the user name. */
   begin(message: Uint8Array): string {
     const text = textOf(message)
-    // `y`: the client would bind to the channel if only the broker could.
+    // `y` means that the client supports channel binding but assumes that the broker does not.
     const match = /^([ny],(?:a=([^,]*))?,)(n=([^,]*),r=([!-+\--~]+)(.*))$/s.exec(text)
-    if (match === null) throw new DecodeError('no first message of SCRAM')
-    const [, gs2Header = '', forWhom = '', bare = '', name = '', nonce = '', extensions = ''] =
+    if (match === null) throw new DecodeError('malformed SCRAM client-first message')
+    const [, gs2Header = '', authzid = '', bare = '', name = '', nonce = '', extensions = ''] =
       match
-    // Kafka's delegation tokens come like this, and there are none.
-    if (/,tokenauth=true/i.test(extensions)) throw new DecodeError('there are no delegation tokens')
-    if (forWhom !== '' && forWhom !== name)
-      throw new DecodeError('nobody logs in for somebody else')
+    // This extension selects Kafka's delegation tokens, which are not supported.
+    if (/,tokenauth=true/i.test(extensions))
+      throw new DecodeError('delegation tokens are not supported')
+    if (authzid !== '' && authzid !== name)
+      throw new DecodeError('the authorization id must be empty or match the user name')
     this.#gs2Header = gs2Header
     this.#clientNonce = nonce
     this.#nonce = nonce + this.#ownNonce
-    this.#said = bare
+    this.#transcript = bare
     return unescaped(name)
   }
 
@@ -64,34 +65,35 @@ export class ScramServer {
     const salt = Buffer.from(verifier.salt).toString('base64')
     const message = `r=${this.#nonce},s=${salt},i=${verifier.iterations}`
     this.#verifier = verifier
-    this.#said += `,${message}`
+    this.#transcript += `,${message}`
     return Buffer.from(message)
   }
 
-  /** The last message; undefined when the client has not proved that it has the password. */
+  /** Returns the server-final message, or undefined if the client's proof is invalid. */
   finish(message: Uint8Array): Uint8Array | undefined {
     const verifier = this.#verifier
-    assert(verifier !== undefined, 'a client answers a challenge')
+    assert(verifier !== undefined, 'challenge() must be called before finish()')
     const match = /^(c=([^,]*),r=([^,]*)(?:,[^m].*)?),p=([^,]*)$/s.exec(textOf(message))
-    if (match === null) throw new DecodeError('no last message of SCRAM')
+    if (match === null) throw new DecodeError('malformed SCRAM client-final message')
     const [, withoutProof = '', binding = '', nonce = '', proof = ''] = match
-    // librdkafka before 2.6.1 puts its own part in front once more.
-    const isAnswer = nonce === this.#nonce || nonce === this.#clientNonce + this.#nonce
-    if (binding !== base64(this.#gs2Header) || !isAnswer) return undefined
-    const said = `${this.#said},${withoutProof}`
-    if (!isProofOf(this.#mechanism, verifier, Buffer.from(proof, 'base64'), said)) return undefined
-    const signature = signatureOf(this.#mechanism, verifier.serverKey, said)
+    // librdkafka before 2.6.1 prepends the client nonce a second time.
+    const isOurNonce = nonce === this.#nonce || nonce === this.#clientNonce + this.#nonce
+    if (binding !== base64(this.#gs2Header) || !isOurNonce) return undefined
+    const authMessage = `${this.#transcript},${withoutProof}`
+    if (!isProofOf(this.#mechanism, verifier, Buffer.from(proof, 'base64'), authMessage))
+      return undefined
+    const signature = signatureOf(this.#mechanism, verifier.serverKey, authMessage)
     return Buffer.from(`v=${base64(signature)}`)
   }
 }
 
-/** What a client does: `first`, `challenged`, `answer`, `check`. Throws DecodeError likewise. */
+/** The client's side: call `first`, `challenged`, `answer`, then `check`. Throws DecodeError. */
 export class ScramClient {
   readonly #mechanism: ScramMechanism
   readonly #bare: string
   readonly #ownNonce: string
   #nonce = ''
-  #said = ''
+  #transcript = ''
   #signature: Uint8Array | undefined
 
   constructor(mechanism: ScramMechanism, user: string, nonce: string) {
@@ -104,39 +106,40 @@ export class ScramClient {
     return Buffer.from(header + this.#bare)
   }
 
-  /** How the password is to be salted. */
+  /** Parses the server-first message and returns the salt and iteration count. */
   challenged(message: Uint8Array): Pick<ScramVerifier, 'salt' | 'iterations'> {
     const text = textOf(message)
     const match = /^r=([^,]+),s=([^,]+),i=(\d{1,9})(?:,.*)?$/s.exec(text)
     const [, nonce = '', salt = '', iterationText = ''] = match ?? []
     const iterations = Number(iterationText)
     const isNew = nonce.startsWith(this.#ownNonce) && nonce.length > this.#ownNonce.length
-    if (!isNew) throw new DecodeError('the challenge is no answer to this client')
+    if (!isNew)
+      throw new DecodeError('malformed SCRAM server-first message or invalid server nonce')
     if (iterations < minIterations || iterations > maxIterations) {
       throw new DecodeError(
-        `passwords are salted ${minIterations} times or more, not ${iterations}`,
+        `SCRAM iterations must be ${minIterations} to ${maxIterations}, got ${iterations}`,
       )
     }
     this.#nonce = nonce
-    this.#said = `${this.#bare},${text}`
+    this.#transcript = `${this.#bare},${text}`
     return { salt: Buffer.from(salt, 'base64'), iterations }
   }
 
   answer(saltedPassword: Uint8Array): Uint8Array {
     const withoutProof = `c=${base64(header)},r=${this.#nonce}`
-    const said = `${this.#said},${withoutProof}`
+    const authMessage = `${this.#transcript},${withoutProof}`
     const serverKey = serverKeyOf(this.#mechanism, saltedPassword)
-    this.#signature = signatureOf(this.#mechanism, serverKey, said)
-    const proof = proofOf(this.#mechanism, saltedPassword, said)
+    this.#signature = signatureOf(this.#mechanism, serverKey, authMessage)
+    const proof = proofOf(this.#mechanism, saltedPassword, authMessage)
     return Buffer.from(`${withoutProof},p=${base64(proof)}`)
   }
 
-  /** Throws DecodeError when whoever answers does not know the password. */
+  /** Verifies the server-final message. Throws DecodeError if the broker's signature is invalid. */
   check(message: Uint8Array): void {
     const match = /^v=([^,]+)(?:,.*)?$/s.exec(textOf(message))
-    const shown = Buffer.from(match?.[1] ?? '', 'base64')
-    if (this.#signature !== undefined && areEqual(shown, this.#signature)) return
-    throw new DecodeError('the broker does not know the password: it is not who it says')
+    const presented = Buffer.from(match?.[1] ?? '', 'base64')
+    if (this.#signature !== undefined && areEqual(presented, this.#signature)) return
+    throw new DecodeError('invalid SCRAM server signature: the broker could not prove its identity')
   }
 }
 
@@ -154,6 +157,6 @@ function escaped(name: string): string {
 
 function unescaped(name: string): string {
   if (/=(?!2C|3D)/.test(name))
-    throw new DecodeError('the name of the user is not written as it must')
+    throw new DecodeError('invalid SCRAM user name: "=" must be escaped as "=3D"')
   return name.replaceAll('=2C', ',').replaceAll('=3D', '=')
 }

@@ -1,4 +1,4 @@
-// The one message of PLAIN (RFC 4616) and that of OAUTHBEARER (RFC 7628): written and read.
+// Encodes and decodes the client messages of SASL PLAIN (RFC 4616) and OAUTHBEARER (RFC 7628).
 
 import { Buffer } from 'node:buffer'
 import { DecodeError } from '../decode-error.ts'
@@ -15,13 +15,16 @@ export function plainMessage({ user, password }: PlainMessage): Uint8Array {
 /** Throws DecodeError. */
 export function readPlainMessage(message: Uint8Array): PlainMessage {
   const parts = textOf(message).split('\0')
-  const [forWhom, user = '', password = ''] = parts
-  if (parts.length !== 3 || user === '') throw new DecodeError('no message of PLAIN')
-  if (forWhom !== '' && forWhom !== user) throw new DecodeError('nobody logs in for somebody else')
+  const [authzid, user = '', password = ''] = parts
+  if (parts.length !== 3 || user === '') throw new DecodeError('malformed SASL/PLAIN message')
+  if (authzid !== '' && authzid !== user)
+    throw new DecodeError('the authorization id must be empty or match the user name')
   return { user, password }
 }
 
-/** `extensions` are Kafka's (KIP-342): for the broker to read, and for nobody to trust. */
+/**
+ * `extensions` are Kafka's SASL extensions (KIP-342). They are unsigned and must not be trusted.
+ */
 export function bearerMessage(
   token: string,
   extensions: Readonly<Record<string, string>> = {},
@@ -30,14 +33,14 @@ export function bearerMessage(
   return Buffer.from(`n,,\x01auth=Bearer ${token}\x01${more.join('')}\x01`)
 }
 
-/** The token. Throws DecodeError. */
+/** Returns the bearer token. Throws DecodeError. */
 export function readBearerMessage(message: Uint8Array): string {
   const [header = '', ...pairs] = textOf(message).split('\x01')
   const isWhole = /^n,(?:a=[^,]*)?,$/.test(header) && pairs.slice(-2).join('') === ''
-  const [shown = '', ...others] = pairs.filter(pair => /^auth=/i.test(pair))
-  const match = /^auth=Bearer +([\w\-.~+/]+=*)$/i.exec(shown)
+  const [presented = '', ...others] = pairs.filter(pair => /^auth=/i.test(pair))
+  const match = /^auth=Bearer +([\w\-.~+/]+=*)$/i.exec(presented)
   if (!isWhole || others.length > 0 || match?.[1] === undefined) {
-    throw new DecodeError('no message of OAUTHBEARER')
+    throw new DecodeError('malformed SASL/OAUTHBEARER message')
   }
   return match[1]
 }

@@ -43,7 +43,7 @@ interface Watch {
   leaderContactMs: number
   leaderContactTerm: Term
   /** Leader: when each follower was last heard in this term. */
-  heardMs: Map<VoterKey, number>
+  quorumContactMs: Map<VoterKey, number>
 }
 
 export class Checker {
@@ -78,7 +78,7 @@ export class Checker {
       lastIndex: core.log.lastIndex,
       leaderContactMs: Number.NEGATIVE_INFINITY,
       leaderContactTerm: 0,
-      heardMs: new Map(),
+      quorumContactMs: new Map(),
     })
   }
 
@@ -105,7 +105,7 @@ export class Checker {
       sameVoter(core.leader, packet.from) &&
       sameVoter(packet.to, host.id)
     if (endsLeadership) this.forgotLeader(host.id)
-    const heardLeader = this.#heardLeader(core, watch, nowMs)
+    const hasLeaderContact = this.#hasLeaderContact(core, watch, nowMs)
     const isStranger =
       core.role === 'leader' &&
       core.leadership?.follower(packet.from) === undefined &&
@@ -116,10 +116,10 @@ export class Checker {
         sameVoter(core.votedFor, before.votedFor) &&
         core.role === before.role
       const isVote = message.kind === 'vote' && !message.transfer
-      if (message.kind === 'preVote' || (isVote && heardLeader)) {
+      if (message.kind === 'preVote' || (isVote && hasLeaderContact)) {
         demand(kept, 'RAFT-13 pre-vote', () => `${describe(host)} moved on ${message.kind}`)
       }
-      if (message.kind === 'preVote' && heardLeader) {
+      if (message.kind === 'preVote' && hasLeaderContact) {
         demand(
           !core.packets.some(isGrantedPreVote),
           'RAFT-13 pre-vote',
@@ -141,7 +141,7 @@ export class Checker {
         watch.leaderContactTerm = core.term
       }
       if (isForHost && core.role === 'leader' && message.term === core.term) {
-        watch.heardMs.set(voterKey(packet.from), nowMs)
+        watch.quorumContactMs.set(voterKey(packet.from), nowMs)
       }
     }
   }
@@ -153,7 +153,7 @@ export class Checker {
     const watch = this.#watch(host.id)
     const silences = core.membership.voters.map(voter => {
       if (sameVoter(voter, host.id)) return 0
-      return nowMs - (watch.heardMs.get(voterKey(voter)) ?? watch.roleSinceMs)
+      return nowMs - (watch.quorumContactMs.get(voterKey(voter)) ?? watch.roleSinceMs)
     })
     silences.sort((a, b) => a - b)
     const silence = silences[Math.floor(silences.length / 2)] ?? 0
@@ -177,7 +177,7 @@ export class Checker {
     this.#observeMembership(host, core)
     if (core.role !== watch.role || core.term !== watch.term) {
       watch.roleSinceMs = nowMs
-      watch.heardMs.clear()
+      watch.quorumContactMs.clear()
     }
     watch.role = core.role
     watch.term = core.term
@@ -452,7 +452,7 @@ export class Checker {
     )
   }
 
-  #heardLeader(core: RaftCore, watch: Watch, nowMs: number): boolean {
+  #hasLeaderContact(core: RaftCore, watch: Watch, nowMs: number): boolean {
     return (
       watch.leaderContactTerm === core.term &&
       nowMs - watch.leaderContactMs < this.#config.electionTimeoutMs
