@@ -78,6 +78,7 @@ function nodeOptions(brokerId: number): NodeOptions {
 function membersOf(...brokerIds: number[]): ClusterMembers {
   return {
     clusterId: 'test',
+    nextBrokerId: brokerIds.length + 1,
     options: () => brokerIds.map(nodeOptions),
     add: async () => nodeOptions(brokerIds.length + 1),
     reconfigure() {},

@@ -36,7 +36,7 @@ export interface BrokerAddress {
 /** What a cluster needs of Members. */
 export type ClusterMembers = Pick<
   Members,
-  'clusterId' | 'options' | 'add' | 'remove' | 'reconfigure'
+  'clusterId' | 'nextBrokerId' | 'options' | 'add' | 'remove' | 'reconfigure'
 >
 
 /** With what brokers that broke are started again. */
@@ -76,6 +76,7 @@ export class Cluster implements AsyncDisposable {
   readonly faults = new Faults({
     admin: () => this.client().admin(),
     brokerIds: () => this.brokerIds,
+    nextBrokerId: () => this.#members.nextBrokerId,
     isRunning: brokerId => this.#isResponsive(brokerId),
     apply: async (brokerId, faults) => {
       const applied = this.#nodes.get(brokerId)?.setFaults(faults)

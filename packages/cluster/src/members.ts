@@ -71,6 +71,11 @@ export class Members {
     return this.#record.clusterId
   }
 
+  /** The id that `add` assigns next. */
+  get nextBrokerId(): number {
+    return this.#record.nextBrokerId
+  }
+
   /** With what each broker is started. */
   options(): NodeOptions[] {
     const { path } = this.#place

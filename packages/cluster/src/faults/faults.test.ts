@@ -16,6 +16,7 @@ function twoNodes() {
       throw new Error('nobody is to be asked')
     },
     brokerIds: () => [1, 2],
+    nextBrokerId: () => 3,
     isRunning: () => true,
     apply: async (brokerId, list) => nodes[brokerId - 1]?.set(list),
   })
@@ -99,4 +100,10 @@ test('a fault that could have no effect is rejected with the value received', as
   expect(faults.areAny).toBe(false)
   await faults.isolate(2)
   await expect(faults.moveLeader({ topic: 't', to: 2 })).rejects.toThrow('it is isolated')
+})
+
+test('a fault can be set for the broker that is added next', async () => {
+  const { faults } = twoNodes()
+  await faults.fillDisk({ brokerId: 3 })
+  expect([1, 2, 3].map(brokerId => faults.of(brokerId).isDiskFull)).toEqual([false, false, true])
 })

@@ -18,6 +18,8 @@ interface FaultsOptions {
   /** Of the cluster; whoever asks for it closes it. */
   readonly admin: () => Admin
   readonly brokerIds: () => readonly number[]
+  /** The id that the next added broker gets; faults can be set for it beforehand. */
+  readonly nextBrokerId: () => number
   /** False for a broker that is stopped, killed or paused. */
   readonly isRunning: (brokerId: number) => boolean
   /** Resolves when the broker is like that, or does not run. */
@@ -154,7 +156,9 @@ export class Faults {
 
   async #add<T extends Rule>(faults: Map<number, T>, fault: T): Promise<Fault> {
     const { brokerId } = fault
-    if (brokerId !== undefined) checkBrokerId('brokerId', brokerId, this.#options.brokerIds())
+    if (brokerId !== undefined && brokerId !== this.#options.nextBrokerId()) {
+      checkBrokerId('brokerId', brokerId, this.#options.brokerIds())
+    }
     this.#lastId += 1
     const id = this.#lastId
     faults.set(id, fault)
