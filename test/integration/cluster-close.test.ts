@@ -162,10 +162,25 @@ test.each([
   consumer.on(consumer.events.STOP, () => stops++)
   await consumer.subscribe({ topics: ['t'], fromBeginning: true })
   const returned = Promise.withResolvers<void>()
-  await consumer.run({ [handler]: () => consumer[method]().then(returned.resolve) })
+  await consumer.run({ [handler]: async () => returned.resolve(await consumer[method]()) })
   await returned.promise
   await consumer.disconnect()
   expect([await stateOf(cluster), stops]).toEqual([{ committed, members: 0, end: 2 }, 1])
+})
+
+test('KafkaJS entry: a disconnect that a handler does not await waits for that handler', async () => {
+  const cluster = await started()
+  const consumer = kafkaJsOn(cluster).consumer({ groupId: 'g' })
+  await consumer.subscribe({ topics: ['t'], fromBeginning: true })
+  const disconnected = Promise.withResolvers<void>()
+  await consumer.run({
+    async eachMessage() {
+      void consumer.disconnect().then(disconnected.resolve)
+      await new Promise(resolve => setTimeout(resolve, 500))
+    },
+  })
+  await disconnected.promise
+  expect(await stateOf(cluster)).toEqual({ committed: 1, members: 0, end: 2 })
 })
 
 test('KafkaJS entry: a handler can restart its consumer, and close the cluster', async () => {

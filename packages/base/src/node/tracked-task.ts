@@ -12,6 +12,11 @@ export interface TrackedTask {
    */
   enter(): void
   readonly isCurrent: boolean
+  /**
+   * Whether the work of `run` is awaiting the running async function. False also where V8 loses the
+   * trail: at a callback, or at a promise with several listeners.
+   */
+  readonly isAwaiting: boolean
   /** Nothing belongs to the task until the next `run` or `enter`. */
   end(): void
 }
@@ -36,6 +41,7 @@ export function trackedTask(): TrackedTask {
 
 class TaskInContext implements TrackedTask {
   readonly #marks: Marks
+  readonly #onStack = new TaskOnStack()
   #mark: Mark = { isLive: false }
 
   constructor(marks: Marks) {
@@ -43,7 +49,7 @@ class TaskInContext implements TrackedTask {
   }
 
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.#marks.run(this.#renewed(), work)
+    return this.#marks.run(this.#renewed(), () => this.#onStack.run(work))
   }
 
   enter(): void {
@@ -52,6 +58,10 @@ class TaskInContext implements TrackedTask {
 
   get isCurrent(): boolean {
     return this.#mark.isLive && (this.#marks.getStore()?.includes(this.#mark) ?? false)
+  }
+
+  get isAwaiting(): boolean {
+    return this.#onStack.isAwaiting
   }
 
   end(): void {
@@ -85,6 +95,10 @@ class TaskOnStack implements TrackedTask {
   enter(): void {}
 
   get isCurrent(): boolean {
+    return this.isAwaiting
+  }
+
+  get isAwaiting(): boolean {
     const { stackTraceLimit } = Error
     // Reflect.set does not throw under --frozen-intrinsics.
     Reflect.set(Error, 'stackTraceLimit', maxFrames)

@@ -79,6 +79,64 @@ test('a slow handler that does not await close still has its message committed',
   expect(committed).toEqual([1])
 })
 
+test.each(Object.entries(ways))(
+  '%s that a slow handler starts without awaiting it resolves after that handler is committed',
+  async (_, end) => {
+    await using set = setUp()
+    const { cluster, group, consumer, committed, sleep } = set
+    const atExit = Promise.withResolvers<unknown>()
+    const shutDown = async (): Promise<void> => {
+      await end(consumer)
+      atExit.resolve([committed[0], group.left.length])
+    }
+    void consumer.run({
+      async eachMessage() {
+        void shutDown()
+        await sleep(1_500)
+      },
+    })
+    expect(await cluster.settle(atExit.promise)).toEqual([1, 1])
+  },
+)
+
+const indirectly: Record<string, (closed: Promise<void>) => Promise<unknown>> = {
+  'catch and finally': closed => closed.catch(() => {}).finally(() => {}),
+  'Promise.race': closed => Promise.race([closed, new Promise(() => {})]),
+  'Promise.all': closed => Promise.all([closed]),
+  'Promise.allSettled': closed => Promise.allSettled([closed]),
+}
+
+test.each(Object.entries(indirectly))(
+  'a handler can await close later, through %s',
+  async (_, wrap) => {
+    await using set = setUp()
+    const { cluster, consumer, committed, sleep } = set
+    const running = consumer.run({
+      async eachMessage() {
+        const closed = wrap(consumer.close())
+        await sleep(250)
+        await closed
+      },
+    })
+    await cluster.settle(running)
+    expect(committed).toEqual([1])
+    expect(cluster.nowMs).toBeLessThan(1_000)
+  },
+)
+
+test('a handler that waits for close through a callback is committed before the timeout', async () => {
+  await using set = setUp()
+  const { cluster, consumer, committed } = set
+  const running = consumer.run({
+    async eachMessage() {
+      await new Promise<void>(resolve => void consumer.close().then(() => resolve()))
+    },
+  })
+  await cluster.settle(running)
+  expect(committed).toEqual([1])
+  expect(cluster.nowMs).toBeLessThan(3_000)
+})
+
 test('two batch handlers that close wait for a third one, and not for each other', async () => {
   await using set = setUp(3)
   const { cluster, consumer, committed, sleep } = set

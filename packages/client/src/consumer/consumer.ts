@@ -251,7 +251,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Ends `run` and iterations once handlers at work have ended, commits what they did, and leaves
    * the group. It may be run again afterwards.
    *
-   * Called from a handler, it resolves once the other handlers have ended and their work is
+   * Awaited by a handler, it resolves once the other handlers have ended and their work is
    * committed. The rest follows when that handler ends: its message is committed unless it throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
@@ -300,10 +300,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const callers = engine?.handlers.noteStopCallers() ?? []
     const stopped = this.#stopWithin(timeoutMs).then(how.afterwards)
     if (engine === undefined || callers.length === 0) return stopped
-    await Promise.race([stopped, engine.stopOthers(callers, closeTimeoutMs)])
+    const { abandonsCaller = false } = how
+    await Promise.race([stopped, engine.stopOthers(callers, closeTimeoutMs, abandonsCaller)])
     let isAwaitedByCaller = false
     for (const { partition, willReturn } of callers) {
-      if (how.abandonsCaller === true || !willReturn) engine.handlers.abandon(partition)
+      if (abandonsCaller || !willReturn) engine.handlers.abandon(partition)
       else if (partition.isBusy) isAwaitedByCaller = true
     }
     if (!isAwaitedByCaller) await stopped

@@ -33,11 +33,11 @@ import { applySeek, type SeekTarget, StartOffsets } from './start-offsets.ts'
 import { TopicSubscription } from './subscription.ts'
 import type { Wishes } from './wishes.ts'
 
-/**
- * How long a handler that has called `stop` gets to return before it is assumed to be awaiting that
- * call, in ms.
- */
-const callerGraceMs = 100
+/** How often a handler that has called `stop` is checked for awaiting that call, in ms. */
+const callerCheckMs = 100
+
+/** After this time it is assumed to be waiting for that call in an untraceable way, in ms. */
+const callerLimitMs = 2_000
 
 export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly core: ClientCore
@@ -209,14 +209,18 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
 
   /**
    * The part of `stop` that handlers which call it can wait for: the other handlers return, and
-   * finished messages are committed, each within `limitMs`. Never rejects.
+   * finished messages are committed, each within `limitMs`. Callers that are not awaiting it get
+   * time to return as well, unless they are abandoned. Never rejects.
    */
-  async stopOthers(callers: readonly Caller[], limitMs: number): Promise<void> {
+  async stopOthers(
+    callers: readonly Caller[],
+    limitMs: number,
+    abandonsCallers: boolean,
+  ): Promise<void> {
     const { clock } = this.core.env
     const { signal } = this.#scope
     const partitions = [...this.owned.values()]
-    const returned = Promise.all(callers.map(({ partition }) => partition.whenIdle()))
-    const grace = within(returned, clock, callerGraceMs, 'the calling handler', { signal })
+    const grace = this.#whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs)
     // Bounded, because another handler may be waiting for a caller, or sharing its promise.
     const ended = Promise.all(partitions.map(each => this.handlers.whenDoneOrStopping(each)))
     const others = within(ended, clock, limitMs, 'the other handlers', { signal })
@@ -224,6 +228,18 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     if (signal.aborted || !this.#mayCommit || this.#autoCommit === undefined) return
     const flushed = this.#autoCommit.flush(partitions)
     await Promise.allSettled([within(flushed, clock, limitMs, 'committing', { signal })])
+  }
+
+  /** Its promise must have a single listener, or `isAwaiting` cannot follow it to the caller. */
+  async #whenReturnedOrAwaiting(callers: readonly Caller[], limitMs: number): Promise<void> {
+    const { clock } = this.core.env
+    const { signal } = this.#scope
+    const deadlineMs = clock.monotonicMs() + limitMs
+    const returned = Promise.all(callers.map(({ partition }) => partition.whenIdle()))
+    do {
+      await within(returned, clock, callerCheckMs, 'the caller', { signal }).catch(() => {})
+      if (callers.every(caller => !caller.partition.isBusy || caller.isAwaiting())) return
+    } while (!signal.aborted && clock.monotonicMs() < deadlineMs)
   }
 
   // What the group says.

@@ -90,7 +90,11 @@ export class RunLoop<K, V> {
   async #work(): Promise<void> {
     const { handlers } = this.#deps
     const worker: Worker<K, V> = {
-      task: handlers.add({ partition: () => worker.partition, willReturn: () => true }),
+      task: handlers.add({
+        partition: () => worker.partition,
+        willReturn: () => true,
+        isTraceable: true,
+      }),
       partition: undefined,
     }
     try {

@@ -16,12 +16,16 @@ export interface Handler {
   partition(): HandledPartition | undefined
   /** False for an iterator that is driven by hand: its last item may never be finished. */
   willReturn(): boolean
+  /** False for a loop body, which runs in a function of the program that we cannot identify. */
+  readonly isTraceable: boolean
 }
 
 /** A handler that is calling into the consumer. */
 export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
+  /** Whether it is awaiting the running async function; assumed for a loop body. */
+  isAwaiting(): boolean
 }
 
 class Wait {
@@ -57,7 +61,8 @@ export class RunningHandlers {
     for (const [task, handler] of this.#handlers) {
       const partition = handler.partition()
       if (partition?.isBusy !== true || !task.isCurrent) continue
-      callers.push({ partition, willReturn: handler.willReturn() })
+      const isAwaiting = (): boolean => !handler.isTraceable || task.isAwaiting
+      callers.push({ partition, willReturn: handler.willReturn(), isAwaiting })
       this.#waitFor(partition).calledStop.resolve()
       this.#hasCalledStop = true
     }

@@ -63,6 +63,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     this.#task = options.handlers.add({
       partition: () => source.partition,
       willReturn: () => this.#isInLoop,
+      isTraceable: false,
     })
     for (const signal of [options.stopSignal, options.signal]) {
       if (signal?.aborted === true) this.#abort.abort()
