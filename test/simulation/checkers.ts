@@ -128,6 +128,10 @@ export class Checkers {
       } catch (error) {
         if (!this.#isUnreadable(broker, error)) throw error
         this.#lookAtUnreadable(seen)
+        // A leader with a corrupt batch still applies retention, and its followers follow it.
+        const { replica, checker } = seen
+        const isKnown = replica.log.logStartOffset <= checker.committedEnd
+        if (isKnown && replica.leader !== undefined) this.#lookAtLogStart(broker, seen)
       }
     }
     this.#metadata.look(broker)
@@ -234,7 +238,16 @@ export class Checkers {
   }
 
   #lookAtDeletions(broker: Broker, replica: Replica, seen: Seen): void {
-    const { logStartOffset, cleanEndOffset } = replica.log
+    const { cleanEndOffset } = replica.log
+    this.#lookAtLogStart(broker, seen)
+    if (cleanEndOffset === seen.cleanEndOffset) return
+    seen.cleanEndOffset = cleanEndOffset
+    seen.checker.mustAgree(broker.brokerId, replica)
+  }
+
+  #lookAtLogStart(broker: Broker, seen: Seen): void {
+    const { replica } = seen
+    const { logStartOffset } = replica.log
     const { cluster } = this.#options
     if (logStartOffset !== seen.logStartOffset) {
       demand('REP-12', logStartOffset > seen.logStartOffset, () => {
@@ -244,9 +257,6 @@ export class Checkers {
       seen.checker.startMoved(broker.brokerId, replica, cluster.node(broker.brokerId).wallMs)
       seen.logStartOffset = logStartOffset
     }
-    if (cleanEndOffset === seen.cleanEndOffset) return
-    seen.cleanEndOffset = cleanEndOffset
-    seen.checker.mustAgree(broker.brokerId, replica)
   }
 
   #checkAnswers(): void {
