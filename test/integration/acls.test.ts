@@ -148,7 +148,7 @@ test('who has changed what is in a topic that nobody else writes to', async () =
   }
   await using producer = cluster.client().producer()
   const forged = producer.send({ topic: '__audit_log', messages: [{ value: '{}' }] })
-  await expect(forged).rejects.toThrow('only brokers write to this topic')
+  await expect(forged).rejects.toThrow('clients cannot produce to an internal topic')
 })
 
 test('a command that has to log in and does not says at once how it can', async () => {

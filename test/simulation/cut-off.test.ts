@@ -69,7 +69,7 @@ test.each<Case>([
 })
 
 test('and if it did, this would be noticed', async () => {
-  const undo = method(Registration.prototype, 'isCountedOn', () => async () => true)
+  const undo = method(Registration.prototype, 'confirmNotFenced', () => async () => true)
   try {
     const failures = await found({ how: 'reassigned', wasController: false })
     expect(failures).toMatchObject([{ invariant: 'REP-12' }])

@@ -59,7 +59,7 @@ export interface Whole {
   /** -1 while it is not registered. */
   readonly brokerEpoch: () => number
   /** See Registration. */
-  readonly isCountedOn: (signal: AbortSignal) => Promise<boolean>
+  readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
 
@@ -221,7 +221,7 @@ export class BrokerParts implements AsyncDisposable {
       hasRoom: () => this.disk.refusal('follower') === undefined,
       isBehind: () => this.disk.isBehind,
       // Who stays fenced until its losses are known was not elected meanwhile.
-      isUpToDate: async signal => !this.partitions.mayServe || this.#whole.isCountedOn(signal),
+      isUpToDate: async signal => !this.partitions.mayServe || this.#whole.confirmNotFenced(signal),
       fetchLimits: this.#sizes.replicaFetch,
       throttleWindowSeconds: this.#times.replicationWindowSeconds,
     })
@@ -337,7 +337,7 @@ export class BrokerParts implements AsyncDisposable {
         image: () => this.quorum.image,
         partition: (topicId, index) => this.partitions.get(topicId, index),
       }),
-      isCountedOn: this.#whole.isCountedOn,
+      confirmNotFenced: this.#whole.confirmNotFenced,
       recordWork,
       produceQueue: new ProduceQueue(clock, recordWork),
       fetchSessions: new FetchSessionCache({

@@ -60,8 +60,8 @@ export class Broker implements AsyncDisposable {
     this.#options = options
     const whole = {
       brokerEpoch: this.#brokerEpoch,
-      isCountedOn: async (signal: AbortSignal) =>
-        (await this.#registration?.isCountedOn(signal)) === true,
+      confirmNotFenced: async (signal: AbortSignal) =>
+        (await this.#registration?.confirmNotFenced(signal)) === true,
       onFailure: this.#onFailure,
     }
     this.#parts = this.#running.use(new BrokerParts(env, options, stores, whole))

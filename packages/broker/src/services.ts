@@ -37,7 +37,7 @@ export interface BrokerServices {
    * Whether what this broker leads has no successor that it does not know of. If not, nobody may be
    * told that something is not there.
    */
-  readonly isCountedOn: (signal: AbortSignal) => Promise<boolean>
+  readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork
   readonly produceQueue: ProduceQueue
   readonly fetchSessions: FetchSessionCache

@@ -37,7 +37,7 @@ export const groupMutations: readonly Mutation[] = [
     name: 'grp-tells-when-cut-off',
     what: 'who is cut off from the others goes on telling what was committed, and where logs end',
     apply: () =>
-      method(Registration.prototype, 'isCountedOn', () => {
+      method(Registration.prototype, 'confirmNotFenced', () => {
         return async () => true
       }),
   },

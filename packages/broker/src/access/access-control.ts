@@ -1,5 +1,5 @@
-// Who may do what at this broker: finds the rules in the metadata as they are now, and remembers
-// what was decided of each client.
+// Authorization on this broker: derives the rules from the current metadata and caches decisions
+// per client.
 
 import { type BrokerLayers, brokerValue } from '../config/effective.ts'
 import { isTrue } from '../config/topic-config.ts'
@@ -11,21 +11,21 @@ import { Access, type AccessRules, type AccessSource } from './access.ts'
 
 export interface AccessControlOptions {
   readonly image: () => MetadataImage
-  /** The configs of this broker with these metadata. */
+  /** Returns this broker's config layers for an image. */
   readonly layersOf: (image: MetadataImage) => BrokerLayers
 }
 
-/** Clients whose decisions are remembered: a user from one address is one. */
+/** Maximum cached clients; each combination of user and address counts as one. */
 const maxAskers = 10_000
-/** Of all of them together: some tens of MB. */
+/** Maximum cached decisions across all clients, which take some tens of MB. */
 const maxDecisions = 200_000
 
 export class AccessControl implements AccessSource {
   readonly #options: AccessControlOptions
   readonly #byAsker = new Map<string, Access>()
-  /** Since all were forgotten. */
+  /** Decisions cached since the cache was last cleared. */
   #decisionCount = 0
-  /** What the rules were made of. */
+  /** The image from which the rules were derived. */
   #image: MetadataImage | undefined
   #rules: AccessRules | undefined
 
@@ -78,8 +78,8 @@ export class AccessControl implements AccessSource {
 }
 
 /**
- * Undefined: nobody is refused anything. That ends with the first user: whoever wants to know who
- * clients are does not mean them all to do everything.
+ * Undefined if authorization is disabled. Creating the first user enables it: an operator who sets
+ * up authentication does not intend all clients to have full access.
  */
 function policyOf({ users }: MetadataImage, layers: BrokerLayers): AclPolicy | undefined {
   if (!users.haveBeen && !brokerValue('authorizer.class.name', layers)) return undefined

@@ -1,5 +1,5 @@
-// What one client may do, by the metadata as they are now: also when it asked before an ACL changed
-// and is answered after. Each decision is made once for each version of the ACLs.
+// One client's permissions under the current metadata, even if an ACL changed after its request
+// arrived. Decisions are cached per version of the ACLs.
 
 import {
   type AclOperation,
@@ -11,24 +11,24 @@ import {
   isAnyAllowed,
 } from '../metadata/index.ts'
 
-/** What decisions are made by. A change is another object. */
+/** The inputs to authorization. Any change produces a new object. */
 export interface AccessRules {
   readonly acls: AclsImage
   readonly policy: AclPolicy
 }
 
 export interface AccessSource {
-  /** Undefined while nobody is refused anything. */
+  /** Undefined while authorization is disabled. */
   readonly rules: AccessRules | undefined
   topicName(topicId: string): string | undefined
-  /** One more decision is remembered. */
+  /** Called when a decision is added to a cache. */
   remembered(): void
 }
 
-/** Decisions remembered of one client; names come from it, so it could make up any number. */
+/** Maximum cached decisions per client, which could otherwise invent unlimited resource names. */
 const maxDecisions = 10_000
 
-/** As long as the names of topics are at most. Longer ones are decided about each time. */
+/** The maximum topic name length. Decisions for longer names are not cached. */
 const maxNameLength = 249
 
 export class Access {
@@ -42,7 +42,7 @@ export class Access {
     this.#source = source
   }
 
-  /** Whether anybody is refused anything. */
+  /** Whether authorization is enabled. */
   get isEnforced(): boolean {
     return this.#source.rules !== undefined
   }
@@ -55,7 +55,7 @@ export class Access {
     return this.#decided(rules, `${operation} ${type} ${name}`, decide)
   }
 
-  /** Whether there is some resource of this type with which it may. */
+  /** Whether the operation is allowed on at least one resource of this type. */
   mayAny(operation: AclOperation, type: AclResourceType): boolean {
     const { rules } = this.#source
     if (rules === undefined) return true
@@ -64,7 +64,7 @@ export class Access {
     )
   }
 
-  /** Of a topic that a client names by its id; undefined: there is none. */
+  /** Resolves a topic id; undefined if there is no such topic. */
   topicName(topicId: string): string | undefined {
     return this.#source.topicName(topicId)
   }
@@ -84,7 +84,7 @@ export class Access {
   }
 }
 
-/** Of brokers among themselves. */
+/** Full access, for inter-broker requests. */
 export const unrestricted = new Access(
   { principal: 'User:ANONYMOUS', host: '' },
   { rules: undefined, topicName: () => undefined, remembered: () => {} },

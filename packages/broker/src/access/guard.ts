@@ -1,5 +1,5 @@
-// Lets a handler see only what the client may ask for, refuses the rest in its place, and takes out
-// of the answer what the client must not see. The one place where requests meet the table.
+// Enforces the access table, in this one place: passes only the authorized items of a request to
+// the handler, adds errors for the denied ones, and filters the response.
 
 import {
   type ApiSchema,
@@ -17,7 +17,7 @@ type Request = RequestOf<ApiSchema>
 type Response = ResponseOf<ApiSchema>
 type Answer = Response | typeof noResponse
 
-/** An item of the request that is not allowed, where it stood in its list. */
+/** A denied request item and its index in the request's list. */
 interface Refused {
   readonly items: Items
   readonly index: number
@@ -26,8 +26,8 @@ interface Refused {
 }
 
 /**
- * As `handler.handle`, by the row of its API. Throws KafkaError when nothing of the request is
- * allowed; the synchronous part of the handler runs before it returns.
+ * Calls `handler.handle` subject to the API's row in the access table. Throws KafkaError if the
+ * whole request is denied. The handler's synchronous part runs before this returns.
  */
 export function handleAllowed<Services>(
   handler: Handler<Services>,
@@ -60,7 +60,7 @@ function refusedItems({ items = [] }: AccessRow, context: RequestContext, reques
   return refused
 }
 
-/** The request without them. */
+/** The request without the denied items. */
 function without(request: Request, refused: readonly Refused[]): Request {
   const allowed: { [name: string]: unknown } = { ...request }
   for (const { asked } of new Set(refused.map(({ items }) => items))) {
@@ -81,8 +81,8 @@ async function completed<Services>(
 ): Promise<Answer> {
   const response = await answer
   if (response === noResponse) {
-    // Nothing else tells the client that some of it was refused.
-    if (refused.length > 0) throw new CloseConnection('what nobody waits for was not allowed')
+    // Without a response, closing the connection is the only way to report the denial.
+    if (refused.length > 0) throw new CloseConnection('produce with acks=0: authorization failed')
     return response
   }
   if (row.waits === true) mustBeAllowed(row, context, request)
@@ -90,7 +90,7 @@ async function completed<Services>(
   return refused.length === 0 ? shown : withRefusals(handler, context, request, shown, refused)
 }
 
-/** Puts the refused items of each list where they stood in the request. */
+/** Inserts errors for the denied items into the response, at their positions in the request. */
 function withRefusals<Services>(
   handler: Handler<Services>,
   context: RequestContext,

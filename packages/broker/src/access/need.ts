@@ -1,4 +1,4 @@
-// What has to be allowed before a request, or one item of it, is answered.
+// The permissions that a request, or one of its items, requires.
 
 import { type ErrorName, zeroUuid } from '@klamm/protocol'
 import { configResourceTypes } from '../apis/config-codes.ts'
@@ -10,16 +10,20 @@ import {
 } from '../metadata/index.ts'
 import type { Access } from './access.ts'
 
-/** Who asks, and in which version: messages name the same in different fields. */
+/**
+ * The client's permissions and the API version, which determines the fields that name a resource.
+ */
 export interface Question {
   readonly access: Access
   readonly apiVersion: number
 }
 
 export interface Need<T, Request = unknown> {
-  /** For people, in Kafka's words: `Read Topic`. */
+  /** A human-readable description in Kafka's terms, such as `Read Topic`. */
   readonly text: string
-  /** The error it is refused with; undefined: it is allowed. `asked` is an item of the request. */
+  /**
+   * Returns the authorization error for the request item `asked`, or undefined if it is allowed.
+   */
   refusal(asked: T, question: Question, request: Request): ErrorName | undefined
 }
 
@@ -32,7 +36,7 @@ const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
   user: 'CLUSTER_AUTHORIZATION_FAILED',
 }
 
-/** `nameOf` answers undefined where there is nothing to be refused. */
+/** Requires `operation` on the resource that `nameOf` returns; undefined skips the check. */
 export function need<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
@@ -52,17 +56,17 @@ export function cluster(operation: AclOperation): Need<unknown> {
   return need(operation, 'cluster', () => clusterResource)
 }
 
-/** Whoever may say who may do what. */
-const deciding = cluster('alter')
+/** The permission to manage ACLs. */
+const manageAcls = cluster('alter')
 
 interface AskedTopic {
   readonly name?: string | null
-  /** What a few messages call the name. */
+  /** The name field in some messages. */
   readonly topic?: string
   readonly topicId?: string
 }
 
-/** Topics come by name or, in newer versions, by id; what has no name is found to be unknown. */
+/** Checks a topic given by name or id. An unknown id passes, and the handler reports it. */
 export function topic(operation: AclOperation): Need<string | AskedTopic> {
   return need(operation, 'topic', nameOf)
 }
@@ -73,14 +77,17 @@ function nameOf(asked: string | AskedTopic, { access }: Question): string | unde
   return topicId === zeroUuid ? (name ?? topic) : access.topicName(topicId)
 }
 
-/** `changing`; for the audit log what it takes to say who may do what: nobody hides his deeds. */
+/**
+ * Requires `changing`, plus Alter Cluster for the audit topic so that users cannot erase their
+ * trail.
+ */
 export function changed(changing: Need<string | AskedTopic>): Need<string | AskedTopic> {
   return {
     text: changing.text,
     refusal(asked, question, request) {
       const refusal = changing.refusal(asked, question, request)
       if (refusal !== undefined || nameOf(asked, question) !== auditTopic) return refusal
-      return deciding.refusal(asked, question, request)
+      return manageAcls.refusal(asked, question, request)
     },
   }
 }
@@ -89,7 +96,7 @@ export function group(operation: AclOperation): Need<string | { readonly groupId
   return need(operation, 'group', asked => (typeof asked === 'string' ? asked : asked.groupId))
 }
 
-/** Configs of topics and groups are theirs, all others the cluster's. */
+/** Topic and group configs are checked against that resource, all others against the cluster. */
 export function configs(
   operation: AclOperation,
 ): Need<{ readonly resourceType: number; readonly resourceName: string }> {
@@ -106,7 +113,7 @@ export function configs(
   }
 }
 
-/** They say who may do what, and who may come: whoever could change them could let anybody in. */
+/** Configs that control access. A user who can change them can grant access to anyone. */
 const accessConfigs: ReadonlySet<string> = new Set([
   'allow.everyone.if.no.acl.found',
   'allowed.connections',
@@ -121,8 +128,8 @@ interface AlteredResource {
 }
 
 /**
- * To alter configs; those that say who may do what are for whoever may alter ACLs. `some`: the ones
- * that are named; `all`: the others go back to their defaults.
+ * Requires AlterConfigs, plus Alter Cluster for access control configs. `some`: only the listed
+ * configs change. `all`: the others revert to their defaults.
  */
 export function alteredConfigs(which: 'some' | 'all'): Need<AlteredResource> {
   const altering = configs('alterConfigs')
@@ -136,14 +143,14 @@ export function alteredConfigs(which: 'some' | 'all'): Need<AlteredResource> {
       const refusal = altering.refusal(asked, question, request)
       if (refusal !== undefined || type !== 'broker') return refusal
       const decides = which === 'all' || configs.some(({ name }) => accessConfigs.has(name))
-      return decides ? deciding.refusal(asked, question, request) : undefined
+      return decides ? manageAcls.refusal(asked, question, request) : undefined
     },
   }
 }
 
 const transactionalKey = 1
 
-/** Coordinators of groups, and of transactions. */
+/** Requires Describe on the group or transactional id, depending on the key type. */
 export function coordinator<T>(
   keyOf: (asked: T, question: Question) => string | undefined,
 ): Need<T, { readonly keyType: number }> {
@@ -158,7 +165,7 @@ export function coordinator<T>(
   }
 }
 
-/** Whoever may write to anything at all may do so idempotently (KIP-679). */
+/** Write access to any topic implies idempotent write (KIP-679). */
 export const producerId: Need<{ readonly transactionalId: string | null }> = {
   text: 'Write TransactionalId; without one IdempotentWrite Cluster or Write to any Topic',
   refusal({ transactionalId }, { access }) {
@@ -172,7 +179,7 @@ export const producerId: Need<{ readonly transactionalId: string | null }> = {
   },
 }
 
-/** One of them is enough; refused as by the last. */
+/** Requires either permission; a denial reports the error of the second. */
 export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
   return {
     text: `${first.text} or ${second.text}`,

@@ -1,29 +1,29 @@
-// What one API needs: the form of the rows of the table.
+// The type of a row in the access table: the permissions that one API requires.
 
 import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { Need, Question } from './need.ts'
 
-/** A list of the request whose items are allowed or refused one by one. */
+/** A request list whose items are authorized individually. */
 export interface Items {
   readonly asked: string
-  /** Where the answer has them. */
+  /** The name of the corresponding list in the response. */
   readonly answered: string
   readonly need: Need<unknown>
 }
 
 export interface AccessRow<S extends ApiSchema = ApiSchema> {
-  /** Without it nothing of the request is done. */
+  /** The permission required for the request as a whole. */
   readonly whole?: Need<RequestOf<S>>
-  /** It may be answered minutes later: `whole` has to be allowed then as well. */
+  /** The response may take minutes, so `whole` is checked again before it is sent. */
   readonly waits?: boolean
   readonly items?: readonly Items[]
-  /** Takes out of the answer what the client must not see. */
+  /** Removes from the response any data that the client may not see. */
   shown?(response: ResponseOf<S>, question: Question, request: RequestOf<S>): ResponseOf<S>
-  /** What is asked for beyond that, in words: by `shown`, and by the handler itself. */
+  /** Describes further permissions that `shown` or the handler itself checks. */
   readonly inside?: string
 }
 
-/** `need` fits the items of the list. */
+/** Ensures that `need` accepts the item type of the list. */
 type ItemsOf<S extends ApiSchema> = {
   [Asked in keyof RequestOf<S>]: {
     readonly asked: Asked
@@ -36,8 +36,8 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
   readonly items?: readonly ItemsOf<S>[]
 }
 
-/** The schema is named for its types. */
+/** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
-  // Each need was checked against the list it is for.
+  // `Definition` has type-checked each need against its list.
   return definition as AccessRow
 }

@@ -1,4 +1,4 @@
-// What is taken out of answers for those who may have them only in part.
+// Response filters for clients that may see only part of a response.
 
 import {
   type CreateTopicsRequest,
@@ -11,7 +11,7 @@ import {
 import { clusterResource } from '../metadata/index.ts'
 import { type Question, topic } from './need.ts'
 
-/** Groups that may not be described are not listed. */
+/** Omits groups that the client may not describe. */
 export function shownGroups(
   response: ListGroupsResponse,
   { access }: Question,
@@ -21,7 +21,7 @@ export function shownGroups(
   return { ...response, groups }
 }
 
-/** Who may create a topic need not see what the cluster made of it (KIP-525). */
+/** Hides a created topic's counts and configs from a client without DescribeConfigs (KIP-525). */
 export function shownCreated(
   response: CreateTopicsResponse,
   { access }: Question,
@@ -43,7 +43,7 @@ export function shownCreated(
   return { ...response, topics }
 }
 
-/** Offsets in topics that may not be described: refused when asked for, else left out. */
+/** Topics that the client may not describe get an error if requested, and are omitted otherwise. */
 export function shownOffsets(
   response: OffsetFetchResponse,
   question: Question,

@@ -1,5 +1,5 @@
-// Which operation on which resource every API needs, by Kafka's rules. Requests are held to it in
-// guard.ts, before their handlers see them. There is no handler for an API that has no row.
+// The operation and resource that each API requires, following Kafka's rules. guard.ts enforces the
+// table before a handler runs. An API without a row cannot have a handler.
 
 import {
   AlterConfigs,
@@ -42,10 +42,10 @@ import {
 import { type AccessRow, row } from './row.ts'
 import { shownCreated, shownGroups, shownOffsets } from './shown.ts'
 
-/** Anybody may, also before it is known who it is. */
-const anybody: AccessRow = {}
+/** Open to all clients, even before authentication. */
+const unauthenticated: AccessRow = {}
 
-/** Of brokers among themselves; clients cannot ask, whatever they are allowed. */
+/** Inter-broker APIs, which clients cannot call regardless of their ACLs. */
 const brokers: AccessRow = { whole: cluster('clusterAction') }
 
 export const accessTable = {
@@ -85,8 +85,8 @@ export const accessTable = {
     inside: 'Describe Cluster or Describe Group',
     shown: shownGroups,
   }),
-  SaslHandshake: anybody,
-  ApiVersions: anybody,
+  SaslHandshake: unauthenticated,
+  ApiVersions: unauthenticated,
   CreateTopics: row(CreateTopics, {
     items: [
       {
@@ -123,7 +123,7 @@ export const accessTable = {
   }),
   AlterReplicaLogDirs: { whole: cluster('alter') },
   DescribeLogDirs: { whole: cluster('describe') },
-  SaslAuthenticate: anybody,
+  SaslAuthenticate: unauthenticated,
   CreatePartitions: row(CreatePartitions, {
     items: [{ asked: 'topics', answered: 'results', need: changed(topic('alter')) }],
   }),
@@ -133,7 +133,7 @@ export const accessTable = {
   ElectLeaders: { whole: cluster('alter') },
   IncrementalAlterConfigs: row(IncrementalAlterConfigs, {
     items: [{ asked: 'resources', answered: 'responses', need: alteredConfigs('some') }],
-    inside: 'for what says who may do what Alter Cluster',
+    inside: 'for access control configs Alter Cluster',
   }),
   AlterPartitionReassignments: { whole: cluster('alter') },
   ListPartitionReassignments: { whole: cluster('describe') },
@@ -149,7 +149,7 @@ export const accessTable = {
   AlterPartition: brokers,
   UpdateFeatures: { whole: cluster('alter') },
   Envelope: brokers,
-  DescribeCluster: { inside: 'Describe Cluster, to be told what one may do' },
+  DescribeCluster: { inside: 'Describe Cluster, for authorized operations' },
   DescribeProducers: row(DescribeProducers, {
     items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
   }),

@@ -1,4 +1,4 @@
-// Kafka's numbers for what ACLs are made of: 0 stands for what nobody knows, 1 for any, in filters.
+// Kafka's wire codes for ACL fields. 0 is UNKNOWN; 1 is ANY, which is valid only in filters.
 
 import {
   type Acl,
@@ -9,7 +9,7 @@ import {
   aclResourceTypes,
 } from '../metadata/index.ts'
 
-/** The words of one field, and the code of the first. */
+/** The values of one field in code order, and the code of the first. */
 interface Vocabulary<T extends string> {
   readonly words: readonly T[]
   readonly firstCode: number
@@ -23,7 +23,7 @@ const permissions = { words: aclPermissions, firstCode: 2 } as const
 const any = 1
 const anyPattern = { 1: 'any', 2: 'match' } as const
 
-/** An ACL as messages have it, the names aside. */
+/** The numeric fields of an ACL on the wire. */
 export interface AclCodes {
   readonly resourceType: number
   readonly patternType: number
@@ -31,7 +31,7 @@ export interface AclCodes {
   readonly permissionType: number
 }
 
-/** Undefined when a code stands for nothing that an ACL can say. */
+/** Undefined if a code is not valid in an ACL. */
 export function aclOf(
   codes: AclCodes,
   names: Pick<Acl, 'resourceName' | 'principal' | 'host'>,
@@ -55,7 +55,7 @@ export function aclCodes(acl: Acl): AclCodes {
   }
 }
 
-/** What DescribeAcls and DeleteAcls look for. */
+/** The filter fields of DescribeAcls and DeleteAcls. */
 export interface FilterFields {
   readonly resourceTypeFilter: number
   readonly resourceNameFilter: string | null
@@ -66,7 +66,7 @@ export interface FilterFields {
   readonly permissionType: number
 }
 
-/** Undefined as with `aclOf`. */
+/** Undefined if a code is not valid in a filter. */
 export function aclFilterOf(fields: FilterFields): AclFilter | undefined {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = fields
   const patternType =

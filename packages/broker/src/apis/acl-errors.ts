@@ -1,13 +1,15 @@
-// Why requests about ACLs are refused, whichever they are.
+// Errors shared by the ACL APIs.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { Access } from '../access/access.ts'
 
-/** Rules that nobody keeps would only look like safety. Throws KafkaError, as Kafka answers. */
+/**
+ * Throws SECURITY_DISABLED, as Kafka does: unenforced ACLs would give a false sense of security.
+ */
 export function mustBeEnforced({ isEnforced }: Access): void {
   if (isEnforced) return
   const error: ErrorName = 'SECURITY_DISABLED'
   throw new KafkaError(error, 'No Authorizer is configured on the broker.')
 }
 
-export const unknownCode = 'It has a type, an operation or a permission that nobody knows.'
+export const unknownCode = 'Unknown resource type, pattern type, operation or permission type.'

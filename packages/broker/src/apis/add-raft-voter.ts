@@ -1,5 +1,5 @@
-// AddRaftVoter (80): has another replica of the metadata vote (KIP-853). It must follow the quorum
-// closely already. Rarely needed: the quorum completes itself, see `quorum/voter-keeper.ts`.
+// AddRaftVoter (80, KIP-853): promotes a caught-up metadata replica to voter. Rarely needed,
+// because missing voters are added automatically; see `quorum/voter-keeper.ts`.
 
 import { AddRaftVoter, type AddRaftVoterRequest, type AddRaftVoterResponse } from '@klamm/protocol'
 import type { BrokerServices } from '../services.ts'

@@ -1,4 +1,4 @@
-// AlterClientQuotas (49, KIP-546): how much users, clients and addresses may use; decided by the
+// AlterClientQuotas (49, KIP-546): sets quotas for users, client ids and IP addresses. Runs on the
 // active controller.
 
 import {

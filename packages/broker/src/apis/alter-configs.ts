@@ -1,5 +1,5 @@
-// AlterConfigs (33): the older way to change configs (KIP-133): what is not named goes back to its
-// default. Older tools and KafkaJS send it; IncrementalAlterConfigs took its place.
+// AlterConfigs (33, KIP-133): replaces a resource's configs; omitted ones revert to their defaults.
+// Superseded by IncrementalAlterConfigs, but still sent by older tools and KafkaJS.
 
 import { AlterConfigs, type AlterConfigsRequest } from '@klamm/protocol'
 import type { ResourceReplacement } from '../metadata/index.ts'

@@ -1,7 +1,7 @@
-// AlterPartitionReassignments (45): moves partitions to other brokers, or cancels moves (KIP-455).
-// Asked by administrators, decided by the active controller; the moving itself is replication.
+// AlterPartitionReassignments (45, KIP-455): starts or cancels partition reassignments. Runs on the
+// active controller; the data moves by normal replication.
 //
-// v1 lets a client forbid that the number of replicas changes (KIP-860).
+// v1 lets the client disallow changes of the replication factor (KIP-860).
 
 import {
   AlterPartitionReassignments,

@@ -1,6 +1,6 @@
-// AlterPartition (56, KIP-497): the leader of partitions proposes their ISRs to the active
-// controller. Between brokers only. v3 names the epochs of the members (KIP-903); members that v2
-// names have none, so that it cannot let anybody in.
+// AlterPartition (56, KIP-497): a partition leader proposes new ISRs to the active controller.
+// Inter-broker only. v3 adds the members' broker epochs (KIP-903); without them, v2 cannot expand
+// an ISR.
 
 import {
   AlterPartition,

@@ -1,5 +1,5 @@
-// What AlterConfigs and IncrementalAlterConfigs have in common: the controller decides about the
-// resources that are understood, and each one that was asked for is answered.
+// Shared by AlterConfigs and IncrementalAlterConfigs: passes the supported resources to the
+// controller and returns a result for every requested resource.
 
 import { errorCodes } from '@klamm/protocol'
 import type { ConfigResourceType, ItemResult } from '../metadata/index.ts'
@@ -16,8 +16,8 @@ const notUnderstood: ItemResult = {
 }
 
 /**
- * `changeOf` translates one resource, and gives undefined when it asks for something there is no
- * word for; `alter` has one result for each that was translated, in order.
+ * `changeOf` translates one resource, or returns undefined if it has an unknown operation. `alter`
+ * returns one result per translated resource, in order.
  */
 export async function alterResources<R extends Resource, Change>(
   resources: readonly R[],

@@ -1,6 +1,5 @@
-// AlterUserScramCredentials (51, KIP-554): who may log in by SCRAM; decided by the active
-// controller. Only what checks a password is kept, not the salted one that came: whoever has that
-// can log in.
+// AlterUserScramCredentials (51, KIP-554): sets and deletes SCRAM credentials. Runs on the active
+// controller. Only the verifier is stored, because the salted password suffices to authenticate.
 
 import {
   AlterUserScramCredentials,
@@ -20,7 +19,7 @@ export const alterUserScramCredentials = handler({
   schema: AlterUserScramCredentials,
   versions: [0, 0],
   runsOn: 'controller',
-  // Who deletes again is told that there is nothing to delete.
+  // A repeated deletion fails with RESOURCE_NOT_FOUND.
   isRepeatable: false,
   async handle(
     { controller, decoyKey }: Needs,
@@ -52,7 +51,7 @@ export const alterUserScramCredentials = handler({
   },
 })
 
-/** On the wire a mechanism is its place in the table, from 1 on. */
+/** The wire code of a mechanism is its 1-based position in the table. */
 function mechanismIn(code: number) {
   return scramMechanisms[code - 1]
 }
@@ -65,7 +64,7 @@ function upserted({
   saltedPassword,
 }: AlterUserScramCredentialsRequest['upsertions'][number]): CredentialAlteration {
   const known = mechanismIn(mechanism)
-  // Refused in any case, but as something that was to be set.
+  // An unknown mechanism is rejected later, but must still look like an upsert.
   const verifier = verifierOf(known ?? 'SCRAM-SHA-512', saltedPassword, { salt, iterations })
   return { user: name, mechanism: known ?? '', credential: credentialIn(verifier) }
 }

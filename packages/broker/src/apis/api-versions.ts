@@ -1,7 +1,8 @@
-// ApiVersions (18): what this broker serves. The first request of every modern client.
+// ApiVersions (18): the APIs and versions that this broker supports. The first request of every
+// modern client.
 //
-// v3 names the client's software (KIP-511) and tells of features (KIP-584); v4 lets features start
-// at level 0 (KIP-1022); v5 names the cluster and broker the client thinks it talks to (KIP-1242).
+// v3 adds the client software name (KIP-511) and features (KIP-584); v4 allows features with
+// minimum level 0 (KIP-1022); v5 adds the cluster and broker id that the client expects (KIP-1242).
 
 import { ApiVersions, type ApiVersionsResponse, errorCodes } from '@klamm/protocol'
 import { supportedFeatures } from '../metadata/index.ts'
@@ -10,7 +11,7 @@ import { type Handler, handler } from './handler.ts'
 
 type Needs = Pick<BrokerServices, 'advertisedApis' | 'metadata' | 'clusterId' | 'brokerId'>
 
-/** KIP-511. */
+/** Valid client software names and versions (KIP-511). */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
@@ -24,7 +25,7 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
       }
     }
     if (context.apiVersion >= 5) {
-      // Whom the client looks for is told in full or not at all.
+      // The expected cluster id and node id must be given together or not at all.
       const isNamed = request.clusterId !== null
       if (isNamed !== (request.nodeId !== -1)) {
         return apiVersionsAnswer(errorCodes.INVALID_REQUEST, [])
@@ -54,7 +55,7 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
   refuse: (_request, errorCode) => apiVersionsAnswer(errorCode, []),
 })
 
-/** The answer without features: what a client is told in any case. */
+/** A response without feature information. */
 export function apiVersionsAnswer(
   errorCode: number,
   apiKeys: ApiVersionsResponse['apiKeys'],
@@ -70,7 +71,7 @@ export function apiVersionsAnswer(
   }
 }
 
-/** What clients are told of these handlers. Produce is advertised from 0 (KAFKA-18659). */
+/** The version ranges advertised to clients. Produce is advertised from v0 (KAFKA-18659). */
 export function advertised(handlers: readonly Handler<never>[]): ApiVersionsResponse['apiKeys'] {
   return handlers
     .filter(({ askedBy }) => askedBy === 'anyone')

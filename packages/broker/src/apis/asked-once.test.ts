@@ -51,7 +51,7 @@ test('what is long is told once', async () => {
   expect(described.groups).toHaveLength(1)
 
   const group = { groupId: 'g', memberId: null, memberEpoch: -1, topics: null }
-  const needs = { groups, metadata: services.metadata, isCountedOn: async () => true }
+  const needs = { groups, metadata: services.metadata, confirmNotFenced: async () => true }
   const offsets = await ask(offsetFetch, needs, { apiVersion: 8 }, { groups: thrice(group) })
   expect(offsets.groups).toHaveLength(1)
 

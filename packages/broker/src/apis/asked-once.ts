@@ -1,12 +1,12 @@
-// A request may name the same thing any number of times, for a few bytes each. Where the answer is
-// much longer or takes much longer than that, each thing is looked at once.
+// Deduplicates request items. A request can repeat an item any number of times for a few bytes
+// each, which would amplify large or expensive responses.
 
-/** Each once, where it was first named. */
+/** Removes duplicates, in order of first appearance. */
 export function once<T>(asked: readonly T[], keyOf: (item: T) => string | number): readonly T[] {
   return [...new Map(asked.map(item => [keyOf(item), item])).values()]
 }
 
-/** Says of each whether it is named for the first time. */
+/** Returns a function that is true the first time it is called for a partition. */
 export function firstTime(): (topic: string, partitionIndex: number) => boolean {
   const seen = new Map<string, Set<number>>()
   return (topic, partitionIndex) => {

@@ -1,6 +1,6 @@
-// AssignReplicasToDirs (73, KIP-858): a broker says in which directory replicas are. Between
-// brokers only. A broker here has one directory, which its registration names, so the only news is
-// that the log of a replica is lost: that it is in the reserved directory `oneUuid`.
+// AssignReplicasToDirs (73, KIP-858): a broker reports the log directories of its replicas.
+// Inter-broker only. A Klamm broker has a single directory, so it uses this API only to report a
+// lost log, by assigning the replica to the reserved directory `oneUuid`.
 
 import { oneUuid } from '@klamm/base'
 import {

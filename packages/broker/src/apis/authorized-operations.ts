@@ -1,12 +1,12 @@
-// Which operations the asker may do with a resource, as the bit fields of KIP-430.
+// The operations that a client may perform on a resource, as KIP-430 bit fields.
 
 import type { Access } from '../access/access.ts'
 import { type AclOperation, aclOperations, clusterResource } from '../metadata/index.ts'
 
-/** What stands for "not asked for". */
+/** The value for authorized operations that were not requested. */
 export const notAsked = -0x80000000
 
-/** The operations that a kind of resource has. */
+/** The operations supported by each resource type. */
 const operations = {
   topic: [
     'read',
@@ -37,13 +37,13 @@ export function authorizedOperations(
 ): number {
   let bits = 0
   for (const operation of operations[type]) {
-    // A bit is the code of its operation; the list begins with that of ALL.
+    // The bit position is the operation's wire code; the list starts at ALL, whose code is 2.
     if (access.may(operation, type, name)) bits |= 1 << (aclOperations.indexOf(operation) + 2)
   }
   return bits
 }
 
-/** None for who may not describe the cluster. */
+/** Zero if the client may not describe the cluster. */
 export function authorizedOnCluster(access: Access): number {
   const isShown = access.may('describe', 'cluster', clusterResource)
   return isShown ? authorizedOperations(access, 'cluster', clusterResource) : 0

@@ -1,7 +1,7 @@
-// BrokerHeartbeat (63, KIP-631): a broker tells the active controller that it is there, and asks to
-// be unfenced, fenced or let go. Between brokers only. Directories that fail one by one (v1) are
-// read and ignored: a broker here has one directory and stops with it. It is cordoned (v2,
-// KIP-1066) as long as its disk is full.
+// BrokerHeartbeat (63, KIP-631): a broker renews its session with the active controller and
+// requests unfencing, fencing or shutdown. Inter-broker only. Offline log directories (v1) are
+// ignored: a Klamm broker has one directory and stops if it fails. The directory is cordoned (v2,
+// KIP-1066) while its disk is full.
 
 import {
   BrokerHeartbeat,
@@ -27,7 +27,7 @@ export const brokerHeartbeat = handler({
     const { error, isCaughtUp, isFenced, shouldShutDown } = await controller.run(
       (active, { nowMs }) => active.heartbeat(request, nowMs),
     )
-    // The broker takes that for a promise that nobody else has what it leads.
+    // The broker takes this as proof of its leaderships, so we must still be the controller.
     if (isCaughtUp && !isFenced) await controller.confirm()
     return { throttleTimeMs: 0, errorCode: errorCodes[error], isCaughtUp, isFenced, shouldShutDown }
   },

@@ -1,5 +1,6 @@
-// BrokerRegistration (62, KIP-631): a broker has started and asks the active controller for its
-// epoch. Between brokers only. v2 directories, v3 the epoch of the last clean stop (KIP-966).
+// BrokerRegistration (62, KIP-631): a starting broker requests its epoch from the active
+// controller. Inter-broker only. v2 log directories, v3 the epoch of the last clean shutdown
+// (KIP-966).
 
 import {
   BrokerRegistration,

@@ -1,4 +1,4 @@
-// Kafka's numbers for what configs belong to, where they come from and what they are.
+// Kafka's wire codes for config sources, types, resource types and operations.
 
 import type { ConfigType } from '../config/definition.ts'
 import type { ConfigEntry, ConfigSource } from '../config/effective.ts'
@@ -25,7 +25,7 @@ export const configTypeCodes: Readonly<Record<ConfigType, number>> = {
   password: 9,
 }
 
-/** Loggers (8) and whatever else there is are left out: they have no configs here. */
+/** Broker loggers (8) and other resource types are not supported. */
 export const configResourceTypes: ReadonlyMap<number, ConfigResourceType> = new Map([
   [2, 'topic'],
   [4, 'broker'],

@@ -1,5 +1,5 @@
-// CreateAcls (30, KIP-140): allows or denies; decided by the active controller. v1 patterns
-// (KIP-290), v2 flexible, v3 users as resources.
+// CreateAcls (30, KIP-140). Runs on the active controller. v1 pattern types (KIP-290), v2 flexible,
+// v3 user resources.
 
 import {
   CreateAcls,

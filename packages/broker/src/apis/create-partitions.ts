@@ -1,5 +1,4 @@
-// CreatePartitions (37): adds partitions to topics; asked by admin clients, decided by the active
-// controller. v2 flexible.
+// CreatePartitions (37): adds partitions to topics. Runs on the active controller. v2 flexible.
 
 import {
   CreatePartitions,

@@ -1,5 +1,5 @@
-// CreateTopics (19): asked by admin clients, decided by the active controller. v4 defaults by -1,
-// v5 answers with counts and all configs (KIP-525), v7 topic ids.
+// CreateTopics (19). Runs on the active controller. v4 accepts -1 for defaults, v5 returns counts
+// and all configs (KIP-525), v7 topic ids.
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -40,7 +40,7 @@ export const createTopics = handler({
   },
   refuse: ({ topics }, errorCode) => ({
     throttleTimeMs: 0,
-    // Named twice, a topic is answered once.
+    // A duplicate topic gets one result.
     topics: [...new Set(topics.map(({ name }) => name))].map(name => {
       return { ...nothing, name, errorCode }
     }),

@@ -1,5 +1,5 @@
-// DeleteAcls (31, KIP-140): takes away the ACLs that filters find; decided by the active
-// controller. v1 patterns (KIP-290), v2 flexible, v3 users as resources.
+// DeleteAcls (31, KIP-140): deletes the ACLs that match filters. Runs on the active controller. v1
+// pattern types (KIP-290), v2 flexible, v3 user resources.
 
 import {
   DeleteAcls,
@@ -19,7 +19,7 @@ export const deleteAcls = handler({
   schema: DeleteAcls,
   versions: [1, 3],
   runsOn: 'controller',
-  // Done twice, the second time finds nothing.
+  // A repeated request would report no matching ACLs.
   isRepeatable: false,
   async handle(
     { controller }: Needs,

@@ -1,4 +1,4 @@
-// Deletes groups without members, with everything they have committed. v1 throttle time, v2
+// DeleteGroups (42): deletes empty groups and their committed offsets. v1 throttle time, v2
 // flexible.
 
 import {
@@ -20,7 +20,7 @@ export const deleteGroups = handler({
     context,
     request: DeleteGroupsRequest,
   ): Promise<DeleteGroupsResponse> {
-    // Named twice, a group is deleted once and answered once: results are keyed by group.
+    // Duplicates are removed, because results are keyed by group id.
     const groupIds = [...new Set(request.groupsNames)]
     const deleted = await groups.deleteGroups(groupIds, context.signal)
     const results = deleted.map(({ groupId, error }) => ({

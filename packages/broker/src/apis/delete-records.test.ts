@@ -75,11 +75,14 @@ test.each([
   ['hears of its successor when it asks', true],
 ])('a leader that %s does not call an offset out of range', async (_what, hears) => {
   const topic = await filled({}, [1, 2])
-  const isCountedOn = async () => {
+  const confirmNotFenced = async () => {
     if (hears) topic.partition.follow(partitionImage({ leader: 2, leaderEpoch: 3 }))
     return hears
   }
-  const answer = await deleteBefore({ ...topic, services: { ...topic.services, isCountedOn } }, 6)
+  const answer = await deleteBefore(
+    { ...topic, services: { ...topic.services, confirmNotFenced } },
+    6,
+  )
   expect(answer?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
 })
 

@@ -1,8 +1,7 @@
-// DeleteRecords (21): everything before an offset goes, on all replicas (KIP-107). From
-// administrators, to the leaders of the partitions. The versions differ in their bytes only.
+// DeleteRecords (21, KIP-107): deletes the records before an offset on all replicas. Sent by admin
+// clients to partition leaders. The versions differ only in encoding.
 //
-// It is answered when no live replica has the records any more, and would not have them again after
-// a crash.
+// The response is sent once the deletion is durable on every live replica.
 
 import {
   DeleteRecords,
@@ -17,13 +16,13 @@ import type { BrokerServices } from '../services.ts'
 import { type Handler, handler } from './handler.ts'
 import { PendingAnswers } from './pending-answers.ts'
 
-type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'isCountedOn'>
+type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced'>
 type Answer = DeleteRecordsResponse['topics'][number]['partitions'][number]
 
-/** An answer under construction. */
+/** A response under construction. */
 type Draft = { -readonly [K in keyof Answer]: Answer[K] }
 
-/** An answer that says that there is no such offset, and as whom the replica has found that. */
+/** An OFFSET_OUT_OF_RANGE result, and the leader state under which it was determined. */
 interface Missing {
   readonly draft: Draft
   readonly partition: Partition
@@ -33,7 +32,7 @@ interface Missing {
 export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   schema: DeleteRecords,
   versions: [0, 2],
-  async handle({ clock, partitions, isCountedOn }: Needs, { signal }, request) {
+  async handle({ clock, partitions, confirmNotFenced }: Needs, { signal }, request) {
     const pending = new PendingAnswers()
     const missing: Missing[] = []
     const topics = request.topics.map(({ name, partitions: asked }) => ({
@@ -42,7 +41,7 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
         const draft: Draft = { partitionIndex, lowWatermark: -1, errorCode: errorCodes.NONE }
         const { partition, error } = partitions.find(undefined, name, partitionIndex)
         if (partition === undefined) draft.errorCode = errorCodes[error]
-        // Its coordinator would lose what it has to remember.
+        // Deleting from an internal topic would destroy coordinator state.
         else if (isInternalTopic(name)) draft.errorCode = errorCodes.INVALID_TOPIC_EXCEPTION
         else begin(partition, offset, draft, pending)
         if (partition !== undefined && draft.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
@@ -52,8 +51,8 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
       }),
     }))
     await pending.settled(clock, request.timeoutMs, signal)
-    // A successor may have those records (decision 17).
-    const isInDoubt = missing.length > 0 && !(await isCountedOn(signal))
+    // A newer leader may have those records (decision 17).
+    const isInDoubt = missing.length > 0 && !(await confirmNotFenced(signal))
     for (const { draft, partition, leader } of missing) {
       if (isInDoubt || partition.leader !== leader) {
         draft.errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER

@@ -1,5 +1,5 @@
-// DeleteTopics (20): asked by admin clients, decided by the active controller. v3 has an error of
-// its own where deletion is switched off, v5 error messages, v6 topic ids.
+// DeleteTopics (20). Runs on the active controller. v3 TOPIC_DELETION_DISABLED, v5 error messages,
+// v6 topic ids.
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -56,11 +56,11 @@ function answer(
   { name, topicId, error, message }: DeletedTopic,
   apiVersion: number,
 ): DeleteTopicsResponse['responses'][number] {
-  const isUnspoken = error === 'TOPIC_DELETION_DISABLED' && apiVersion < 3
+  const isUnknownToClient = error === 'TOPIC_DELETION_DISABLED' && apiVersion < 3
   return {
     name: name ?? null,
     topicId: topicId ?? zeroUuid,
-    errorCode: errorCodes[isUnspoken ? 'INVALID_REQUEST' : error],
+    errorCode: errorCodes[isUnknownToClient ? 'INVALID_REQUEST' : error],
     errorMessage: message ?? null,
   }
 }

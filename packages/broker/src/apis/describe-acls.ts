@@ -1,5 +1,5 @@
-// DescribeAcls (29, KIP-140): the ACLs that a filter finds. v1 patterns (KIP-290), v2 flexible, v3
-// users as resources.
+// DescribeAcls (29, KIP-140): lists the ACLs that match a filter. v1 pattern types (KIP-290), v2
+// flexible, v3 user resources.
 
 import {
   DescribeAcls,
@@ -30,7 +30,7 @@ export const describeAcls = handler({
   refuse: (_request, errorCode) => answer(errorCode),
 })
 
-/** They are sorted by what they are about. */
+/** Groups ACLs that are already sorted by resource pattern. */
 function byResource(acls: readonly Acl[]): Resource[] {
   const resources: (Resource & { readonly acls: Resource['acls'][number][] })[] = []
   for (const acl of acls) {

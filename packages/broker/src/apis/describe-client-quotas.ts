@@ -15,7 +15,7 @@ import { handler } from './handler.ts'
 type Needs = Pick<BrokerServices, 'metadata'>
 type Component = DescribeClientQuotasRequest['components'][number]
 
-/** `match` of a component: this name, the default, or whatever there is. */
+/** The match types of a filter component: exact name, default entity, or any name. */
 const exactly = 0
 const byDefault = 1
 const anything = 2
@@ -51,7 +51,7 @@ export const describeClientQuotas = handler({
   refuse: (_request, errorCode) => ({ ...refused('NONE', ''), errorCode, errorMessage: null }),
 })
 
-/** As it is stored. */
+/** Normalizes a name to its stored form. */
 function nameOf(entityType: string, name: string): string {
   return entityType === 'ip' ? (addressOf(name) ?? name) : name
 }
@@ -68,11 +68,13 @@ function problemWith(components: readonly Component[]): readonly [ErrorName, str
       return ['INVALID_REQUEST', `Unknown match type ${matchType}`]
     }
     if ((matchType === exactly) !== (match !== null)) {
-      return ['INVALID_REQUEST', 'A name goes with an exact match, and with no other.']
+      return ['INVALID_REQUEST', 'A name must be given for an exact match, and only then.']
     }
   }
   const isMixed = types.has('ip') && types.size > 1
-  return isMixed ? ['INVALID_REQUEST', 'An ip has no user and no client-id.'] : undefined
+  return isMixed
+    ? ['INVALID_REQUEST', 'An ip filter must not be combined with user or client-id.']
+    : undefined
 }
 
 function refused(error: ErrorName, errorMessage: string): DescribeClientQuotasResponse {

@@ -1,5 +1,5 @@
-// DescribeCluster (60): the brokers and who is the controller. v1 tells brokers and controllers
-// apart (KIP-919; every endpoint here is a broker's), v2 fenced brokers on demand (KIP-1073).
+// DescribeCluster (60): the brokers and the controller id. v1 endpoint types (KIP-919; Klamm has
+// only broker endpoints), v2 fenced brokers on request (KIP-1073).
 
 import {
   DescribeCluster,
@@ -27,11 +27,11 @@ export const describeCluster = handler({
   ): DescribeClusterResponse {
     const { endpointType } = request
     if (endpointType === controllerEndpoints) {
-      const message = 'This is an endpoint of a broker; controllers have none of their own.'
+      const message = 'This is a broker endpoint; Klamm has no separate controller endpoints.'
       return refusal(errorCodes.MISMATCHED_ENDPOINT_TYPE, message)
     }
     if (endpointType !== brokerEndpoints) {
-      const message = `There is no endpoint type ${endpointType}.`
+      const message = `Unsupported endpoint type ${endpointType}.`
       return refusal(errorCodes.UNSUPPORTED_ENDPOINT_TYPE, message)
     }
     const { image, controllerId } = metadata

@@ -1,6 +1,6 @@
-// DescribeConfigs (32): every config of topics, of the asked broker and of groups, with its source.
-// v1 sources and synonyms (KIP-226), v3 types and documentation (KIP-569), v4 flexible. Loggers and
-// client metrics are not offered.
+// DescribeConfigs (32): the configs of topics, groups and this broker, with their sources. v1
+// sources and synonyms (KIP-226), v3 types and documentation (KIP-569), v4 flexible. Loggers and
+// client metrics are not supported.
 
 import {
   DescribeConfigs,
@@ -44,7 +44,7 @@ export const describeConfigs = handler({
     const resources = once(request.resources, ({ configurationKeys, ...resource }) => {
       return JSON.stringify([resource.resourceType, resource.resourceName, configurationKeys ?? []])
     })
-    // One thing may be asked for once more for each of its configs.
+    // A request may list the same resource again for each config key, so cache the lookups.
     const known = new Map<string, Found>()
     let groups = 0
     const results = resources.map(resource => {
@@ -137,7 +137,7 @@ function find(needs: Needs, { resourceType, resourceName: name }: Resource): Fou
         const asStarted = new Map([...layers.static, ...ownConfigs(image, brokerId)])
         return { kind: 'found', entries: brokerEntries({ ...layers, static: asStarted }) }
       }
-      // Only a broker itself knows what it was started with.
+      // Only a broker itself knows its static configs.
       const expected = `expected ${brokerId} or empty string, but received ${name}`
       return refused('INVALID_REQUEST', `Unexpected broker id, ${expected}`)
     }
@@ -156,5 +156,5 @@ function refused(error: ErrorName, message: string): Found {
 
 const tooManyGroups = refused(
   'INVALID_REQUEST',
-  `Configs of at most ${maxDescribedGroups} groups are told in one answer; ask for these again.`,
+  `A request must describe at most ${maxDescribedGroups} groups; request the rest separately.`,
 )

@@ -1,4 +1,4 @@
-// Groups as administrators see them. An unknown group is Dead, since v6 with GROUP_ID_NOT_FOUND
+// DescribeGroups (15). An unknown group is reported as Dead, from v6 with GROUP_ID_NOT_FOUND
 // (KIP-1043). v1 throttle time, v3 authorized operations (KIP-430), v4 static members, v5 flexible.
 
 import {

@@ -1,9 +1,8 @@
-// DescribeLogDirs (35): how large the replicas on this broker are, and how much room there is
-// (KIP-113). Administrators and tools ask every broker.
+// DescribeLogDirs (35, KIP-113): replica sizes and free disk space on this broker. Admin clients
+// send it to every broker.
 //
-// v4 tells the size of the volume (KIP-827), v5 that the directory is cordoned (KIP-1066), which it
-// is as long as the disk is full. A broker has one data directory, so there is no moving
-// of replicas between directories (AlterReplicaLogDirs).
+// v4 adds the volume size (KIP-827), v5 whether the directory is cordoned (KIP-1066), which it is
+// while the disk is full. A broker has one data directory, so AlterReplicaLogDirs is not supported.
 
 import {
   DescribeLogDirs,
@@ -23,7 +22,7 @@ export const describeLogDirs = handler({
   versions: [1, 5],
   handle(needs: Needs, _context, { topics }: DescribeLogDirsRequest): DescribeLogDirsResponse {
     const { freeBytes, usedBytes, isFull } = needs.disk()
-    // Memory and elastic file systems report more free space than a number holds exactly.
+    // In-memory and elastic file systems can report more free space than a safe integer holds.
     const totalBytes = Math.min(freeBytes + usedBytes, Number.MAX_SAFE_INTEGER)
     return {
       throttleTimeMs: 0,
@@ -43,7 +42,7 @@ export const describeLogDirs = handler({
   refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, results: [] }),
 })
 
-/** Those with a replica here. */
+/** The requested topics that have a replica on this broker. */
 function topicsOf(
   { metadata: { image }, partitions, brokerId }: Needs,
   asked: DescribeLogDirsRequest['topics'],

@@ -1,5 +1,5 @@
-// DescribeProducers (61): the producers a partition remembers, for tools that look for transactions
-// that hang (KIP-664). Answered by every replica: they look at the one of each broker.
+// DescribeProducers (61, KIP-664): a partition's producer state, for tools that find hanging
+// transactions. Any replica responds, because those tools inspect each broker's state.
 
 import {
   DescribeProducers,

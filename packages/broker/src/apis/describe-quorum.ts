@@ -1,8 +1,9 @@
-// DescribeQuorum (55): the voters and observers of the metadata log and how far each is (KIP-595).
+// DescribeQuorum (55, KIP-595): the voters and observers of the metadata log and their progress.
+// Runs on the active controller.
 //
-// Asked by administrators, answered by the controller. v1 tells the times of the last contact
-// (KIP-836), v2 directories, messages and the addresses of the voters (KIP-853). When a replica had
-// caught up last is not known here: it is told as now where nothing is missing, else as unknown.
+// v1 adds timestamps (KIP-836), v2 directory ids, error messages and voter endpoints (KIP-853). The
+// last caught-up time is not tracked: it is reported as now for a caught-up replica, else as
+// unknown.
 
 import {
   DescribeQuorum,
@@ -19,7 +20,7 @@ import { handler } from './handler.ts'
 type Needs = Pick<BrokerServices, 'clock' | 'metadata' | 'quorumStatus'>
 type Partition = DescribeQuorumResponse['topics'][number]['partitions'][number]
 
-/** The one partition there is, by Kafka's name. */
+/** Kafka's name for the metadata log, which has a single partition. */
 const metadataTopic = '__cluster_metadata'
 
 export const describeQuorum = handler({
@@ -53,7 +54,8 @@ export const describeQuorum = handler({
 
 function describe({ quorumStatus, clock }: Needs): Partition {
   const { id, role, term, followers, configuration, lastIndex, commitIndex } = quorumStatus()
-  if (role !== 'leader') throw new KafkaError('NOT_CONTROLLER', 'another broker leads the quorum')
+  if (role !== 'leader')
+    throw new KafkaError('NOT_CONTROLLER', 'this broker is not the quorum leader')
   const wallMs = clock.wallMs()
   const monotonicMs = clock.monotonicMs()
   const self = {
@@ -91,7 +93,7 @@ function unknownPartition(partitionIndex: number, error: ErrorName): Partition {
   return {
     partitionIndex,
     errorCode: errorCodes[error],
-    errorMessage: `There is only partition 0 of ${metadataTopic}.`,
+    errorMessage: `Only partition 0 of ${metadataTopic} can be described.`,
     leaderId: -1,
     leaderEpoch: -1,
     highWatermark: -1,

@@ -1,5 +1,5 @@
-// DescribeTopicPartitions (75, KIP-966): topics page by page, in the order of their names, with who
-// is eligible to lead. What newer admin clients describe topics by.
+// DescribeTopicPartitions (75, KIP-966): paginated topic descriptions, sorted by name, including
+// eligible leader replicas. Newer admin clients use it to describe topics.
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -38,7 +38,10 @@ export const describeTopicPartitions = handler({
   ): DescribeTopicPartitionsResponse {
     const { cursor } = request
     if (cursor !== null && cursor.partitionIndex < 0) {
-      throw new KafkaError('INVALID_REQUEST', 'a cursor points to a partition')
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `cursor partition must not be negative, got ${cursor.partitionIndex}`,
+      )
     }
     const { image } = needs.metadata
     const names = namesFrom(image, request, access)
@@ -51,7 +54,7 @@ export const describeTopicPartitions = handler({
   }),
 })
 
-/** Where the page begins, if it begins inside a topic. */
+/** The start of a page that begins within a topic. */
 interface Start {
   readonly topicName: string
   readonly partitionIndex: number
@@ -61,7 +64,7 @@ function firstPartition({ cursor }: DescribeTopicPartitionsRequest): Start | und
   return cursor ?? undefined
 }
 
-/** The names asked for from the cursor on, sorted, each once. */
+/** The requested names from the cursor on, sorted and deduplicated. */
 function namesFrom(
   image: MetadataImage,
   request: DescribeTopicPartitionsRequest,
@@ -75,7 +78,7 @@ function namesFrom(
   return cursor === null ? names : names.filter(name => name >= cursor.topicName)
 }
 
-/** The client's limit within the broker's; at least one, or it would never get on. */
+/** The client's limit capped by the broker's; at least 1, so that pagination makes progress. */
 function limitOf(needs: Needs, { responsePartitionLimit }: DescribeTopicPartitionsRequest): number {
   const layers = brokerLayers(needs.metadata.image, needs.brokerId, needs.staticConfigs)
   const own = numberOf(brokerValue('max.request.partition.size.limit', layers) ?? '2000')

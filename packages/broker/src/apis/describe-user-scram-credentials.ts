@@ -1,5 +1,5 @@
-// DescribeUserScramCredentials (50, KIP-554): which users can log in by SCRAM, and how often their
-// passwords are hashed. Nothing that was made of a password leaves the brokers.
+// DescribeUserScramCredentials (50, KIP-554): each user's SCRAM mechanisms and iteration counts.
+// Nothing derived from a password is returned.
 
 import {
   DescribeUserScramCredentials,
@@ -29,7 +29,7 @@ export const describeUserScramCredentials = handler({
     const twice = repeated(names)
     const results = [...new Set(names)].map(name => {
       if (twice.has(name)) {
-        return refused(name, 'DUPLICATE_RESOURCE', 'The user is asked for more than once.')
+        return refused(name, 'DUPLICATE_RESOURCE', 'Duplicate user in request.')
       }
       const own = byUser.get(name)
       if (own !== undefined) return described(name, own)

@@ -1,5 +1,5 @@
-// ElectLeaders (43): gives partitions back to their preferred leaders (KIP-183), or finds any
-// leader for those without one, at the price of records (KIP-460, v1). The controller decides.
+// ElectLeaders (43): preferred leader election (KIP-183) or, from v1, unclean election for
+// leaderless partitions, which may lose records (KIP-460). Runs on the active controller.
 
 import {
   ElectLeaders,
@@ -24,7 +24,7 @@ export const electLeaders = handler({
   schema: ElectLeaders,
   versions: [0, 2],
   runsOn: 'controller',
-  // A partition that has its leader already says so, and clients take that for success.
+  // Repeatable: a retry gets ELECTION_NOT_NEEDED, which clients treat as success.
   async handle(
     { controller }: Needs,
     _context,
@@ -32,7 +32,7 @@ export const electLeaders = handler({
   ): Promise<ElectLeadersResponse> {
     const electionType = electionTypes.get(request.electionType)
     if (electionType === undefined) {
-      throw new KafkaError('INVALID_REQUEST', `there is no election type ${request.electionType}`)
+      throw new KafkaError('INVALID_REQUEST', `unknown election type ${request.electionType}`)
     }
     const partitions = request.topicPartitions?.flatMap(({ topic, partitions: indexes }) =>
       indexes.map(partitionIndex => ({ topicName: topic, partitionIndex })),

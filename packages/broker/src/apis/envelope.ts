@@ -1,5 +1,5 @@
-// Envelope (58): a client's request that another broker passes on to the active controller
-// (KIP-590). Between brokers only.
+// Envelope (58, KIP-590): a client request that another broker forwards to the active controller.
+// Inter-broker only.
 
 import { DecodeError, Envelope, errorCodes, KafkaError, type ResponseOf } from '@klamm/protocol'
 import { fromEnvelope } from '../network/envelope-sender.ts'
@@ -18,7 +18,7 @@ export const envelope: Handler<Needs, typeof Envelope> = handler({
       const responseData = await answerEnvelope(request.requestData, sender)
       return { responseData, errorCode: errorCodes.NONE }
     } catch (error) {
-      // A client's garbage must not cost the connection between the brokers.
+      // A malformed client request must not close the inter-broker connection.
       if (error instanceof DecodeError) return refused(errorCodes.INVALID_REQUEST)
       if (error instanceof KafkaError) return refused(errorCodes[error.errorName])
       if (error instanceof CloseConnection) return refused(errorCodes.UNKNOWN_SERVER_ERROR)

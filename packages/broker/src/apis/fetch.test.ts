@@ -88,7 +88,7 @@ test.each(versionsOf(fetch))('v%i tells errors per partition', async apiVersion 
 
 test.each(versionsOf(fetch))('v%i: who may have a successor calls nothing lost', async version => {
   const { services } = await ledTopic()
-  const cutOff = { ...services, isCountedOn: async () => false }
+  const cutOff = { ...services, confirmNotFenced: async () => false }
   const { responses, nodeEndpoints } = await ask(fetch, cutOff, { apiVersion: version }, request(5))
   const [partition] = responses[0]?.partitions ?? []
   expect(partition?.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)

@@ -1,11 +1,11 @@
-// Fetch (1): batches from an offset on, as they are stored. From consumers, and from followers over
-// the private network.
+// Fetch (1): returns stored batches from an offset. Sent by consumers, and by followers over the
+// inter-broker network.
 //
 // v5 log start offsets (KIP-107); v7 incremental sessions (KIP-227); v9 leader epochs (KIP-320);
-// v11 reading from a replica in the consumer's own zone (KIP-392; who names its zone wants that, so
-// no config is needed); v12 divergence is told to followers (KIP-595); v13 topic ids (KIP-516); v15
-// the follower's broker epoch (KIP-903); v16 leader endpoints (KIP-951); v17 directories (KIP-853)
-// and v18 the follower's high watermark (KIP-1166) are read and not needed.
+// v11 follower fetching (KIP-392; enabled by the consumer's rack id, with no broker config); v12
+// diverging epochs (KIP-595); v13 topic ids (KIP-516); v15 the follower's broker epoch (KIP-903);
+// v16 leader endpoints (KIP-951). Directory ids (v17, KIP-853) and the follower's high watermark
+// (v18, KIP-1166) are ignored.
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes, Fetch, type FetchRequest, type FetchResponse } from '@klamm/protocol'
@@ -25,7 +25,7 @@ type Needs = Pick<
   BrokerServices,
   | 'clock'
   | 'partitions'
-  | 'isCountedOn'
+  | 'confirmNotFenced'
   | 'metadata'
   | 'fetchSessions'
   | 'parkedFetches'
@@ -36,10 +36,10 @@ type Needs = Pick<
 type TopicResponse = FetchResponse['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
 
-/** Responses never wait longer than this, in ms, whatever is asked for. */
+/** Upper bound on a request's `maxWaitMs`. */
 const longestWaitMs = 5 * 60_000
 
-/** The same for large requests: they hold memory that other requests want. */
+/** The bound for large requests, which hold memory that other requests need. */
 const longestWaitOfLargeMs = 500
 
 export const fetch: Handler<Needs, typeof Fetch> = handler({
@@ -48,7 +48,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
   async handle(needs: Needs, context, request) {
     const { clock, partitions, metadata, fetchSessions, parkedFetches } = needs
     const follower = followerOf(request, context)
-    // A follower that asks for nothing wants what it has asked for before.
+    // An empty fetch from a follower completes its parked fetch immediately.
     if (follower !== undefined && isEmpty(request)) parkedFetches.release(follower.replicaId)
     const usesTopicIds = context.apiVersion >= 13
     const session = fetchSessions.begin(
@@ -72,7 +72,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
     const reader = new FetchReader({
       clock,
       lookup: partitions,
-      isCountedOn: needs.isCountedOn,
+      confirmNotFenced: needs.confirmNotFenced,
       refusal: topicName => {
         return context.access.may('read', 'topic', topicName)
           ? undefined
@@ -80,7 +80,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       },
       partitions: session.partitions,
       limits: {
-        // Who wants more than it can get would wait for it in vain.
+        // A `minBytes` above `maxBytes` could never be satisfied.
         minBytes: Math.min(request.minBytes, maxBytes),
         maxBytes,
         isolation: isolationOf(follower, request.isolationLevel),
@@ -91,7 +91,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       parkedFetches,
       leaderOnly: context.apiVersion < 11,
       nearZone: nearZoneOf(request, metadata.image),
-      // Followers ask for no more than a few MiB at a time, and must not be starved by clients.
+      // Followers bypass the pool: they fetch only a few MiB, and clients must not starve them.
       memory: context.listener === 'peer' ? undefined : needs.answerMemory,
       signal: context.signal,
     })
@@ -110,7 +110,9 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
   refuse: refusal,
 })
 
-/** A client that claims to be a follower is none: only brokers speak on the private network. */
+/**
+ * Only requests on the inter-broker listener count as follower fetches, whatever a client claims.
+ */
 function followerOf(request: FetchRequest, context: RequestContext): FollowerId | undefined {
   if (context.listener !== 'peer') return undefined
   const { replicaId, replicaEpoch } = request.replicaState
@@ -118,7 +120,7 @@ function followerOf(request: FetchRequest, context: RequestContext): FollowerId 
   return { replicaId, brokerEpoch: replicaEpoch, hasRoom: request.maxBytes > noRoomBytes }
 }
 
-/** Of brokers that serve: nobody is sent to one that is away. */
+/** The consumer's zone and those of unfenced brokers: consumers are never sent to a fenced one. */
 function nearZoneOf({ rackId: name }: FetchRequest, image: Image) {
   if (name === '') return undefined
   const zoneOf = new Map<number, string>()
@@ -128,7 +130,7 @@ function nearZoneOf({ rackId: name }: FetchRequest, image: Image) {
   return { name, zoneOf }
 }
 
-/** Nor does it continue a session. */
+/** True if the request has no topics and does not continue a session. */
 function isEmpty({ sessionId, topics }: FetchRequest): boolean {
   return sessionId === 0 && topics.length === 0
 }
@@ -137,7 +139,7 @@ function longestWait({ requestBytes }: RequestContext): number {
   return requestBytes > freeRequestBytesPerConnection ? longestWaitOfLargeMs : longestWaitMs
 }
 
-/** Beyond its quota a client would only have to wait afterwards. */
+/** Caps the response at the remaining quota; more would only get the client throttled. */
 function maxBytesOf(
   { maxBytes }: FetchRequest,
   { account }: RequestContext,
@@ -148,7 +150,7 @@ function maxBytesOf(
 
 type Image = BrokerServices['metadata']['image']
 
-/** Below v13 topics come by name; the session keeps what was sent. */
+/** Before v13 topics are identified by name; the session stores whichever form was sent. */
 function asked(request: FetchRequest, usesTopicIds: boolean, image: Image): FetchPartition[] {
   const asked: FetchPartition[] = []
   for (const { topic, topicId, partitions } of request.topics) {
@@ -189,7 +191,7 @@ function stateOf(data: FetchedData) {
   }
 }
 
-/** Neighbours of one topic share an entry, so that the order of the session is kept. */
+/** Only adjacent partitions of a topic share an entry, which preserves the session's order. */
 function byTopic(
   partitions: readonly FetchPartition[],
   data: readonly FetchedData[],

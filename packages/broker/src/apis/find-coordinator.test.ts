@@ -74,7 +74,9 @@ test('coordinators of other kinds are not known here', async () => {
     const request = { keyType, coordinatorKeys: ['x'] }
     const response = await ask(findCoordinator, needs, { apiVersion: 6 }, request)
     expect(response.coordinators[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
-    expect(response.coordinators[0]?.errorMessage).toMatch(/not offered|no key type 9/)
+    expect(response.coordinators[0]?.errorMessage).toMatch(
+      /not supported|Unknown coordinator key type 9/,
+    )
   }
   expect(ensured).toEqual([])
 })

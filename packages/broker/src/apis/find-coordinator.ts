@@ -1,7 +1,7 @@
-// Where the coordinator of a group is: the leader of the partition of __consumer_offsets that is
-// home to the group's id. Asking for the first time brings that topic into being. v1 key types and
-// throttle time, v3 flexible, v4 several keys (KIP-699), v5 an error of transactions (KIP-890), v6
-// share groups (KIP-932, not offered yet; neither are transactions).
+// FindCoordinator (10): a group's coordinator is the leader of the __consumer_offsets partition
+// that its id maps to. The first request creates that topic. v1 key types and throttle time, v3
+// flexible, v4 batched keys (KIP-699), v5 a transaction error (KIP-890), v6 share groups (KIP-932).
+// Transactions and share groups are not supported yet.
 
 import {
   type ErrorName,
@@ -19,13 +19,13 @@ import { endpointFor } from './topic-view.ts'
 type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand'>
 type Coordinator = FindCoordinatorResponse['coordinators'][number]
 
-/** Key type on the wire → the topic the coordinators of this kind live in. */
+/** The coordinator's internal topic, by key type. */
 const topics = new Map([[0, '__consumer_offsets']])
 
-/** Clients show it to whoever tried: the error code alone says nothing. */
-const notOffered = new Map([
-  [1, 'Transactions are not offered.'],
-  [2, 'Share groups are not offered.'],
+/** Messages for unsupported key types. Clients display them; the error code alone is unhelpful. */
+const unsupported = new Map([
+  [1, 'Transactions are not supported.'],
+  [2, 'Share groups are not supported.'],
 ])
 
 export const findCoordinator = handler({
@@ -64,7 +64,7 @@ function find(
   const { image } = metadata
   const name = topics.get(keyType)
   if (name === undefined) {
-    const errorMessage = notOffered.get(keyType) ?? `There is no key type ${keyType}.`
+    const errorMessage = unsupported.get(keyType) ?? `Unknown coordinator key type ${keyType}.`
     return { ...nowhere(key, 'INVALID_REQUEST'), errorMessage }
   }
   const topic = image.topics.byName(name)

@@ -1,4 +1,4 @@
-// The uniform shape of every API handler, and what a handler knows of the request it answers.
+// The interface of an API handler, and the request context that it receives.
 
 import { assert } from '@klamm/base'
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
@@ -8,7 +8,7 @@ import type { ClientAccount } from '../quota/client-account.ts'
 import type { Principal } from '../security/principal.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
 
-/** Which network a connection came in on: clients' sockets, or the private one between brokers. */
+/** Whether a connection arrived on a client listener or on the inter-broker one. */
 export type ListenerKind = 'client' | 'peer'
 
 export interface RequestContext {
@@ -16,18 +16,18 @@ export interface RequestContext {
   readonly correlationId: number
   readonly clientId: string | null
   readonly listener: ListenerKind
-  /** Who asks; of a forwarded request whoever asked the broker that forwarded it. */
+  /** The authenticated principal; for a forwarded request, that of the original client. */
   readonly principal: Principal
-  /** Of the listener by which the client came: where he finds the others. Undefined: any. */
+  /** The client's listener, which selects the broker endpoints returned to it. Undefined: any. */
   readonly listenerName: string | undefined
-  /** Undefined where nobody has to log in. */
+  /** Undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
-  /** Unique among the connections of this broker's life. */
+  /** Unique for the lifetime of this broker. */
   readonly connectionId: number
   readonly remoteAddress: string
-  /** Size of the request's frame, which is held until it is answered. */
+  /** Size of the request frame, which stays in memory until the response is ready. */
   readonly requestBytes: number
-  /** What whoever asks may do; what its row of the access table says was checked already. */
+  /** The client's permissions. Those that the access table requires are already checked. */
   readonly access: Access
   /** Undefined: the client has no quota. */
   readonly account: ClientAccount | undefined
@@ -35,48 +35,47 @@ export interface RequestContext {
   readonly signal: AbortSignal
 }
 
-/** Of an API that has a row in the access table. */
+/** The schema of an API that has a row in the access table. */
 export type ServedSchema = ApiSchema & { readonly name: GuardedApi }
 
 type Awaitable<T> = T | Promise<T>
 
 /**
- * One API. `Needs` is the handler's whole world: a pick of BrokerServices, so that tests pass just
- * that.
+ * The handler of one API. `Needs` is the subset of BrokerServices that it uses, so tests can pass
+ * only that.
  *
- * The part of `handle` before its first await runs before the next request of the same connection
- * is looked at: what must keep the order of requests happens there.
+ * `handle` runs up to its first await before the connection's next request is processed. Work that
+ * depends on request order must happen there.
  */
 export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
   readonly schema: S
-  /** First and last version truly served; this is what ApiVersions advertises. */
+  /** The supported version range, which ApiVersions advertises. */
   readonly versions: readonly [number, number]
   /** `controller`: forwarded to the active controller when that is another broker. */
   readonly runsOn: 'broker' | 'controller'
   /**
-   * Of what runs on the controller: done twice is as good as done once, also for what is answered.
-   * Else it is not sent again when nobody knows what became of it (a topic that exists already may
-   * be the one that was asked for), and the client is told so by REQUEST_TIMED_OUT.
+   * For controller APIs: whether running the request twice has the same effect and response as
+   * once. If not, a request with an unknown outcome is not retried (TOPIC_ALREADY_EXISTS could stem
+   * from the first attempt), and the client gets REQUEST_TIMED_OUT.
    */
   readonly isRepeatable: boolean
-  /** `peer`: only other brokers may ask; not advertised to clients, unknown on their listeners. */
+  /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */
   readonly askedBy: 'anyone' | 'peer'
   handle(
     needs: Needs,
     context: RequestContext,
     request: RequestOf<S>,
   ): Awaitable<ResponseOf<S> | typeof noResponse>
-  /** The answer when the request as a whole is refused: the code in every place that has one. */
+  /**
+   * Builds the response for a request that fails as a whole, with `errorCode` in every error field.
+   */
   refuse(request: RequestOf<S>, errorCode: number, context: RequestContext): ResponseOf<S>
 }
 
-/** What `handle` returns when the protocol has no answer to this request (Produce with acks=0). */
+/** Returned by `handle` when the protocol has no response (Produce with acks=0). */
 export const noResponse: unique symbol = Symbol('noResponse')
 
-/**
- * Thrown by `handle` where the protocol leaves nothing but to close the connection. Not a
- * failure of the broker.
- */
+/** Thrown by `handle` when the protocol requires closing the connection. Not a broker failure. */
 export class CloseConnection extends Error {
   override readonly name = 'CloseConnection'
 }
@@ -91,10 +90,7 @@ interface Definition<Needs, S extends ServedSchema> {
   readonly refuse: Handler<Needs, S>['refuse']
 }
 
-/**
- * Defines a handler. Unless said otherwise it `runsOn` the broker, is `askedBy` anyone and
- * `isRepeatable`.
- */
+/** Defines a handler. Defaults: `runsOn: 'broker'`, `askedBy: 'anyone'`, `isRepeatable: true`. */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,
 ): Handler<Needs, S> {
@@ -102,7 +98,7 @@ export function handler<Needs, S extends ServedSchema>(
   const [known, newest] = definition.schema.versions
   assert(
     known <= first && first <= last && last <= newest,
-    'a handler serves versions of its table',
+    'a handler supports only versions that its schema defines',
   )
   return { runsOn: 'broker', askedBy: 'anyone', isRepeatable: true, ...definition }
 }

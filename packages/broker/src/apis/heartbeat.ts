@@ -1,5 +1,5 @@
-// A member says that it is alive, and learns whether it has to join again (REBALANCE_IN_PROGRESS).
-// v1 throttle time, v3 static members (KIP-345), v4 flexible.
+// Heartbeat (12): a group member renews its session and learns whether it must rejoin
+// (REBALANCE_IN_PROGRESS). v1 throttle time, v3 static members (KIP-345), v4 flexible.
 
 import {
   errorCodes,

@@ -1,5 +1,5 @@
-// IncrementalAlterConfigs (44, KIP-339): sets, deletes, and extends or shortens lists, for topics,
-// brokers and groups; decided by the active controller. Loggers are not offered.
+// IncrementalAlterConfigs (44, KIP-339): sets, deletes, appends to or subtracts from configs of
+// topics, brokers and groups. Runs on the active controller. Loggers are not supported.
 
 import { IncrementalAlterConfigs, type IncrementalAlterConfigsRequest } from '@klamm/protocol'
 import type { ConfigChange, ConfigResourceType, ResourceChange } from '../metadata/index.ts'
@@ -27,7 +27,7 @@ export const incrementalAlterConfigs = handler({
   refuse: ({ resources }, errorCode) => refuseResources(resources, errorCode),
 })
 
-/** Undefined when an operation has no word here. */
+/** Undefined if an operation code is unknown. */
 function changeOf(
   { resourceName, configs }: Resource,
   type: ConfigResourceType,

@@ -1,7 +1,7 @@
-// InitProducerId (22): an id that no producer has had before (KIP-98). From idempotent producers.
+// InitProducerId (22, KIP-98): allocates a new producer id for an idempotent producer.
 //
-// v3 to v5 (KIP-360, KIP-588, KIP-890) belong to transactions, which are not served yet: a
-// transactional id is refused.
+// v3 to v5 (KIP-360, KIP-588, KIP-890) concern transactions, which are not supported yet: a request
+// with a transactional id is rejected.
 
 import { errorCodes, InitProducerId, type InitProducerIdResponse } from '@klamm/protocol'
 import type { BrokerServices } from '../services.ts'
@@ -15,12 +15,12 @@ export const initProducerId: Handler<Needs, typeof InitProducerId> = handler({
   async handle({ producerIds }: Needs, { signal }, request) {
     const { transactionalId, producerId, producerEpoch } = request
     if (transactionalId === '') return answer(errorCodes.INVALID_REQUEST)
-    // An id goes with an epoch (KIP-360).
+    // Producer id and epoch must be given together (KIP-360).
     if ((producerId === -1) !== (producerEpoch === -1)) return answer(errorCodes.INVALID_REQUEST)
     if (transactionalId !== null) {
       return answer(errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     }
-    // Also to a producer that has an id: without transactions nobody vouches that it is its own.
+    // Always a new id: without a transactional id, ownership of an existing one cannot be verified.
     return answer(errorCodes.NONE, await producerIds.next(signal), 0)
   },
   refuse: (_request, errorCode) => answer(errorCode),

@@ -1,8 +1,8 @@
-// A consumer joins its group, with or without a member id, and learns its generation; the leader
-// learns who the members are. The answer comes when the rebalance has its members: perhaps minutes
-// later. v1 rebalance time-out (KIP-62), v2 throttle time, v4 a dynamic member must come back with
-// the id it is given (KIP-394), v5 static members (KIP-345), v6 flexible, v7 protocol type in the
-// answer (KIP-559), v8 reason (KIP-800), v9 a leader that may skip the assignment (KIP-814).
+// JoinGroup (11): a consumer joins its group and receives its generation; the group leader also
+// receives the member list. The response waits for the join phase, which can take minutes. v1
+// rebalance timeout (KIP-62), v2 throttle time, v4 a dynamic member must rejoin with its assigned
+// id (KIP-394), v5 static members (KIP-345), v6 flexible, v7 protocol type in the response
+// (KIP-559), v8 reason (KIP-800), v9 the leader may skip assignment (KIP-814).
 
 import {
   errorCodes,
@@ -31,13 +31,13 @@ export const joinGroup = handler({
         memberId: request.memberId,
         groupInstanceId: request.groupInstanceId ?? undefined,
         protocolType: request.protocolType,
-        // Copies: the group keeps them long after the frame they came in is done with.
+        // Copied because the group retains them after the request frame is released.
         protocols: request.protocols.map(({ name, metadata }) => ({
           name,
           metadata: new Uint8Array(metadata),
         })),
         clientId: context.clientId ?? '',
-        // As Kafka shows it to administrators.
+        // The format that Kafka reports in DescribeGroups.
         clientHost: `/${hostOf(context.remoteAddress)}`,
         // Only the in-process listener grants this principal; no request or login can claim it.
         isInProcess: context.principal === owner,

@@ -1,4 +1,4 @@
-// Whom to ask instead, in the answers of Produce and Fetch (KIP-951).
+// Current leader hints in Produce and Fetch responses (KIP-951).
 
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import { brokerView } from './topic-view.ts'
@@ -22,7 +22,7 @@ export function leaderHint(image: PartitionImage | undefined): LeaderIdAndEpoch 
   return { leaderId: image.leader, leaderEpoch: image.leaderEpoch }
 }
 
-/** Where clients of a listener reach these brokers; those that are gone are left out. */
+/** The brokers' endpoints on the given listener. Brokers without one are omitted. */
 export function leaderEndpoints(
   image: MetadataImage,
   listenerName: string | undefined,

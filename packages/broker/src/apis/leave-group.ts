@@ -1,6 +1,6 @@
-// Members leave their group, so that nobody waits for their sessions to end; or an administrator
-// removes static ones. v1 throttle time, v3 several members, static ones by instance id (KIP-345),
-// v4 flexible, v5 reason (KIP-800).
+// LeaveGroup (13): members leave without waiting for their sessions to expire, or an admin client
+// removes static members. v1 throttle time, v3 batches and instance ids (KIP-345), v4 flexible, v5
+// reason (KIP-800).
 
 import {
   errorCodes,

@@ -1,6 +1,6 @@
-// ListConfigResources (74): what has configs of its own that were set at run time. v0 knows only
-// subscriptions to client metrics (KIP-714), v1 every type (KIP-1142); brokers and topics are
-// listed whether anything was set for them or not, as Kafka does.
+// ListConfigResources (74): lists resources with dynamic configs. v0 covers only client metrics
+// subscriptions (KIP-714), v1 all types (KIP-1142). As in Kafka, all brokers and topics are listed,
+// with or without dynamic configs.
 
 import {
   errorCodes,

@@ -1,5 +1,5 @@
-// The groups whose coordinator is here: clients ask every broker. v1 throttle time, v3 flexible, v4
-// states and a filter by them (KIP-518), v5 types and a filter by them (KIP-848).
+// ListGroups (16): the groups that this broker coordinates; clients query every broker. v1 throttle
+// time, v3 flexible, v4 states and state filter (KIP-518), v5 types and type filter (KIP-848).
 
 import {
   errorCodes,

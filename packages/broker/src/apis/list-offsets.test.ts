@@ -132,7 +132,7 @@ test('a batch that compaction has emptied is passed over', async () => {
 
 test.each(versionsOf(listOffsets))('v%i: who may have a successor knows no end', async version => {
   const { services } = await filled()
-  const cutOff = { ...services, isCountedOn: async () => false }
+  const cutOff = { ...services, confirmNotFenced: async () => false }
   const isRefused = { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, offset: -1 }
   const change = { apiVersion: version }
   expect(await offsetOf(cutOff, -1, change)).toMatchObject(isRefused)

@@ -1,8 +1,8 @@
-// ListOffsets (2): offsets by time, and the ends of a partition.
+// ListOffsets (2): the earliest or latest offset of a partition, or an offset by timestamp.
 //
-// v2 isolation level (KIP-98); v4 leader epochs (KIP-320); v7 the record with the greatest
-// timestamp (KIP-734); v8 to v11 tiered storage (KIP-405, 1005, 1023), of which there is none here:
-// the local log is all there is.
+// v2 isolation level (KIP-98); v4 leader epochs (KIP-320); v7 max timestamp (KIP-734); v8 to v11
+// tiered storage (KIP-405, 1005, 1023). Klamm has no tiered storage, so the local log is the whole
+// log.
 
 import { present } from '@klamm/base'
 import {
@@ -21,9 +21,9 @@ import type { BrokerServices } from '../services.ts'
 import { firstTime } from './asked-once.ts'
 import { type Handler, handler } from './handler.ts'
 
-type Needs = Pick<BrokerServices, 'partitions' | 'isCountedOn' | 'recordWork'>
+type Needs = Pick<BrokerServices, 'partitions' | 'confirmNotFenced' | 'recordWork'>
 
-/** Timestamps that stand for something else than a time → the first version that has them. */
+/** The first API version that supports each sentinel timestamp. */
 const specialSince = new Map([
   [-3, 7],
   [-4, 8],
@@ -41,18 +41,18 @@ interface Found {
 export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
   schema: ListOffsets,
   versions: [1, 11],
-  async handle({ partitions, isCountedOn, recordWork }: Needs, context, request) {
+  async handle({ partitions, confirmNotFenced, recordWork }: Needs, context, request) {
     const { apiVersion, signal, connectionId } = context
     const isFirst = firstTime()
     const isAboutEnd = request.topics.some(topic =>
       topic.partitions.some(({ timestamp }) => !isEarliest(timestamp)),
     )
-    const isInDoubt = isAboutEnd && !(await isCountedOn(signal))
+    const isInDoubt = isAboutEnd && !(await confirmNotFenced(signal))
     const isolation = request.isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
     const budget = recordWork.budget(connectionId, 0)
     const answer = (name: string, question: Question): Found | Promise<Found> => {
       const { partitionIndex, timestamp, currentLeaderEpoch } = question
-      // As in Kafka.
+      // Duplicate partitions are rejected, as in Kafka.
       if (!isFirst(name, partitionIndex)) return failed('INVALID_REQUEST')
       if ((specialSince.get(timestamp) ?? 0) > apiVersion) return failed('UNSUPPORTED_VERSION')
       const { partition, error } = partitions.find(undefined, name, partitionIndex)
@@ -72,7 +72,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     return responseFor(request, question => {
       const found = present(answers.get(question), 'every partition has an answer')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
-      // Else clients would ask the same broker again.
+      // Makes the client refresh its metadata instead of retrying on this broker.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')
       return apiVersion < 5 ? failed('LEADER_NOT_AVAILABLE') : found
     })
@@ -81,7 +81,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     responseFor(request, () => ({ ...failed('UNKNOWN_SERVER_ERROR'), errorCode })),
 })
 
-/** `mayLag`: others may lead the partition by now, and have more. */
+/** `mayLag`: another broker may have become leader and have a longer log. */
 function find(
   partition: Partition,
   question: OffsetQuestion,
@@ -101,7 +101,7 @@ function find(
   }
 }
 
-/** Exact to the record, not to the batch. */
+/** Finds the exact record, not just its batch. */
 async function lookUp(
   partition: Partition,
   answer: Extract<OffsetAnswer, { readonly kind: 'lookup' | 'lookupMax' }>,

@@ -1,5 +1,5 @@
-// ListPartitionReassignments (46): the moves of partitions that are under way (KIP-455). Answered
-// by the active controller, which knows them first.
+// ListPartitionReassignments (46, KIP-455): the reassignments in progress. Runs on the active
+// controller, which has the latest state.
 
 import {
   errorCodes,
@@ -15,7 +15,7 @@ import { handler } from './handler.ts'
 type Needs = Pick<BrokerServices, 'controller'>
 type Topic = ListPartitionReassignmentsResponse['topics'][number]
 
-/** Without indexes: all of its partitions. */
+/** A requested topic; without indexes, all of its partitions. */
 interface Asked {
   readonly name: string
   readonly partitionIndexes?: readonly number[]
@@ -47,7 +47,7 @@ export const listPartitionReassignments = handler({
   }),
 })
 
-/** Nothing for a topic without moves, as for one that does not exist. */
+/** Empty if the topic does not exist or has no reassignment in progress. */
 function movesOf(topic: TopicImage | undefined, { partitionIndexes }: Asked): Topic[] {
   if (topic === undefined) return []
   const asked = partitionIndexes && new Set(partitionIndexes)

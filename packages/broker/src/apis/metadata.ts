@@ -1,7 +1,7 @@
-// Metadata (3): where brokers are and who leads what, as this broker has applied it; clients ask
-// whichever broker they know. v1 null for all topics, controller and racks; v4 may create topics;
-// v5 offline replicas; v7 leader epochs; v8 authorized operations (KIP-430); v10 topic ids
-// (KIP-516); v12 asks by id; v13 an error for the whole (KIP-1102).
+// Metadata (3): broker endpoints and partition leaders from this broker's image; clients can query
+// any broker. v1 null for all topics, controller and racks; v4 auto-creation flag; v5 offline
+// replicas; v7 leader epochs; v8 authorized operations (KIP-430); v10 topic ids (KIP-516); v12
+// lookup by id; v13 top-level error (KIP-1102).
 
 import { zeroUuid } from '@klamm/base'
 import {
@@ -43,9 +43,9 @@ export const metadata = handler({
     { apiVersion, access, listenerName },
     request: MetadataRequest,
   ): MetadataResponse {
-    // Clients would take what is not known yet for what does not exist.
+    // With stale metadata, clients would conclude that existing topics do not exist.
     if (!needs.hasCaughtUp()) {
-      throw new KafkaError('LEADER_NOT_AVAILABLE', 'the broker has just started: ask another one')
+      throw new KafkaError('LEADER_NOT_AVAILABLE', 'the broker is still loading metadata')
     }
     const { image } = needs.metadata
     const asking = { access, listenerName, request }
@@ -71,10 +71,10 @@ export const metadata = handler({
   }),
 })
 
-/** Who asks, and for what. */
+/** The request and its client's context. */
 interface Asking {
   readonly access: Access
-  /** By which he came, and finds the brokers. */
+  /** The client's listener, which selects the broker endpoints. */
   readonly listenerName: string | undefined
   readonly request: MetadataRequest
 }
@@ -103,13 +103,13 @@ function aboutCluster(
   }
 }
 
-/** Each topic once, as Kafka tells it; v10 and v11 have topic ids but do not ask by them. */
+/** Deduplicates topics, as Kafka does. v10 and v11 have topic ids but do not allow lookup by id. */
 function askedOnce(topics: readonly AskedTopic[], apiVersion: number): AskedTopic[] {
   const once = new Map<string, AskedTopic>()
   for (const asked of topics) {
     const isById = asked.name === null || asked.topicId !== zeroUuid
     if (isById && apiVersion < 12) {
-      throw new KafkaError('INVALID_REQUEST', `version ${apiVersion} does not ask by topic id`)
+      throw new KafkaError('INVALID_REQUEST', `topic ids require version 12, got ${apiVersion}`)
     }
     once.set(isById ? `id ${asked.topicId}` : `name ${asked.name}`, asked)
   }
@@ -118,21 +118,21 @@ function askedOnce(topics: readonly AskedTopic[], apiVersion: number): AskedTopi
 
 function answer(needs: Needs, asking: Asking, { name, topicId }: AskedTopic): Topic {
   const { image } = needs.metadata
-  // A client that knows the id means that topic, whatever has the name now.
+  // The id takes precedence over the name, which may now belong to another topic.
   if (name === null || topicId !== zeroUuid) {
     const topic = image.topics.byId(topicId)
     if (topic === undefined) return missing(null, topicId, 'UNKNOWN_TOPIC_ID')
     const isHidden = !asking.access.may('describe', 'topic', topic.name)
     return isHidden ? missing(null, topicId, refusal) : found(image, topic, asking)
   }
-  // Whether it exists is not told either.
+  // Do not reveal to an unauthorized client whether the topic exists.
   if (!asking.access.may('describe', 'topic', name)) return missing(name, zeroUuid, refusal)
   const topic = image.topics.byName(name)
   if (topic !== undefined) return found(image, topic, asking)
   if (problemWithTopicName(name) !== undefined) {
     return missing(name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   }
-  // It is created meanwhile; the client asks again.
+  // The topic is created in the background, and the client retries.
   if (isCreated(needs, asking.request, name)) {
     if (!mayCreate(asking.access, name)) return missing(name, zeroUuid, refusal)
     needs.topicsOnDemand.ensure(name)

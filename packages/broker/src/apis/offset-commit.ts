@@ -1,6 +1,6 @@
-// A consumer commits how far it has read. v2-4 may ask for a retention, v3 throttle time, v6 leader
+// OffsetCommit (8): commits a consumer's offsets. v2-4 retention time, v3 throttle time, v6 leader
 // epoch (KIP-320), v7 static members (KIP-345), v8 flexible, v9 GROUP_ID_NOT_FOUND for an unknown
-// group (KIP-848, whose member epochs are not offered yet), v10 topics by id.
+// group (KIP-848, whose member epochs are not supported yet), v10 topic ids.
 
 import {
   errorCodes,
@@ -24,8 +24,8 @@ export const offsetCommit = handler({
     context,
     request: OffsetCommitRequest,
   ): Promise<OffsetCommitResponse> {
-    // Clients would take what is not known yet for what does not exist.
-    if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker has just started')
+    // With stale metadata, clients would conclude that existing topics do not exist.
+    if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
     const isById = context.apiVersion >= 10
     const found = request.topics.map(asked => findTopic(metadata.image, asked, isById))
     const topics = request.topics.flatMap((asked, i) => {
@@ -69,7 +69,7 @@ function findTopic(image: MetadataImage, asked: AskedTopic, isById: boolean) {
   return isById ? image.topics.byId(asked.topicId) : image.topics.byName(asked.name)
 }
 
-/** What of the topic can be committed: the partitions that exist. */
+/** The offsets to commit, limited to partitions that exist. */
 function committedTopic(asked: AskedTopic, topic: TopicImage) {
   const existing = asked.partitions.filter(({ partitionIndex }) => {
     return topic.partitions[partitionIndex] !== undefined

@@ -1,4 +1,4 @@
-// An administrator makes a group forget offsets, of topics that it does not consume (KIP-496).
+// OffsetDelete (47, KIP-496): deletes a group's offsets for topics that it is not subscribed to.
 
 import {
   errorCodes,

@@ -30,7 +30,7 @@ function coordinator(all: OffsetFetchReply['topics'] = []) {
       return { topics: topics ?? all }
     },
   })
-  return { asked, needs: { groups, metadata, isCountedOn: async () => true } }
+  return { asked, needs: { groups, metadata, confirmNotFenced: async () => true } }
 }
 
 const wireFound = {
@@ -56,7 +56,7 @@ test.each(versionsOf(offsetFetch))(
       topics,
       groups: [{ groupId: 'g', memberId: null, memberEpoch: -1, topics }],
     }
-    const cutOff = { ...needs, isCountedOn: async () => false }
+    const cutOff = { ...needs, confirmNotFenced: async () => false }
     const response = await ask(offsetFetch, cutOff, { apiVersion: version }, request)
     const refusals = version >= 8 ? response.groups : response.topics[0]?.partitions
     expect(refusals).toMatchObject([{ errorCode: errorCodes.NOT_COORDINATOR }])

@@ -1,7 +1,7 @@
-// A consumer asks from where to go on. What nobody committed is offset -1 without an error, and so
-// is everything of a group that does not exist. v2 all partitions (null) and one error for all, v3
-// throttle time, v5 leader epoch (KIP-320), v6 flexible, v7 stable offsets only (KIP-447), v8
-// several groups (KIP-709), v9 member epochs (KIP-848; ignored for classic groups), v10 topic ids.
+// OffsetFetch (9): returns committed offsets. A partition without one, or in an unknown group, gets
+// offset -1 and no error. v2 all partitions (null) and a top-level error, v3 throttle time, v5
+// leader epoch (KIP-320), v6 flexible, v7 stable offsets only (KIP-447), v8 batched groups
+// (KIP-709), v9 member epochs (KIP-848; ignored for classic groups), v10 topic ids.
 
 import {
   type ErrorName,
@@ -18,7 +18,7 @@ import type { BrokerServices } from '../services.ts'
 import { once } from './asked-once.ts'
 import { handler, type RequestContext } from './handler.ts'
 
-type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'isCountedOn'>
+type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'confirmNotFenced'>
 type GroupResponse = OffsetFetchResponse['groups'][number]
 type TopicResponse = GroupResponse['topics'][number]
 
@@ -39,9 +39,9 @@ export const offsetFetch = handler({
   versions: [1, 10],
   async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
     const asked = once(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
-    // All else that may not be of the past waits for the other replicas.
-    const isCountedOn = await needs.isCountedOn(context.signal)
-    const groups = isCountedOn
+    // This read does not wait for replication, so a deposed coordinator could return stale offsets.
+    const isUnfenced = await needs.confirmNotFenced(context.signal)
+    const groups = isUnfenced
       ? asked.map(group => fetchGroup(needs, context, group, request.requireStable))
       : asked.map(group => refused(group, errorCodes.NOT_COORDINATOR))
     return response(await Promise.all(groups), context.apiVersion)
@@ -83,12 +83,14 @@ async function fetchGroup(
   }
 }
 
-/** Clients know no time-outs here: this way they look for the coordinator again, and then retry. */
+/** Clients do not expect a timeout here; NOT_COORDINATOR makes them rediscover and retry. */
 function groupError(error: ErrorName): ErrorName {
   return error === 'COORDINATOR_NOT_AVAILABLE' ? 'NOT_COORDINATOR' : error
 }
 
-/** Undefined when the id is of no topic. A name need not be of one: its offsets may be left. */
+/**
+ * Undefined for an unknown topic id. An unknown name is accepted, since it may still have offsets.
+ */
 function namedTopic(
   image: MetadataImage,
   asked: AskedTopic,
@@ -105,7 +107,7 @@ function askedTopics(
   known: readonly (OffsetFetchTopic | undefined)[],
   reply: OffsetFetchReply,
 ): readonly TopicResponse[] {
-  // The reply has the topics that are known, in the order they were asked for.
+  // The reply contains the known topics, in request order.
   const found = reply.topics[Symbol.iterator]()
   return asked.map((topic, i) => {
     if (known[i] === undefined) return failedTopic(topic, errorCodes.UNKNOWN_TOPIC_ID)
@@ -121,7 +123,7 @@ function allTopics(
 ): readonly TopicResponse[] {
   return reply.topics.flatMap(({ topic: name, topicId: committedFor, partitions }) => {
     const topicId = image.topics.byName(name)?.id
-    // Of a topic that is gone, and perhaps has a successor of the same name.
+    // Skip offsets of a deleted topic, whose name may have been reused.
     const isGone = topicId === undefined ? isById : (committedFor ?? topicId) !== topicId
     if (isGone) return []
     return [{ name, topicId: topicId ?? zeroUuid, partitions: partitions.map(fetchedPartition) }]
@@ -149,7 +151,7 @@ function failedTopic({ name, topicId, partitionIndexes }: AskedTopic, errorCode:
   return { name, topicId, partitions }
 }
 
-/** The error in the partitions too: version 1 has no other place for it. */
+/** Also sets the error on each partition, because v1 has no top-level error. */
 function refused({ groupId, topics }: AskedGroup, errorCode: number): GroupResponse {
   return { groupId, topics: topics?.map(topic => failedTopic(topic, errorCode)) ?? [], errorCode }
 }

@@ -1,5 +1,6 @@
-// OffsetForLeaderEpoch (23): where a leader epoch ends in the leader's log. From consumers that
-// check for truncation (KIP-320), and from followers that cannot read it off a fetch.
+// OffsetForLeaderEpoch (23): the end offset of a leader epoch in the leader's log. Sent by
+// consumers to detect truncation (KIP-320), and by followers that cannot get it from a fetch
+// response.
 
 import {
   errorCodes,
@@ -35,7 +36,7 @@ function answer(partitions: Needs['partitions'], topic: string, question: Questi
   if (currentLeaderEpoch > leader.leaderEpoch) {
     return without(index, errorCodes.UNKNOWN_LEADER_EPOCH)
   }
-  // Who knows no epoch must not be told that all it has read is gone.
+  // A client without an epoch must not be led to believe that the log was truncated.
   const end = leaderEpoch < 0 ? undefined : partition.endOfEpoch(leaderEpoch)
   if (end === undefined) return without(index, errorCodes.NONE)
   return { errorCode: errorCodes.NONE, partition: index, ...end }

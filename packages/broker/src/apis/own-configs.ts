@@ -1,6 +1,5 @@
-// The configs that say who and where a broker is. Nobody sets them here: they follow from the plan
-// of the cluster and from the ports that were bound, and are told as if the broker was started with
-// them.
+// The configs for a broker's id, rack and listeners. They are derived from the cluster plan and the
+// bound ports, and reported as static broker configs.
 
 import { type MetadataImage, peerListener } from '../metadata/index.ts'
 

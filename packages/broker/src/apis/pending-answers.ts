@@ -1,4 +1,4 @@
-// The partitions of one Produce request that wait to be durable or committed; one timer for all.
+// Tracks the partitions of one request that await durability or commit, with one shared timer.
 
 import type { Clock } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -11,8 +11,8 @@ export class PendingAnswers {
   #allSettled: (() => void) | undefined
 
   /**
-   * Adds a partition. `settle` is called once: with what the function returned is called with, or
-   * with REQUEST_TIMED_OUT.
+   * Adds a partition and returns its completion callback. `settle` is called exactly once: with the
+   * callback's argument, or with REQUEST_TIMED_OUT.
    */
   add(settle: Settle): Settle {
     this.#waiting.add(settle)
@@ -23,7 +23,7 @@ export class PendingAnswers {
     }
   }
 
-  /** What stops a partition from telling, once nobody waits for it any more. */
+  /** Registers a function that cancels a partition's wait on timeout or abort. */
   onGivenUp(giveUp: () => void): void {
     this.#giveUps.push(giveUp)
   }

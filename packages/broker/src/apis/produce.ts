@@ -1,8 +1,8 @@
-// Produce (0): appends batches. From any producer.
+// Produce (0): appends record batches.
 //
 // v3 record batches v2 only; v7 zstd (KIP-110); v8 errors per record (KIP-467); v10 leader hints
-// (KIP-951); v11 and v12 change nothing without transactions (KIP-890: version 2 of transactions is
-// not offered yet); v13 topic ids (KIP-516). Advertised from 0, see ApiVersions.
+// (KIP-951); v11 and v12 affect only transactions (KIP-890, not supported yet); v13 topic ids
+// (KIP-516). Advertised from v0; see ApiVersions.
 
 import {
   type ErrorName,
@@ -61,12 +61,12 @@ export const produce: Handler<Needs, typeof Produce> = handler({
         const draft = newDraft(index)
         const chunk = records?.[0]
         if (context.listener === 'client' && isInternalTopic(located.topic?.name ?? '')) {
-          // What a coordinator cannot read would stop every broker that ever leads the partition.
-          fail(draft, 'INVALID_TOPIC_EXCEPTION', 'only brokers write to this topic')
+          // A record that the coordinator cannot parse would stop every leader of the partition.
+          fail(draft, 'INVALID_TOPIC_EXCEPTION', 'clients cannot produce to an internal topic')
         } else if (!isFirst(apiVersion >= 13 ? topicId : name, index)) {
-          fail(draft, 'INVALID_REQUEST', 'a partition is named once in a request')
+          fail(draft, 'INVALID_REQUEST', 'duplicate partition in request')
         } else if (located.partition === undefined) fail(draft, located.error, undefined)
-        else if (chunk === undefined) fail(draft, 'INVALID_RECORD', 'there are no records')
+        else if (chunk === undefined) fail(draft, 'INVALID_RECORD', 'records must not be empty')
         else {
           const { partition } = located
           const waiting = produceQueue.append(partition, chunk, options, outcome => {
@@ -81,7 +81,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     if (queued.length > 0) await Promise.all(queued)
     await pending.settled(clock, request.timeoutMs, context.signal)
     if (acks === 0) return answerNothing(responses)
-    // Only now: the leadership may have ended while the records waited.
+    // Add leader hints last, because leadership may have changed during the wait.
     for (const { name, topicId, partitionResponses } of responses) {
       for (const draft of partitionResponses) {
         if (draft.errorCode !== errorCodes.NOT_LEADER_OR_FOLLOWER) continue
@@ -118,7 +118,7 @@ function respondWhenStored(
     draft.logAppendTimeMs = logAppendTimeMs
     draft.logStartOffset = partition.log.logStartOffset
   })
-  // Also with acks=0: a producer that is faster than the disk must be slowed down by something.
+  // Wait even with acks=0, to apply backpressure to a producer that outpaces the disk.
   const giveUp =
     acks === -1 ? partition.whenCommitted(endOffset, done) : partition.whenDurable(endOffset, done)
   pending.onGivenUp(giveUp)

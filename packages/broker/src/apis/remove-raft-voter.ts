@@ -1,5 +1,5 @@
-// RemoveRaftVoter (81): takes the vote of a replica of the metadata away (KIP-853), before its
-// broker leaves the cluster for good. While the broker runs, the quorum may give it a vote again.
+// RemoveRaftVoter (81, KIP-853): removes a voter before its broker is decommissioned. While the
+// broker is still running, it may be added back automatically.
 
 import {
   RemoveRaftVoter,
@@ -12,7 +12,7 @@ import { votersChanged } from './voters-changed.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 
-/** The request has no time limit of its own, in ms. */
+/** Timeout in ms, since the request has no timeout field. */
 const timeoutMs = 30_000
 
 export const removeRaftVoter = handler({

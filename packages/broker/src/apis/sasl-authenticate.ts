@@ -1,5 +1,4 @@
-// SaslAuthenticate (36): the next token of a login (KIP-152). v1 tells for how long it is worth
-// something (KIP-368).
+// SaslAuthenticate (36, KIP-152): exchanges one SASL token. v1 adds the session lifetime (KIP-368).
 
 import { errorCodes, SaslAuthenticate } from '@klamm/protocol'
 import { type Handler, handler } from './handler.ts'

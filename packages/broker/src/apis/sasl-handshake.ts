@@ -1,6 +1,6 @@
-// SaslHandshake (17): the mechanism by which a client is going to prove who it is; asked again when
-// it has to do so anew (KIP-368). After v0 tokens come without any request around them; librdkafka
-// wants to see that version, and takes v1 (KIP-152).
+// SaslHandshake (17): selects the SASL mechanism, also for re-authentication (KIP-368). After a v0
+// handshake, tokens are sent without a Kafka request header. librdkafka requires v0 to be
+// advertised but uses v1 (KIP-152).
 
 import { errorCodes, SaslHandshake } from '@klamm/protocol'
 import { type Handler, handler } from './handler.ts'

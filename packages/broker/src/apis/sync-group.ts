@@ -1,6 +1,6 @@
-// A member asks for its assignment; the leader brings everybody's. The answer comes when the
-// assignment is committed. v1 throttle time, v3 static members (KIP-345), v4 flexible, v5 the
-// member says which protocol it thinks is in use (KIP-559).
+// SyncGroup (14): a member requests its assignment, and the group leader supplies all assignments.
+// The response waits until they are committed. v1 throttle time, v3 static members (KIP-345), v4
+// flexible, v5 protocol type and name (KIP-559).
 
 import {
   errorCodes,
@@ -29,7 +29,7 @@ export const syncGroup = handler({
         groupInstanceId: request.groupInstanceId ?? undefined,
         protocolType: protocolType ?? undefined,
         protocolName: protocolName ?? undefined,
-        // Copies: the group keeps them long after the frame they came in is done with.
+        // Copied because the group retains them after the request frame is released.
         assignments: request.assignments.map(({ memberId, assignment }) => ({
           memberId,
           assignment: new Uint8Array(assignment),

@@ -1,4 +1,5 @@
-// Partitions and brokers as Metadata, DescribeTopicPartitions and DescribeCluster tell them.
+// Partition and broker descriptions shared by Metadata, DescribeTopicPartitions and
+// DescribeCluster.
 
 import { type ErrorName, errorCodes } from '@klamm/protocol'
 import {
@@ -16,8 +17,8 @@ export interface BrokerView {
 }
 
 /**
- * Where clients of a listener reach the broker; undefined when it has none of that name. Who came
- * by none that clients are told is told the first.
+ * The broker's endpoint on a listener; undefined if it has no such listener. A client that did not
+ * connect through an advertised listener gets the first endpoint.
  */
 export function endpointFor(
   { endpoints }: BrokerImage,
@@ -37,7 +38,7 @@ export function brokerView(
   return { host: endpoint.host, port: endpoint.port, rack: broker.zone ?? null }
 }
 
-/** The partition as clients are told of it. A leader nobody can reach is none. */
+/** The partition as reported to clients. A fenced leader is reported as no leader. */
 export function partitionView(
   image: MetadataImage,
   partitionIndex: number,
@@ -58,8 +59,8 @@ export function partitionView(
 }
 
 /**
- * Whom to name as the controller: whoever it is, since every broker passes requests on to it. The
- * asked broker itself when the active controller is not known or cannot be reached by clients.
+ * The controller id to report; any broker works, since all forward requests. Falls back to this
+ * broker if the active controller is unknown or fenced.
  */
 export function controllerFor(
   image: MetadataImage,

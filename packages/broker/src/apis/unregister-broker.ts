@@ -1,5 +1,6 @@
-// UnregisterBroker (64): forgets a broker that will not come back (KIP-631). Its replicas count as
-// lost; a broker that still runs registers again, and is refused where it alone has something.
+// UnregisterBroker (64, KIP-631): removes a decommissioned broker, whose replicas then count as
+// lost. A running broker registers again; the request is rejected if it is a partition's only
+// possible leader.
 
 import {
   errorCodes,

@@ -1,5 +1,5 @@
-// UpdateFeatures (57, KIP-584): raises what the cluster uses, once all brokers know it. v1 says
-// which way it is meant, v2 has one error for all. Decided by the active controller.
+// UpdateFeatures (57, KIP-584): raises feature levels once all brokers support them. v1 upgrade
+// type, v2 a single top-level error. Runs on the active controller.
 
 import {
   errorCodes,

@@ -1,4 +1,5 @@
-// What AddRaftVoter and RemoveRaftVoter share: the change, its time limit and its answer.
+// Shared by AddRaftVoter and RemoveRaftVoter: runs the change with a timeout and builds the
+// response.
 
 import { Deadline, TimeoutError } from '@klamm/base/env'
 import { errorCodes, KafkaError } from '@klamm/protocol'
@@ -11,14 +12,14 @@ export async function votersChanged(
   { clock, clusterId, changeVoters }: Needs,
   change: ConfigChange,
   asked: {
-    /** Of which cluster the client takes this for; null: it does not say. */
+    /** The cluster id that the client expects; null if not specified. */
     readonly clusterId: string | null
     readonly timeoutMs: number
     readonly signal: AbortSignal
   },
 ) {
   if (asked.clusterId !== null && asked.clusterId !== clusterId) {
-    return answer('INCONSISTENT_CLUSTER_ID', `this is cluster ${clusterId}`)
+    return answer('INCONSISTENT_CLUSTER_ID', `cluster id must be ${clusterId}`)
   }
   using deadline = new Deadline(clock, asked.timeoutMs, 'changing the voters', asked.signal)
   try {
@@ -26,7 +27,7 @@ export async function votersChanged(
     return answer('NONE', null)
   } catch (error) {
     if (error instanceof TimeoutError) return answer('REQUEST_TIMED_OUT', error.message)
-    // To be answered by whoever leads the quorum now.
+    // Rethrow NOT_CONTROLLER so that the request goes to the current quorum leader.
     if (!(error instanceof KafkaError) || error.errorName === 'NOT_CONTROLLER') throw error
     return answer(error.errorName, error.message)
   }

@@ -1,6 +1,6 @@
-// What is told of a request that changes something: who has sent it, what it was about, and what
-// became of that. Never a value that was set: it may be a secret. All of it is what the client has
-// made up, who may be a stranger, so it is bounded.
+// Builds audit events for mutating requests: the sender, the affected resources and the outcome.
+// Config values are never included, since they may be secrets. The content comes from a possibly
+// untrusted client, so its size is bounded.
 
 import {
   AddRaftVoter,
@@ -34,7 +34,7 @@ import type { RequestContext } from '../apis/handler.ts'
 export interface AuditEvent {
   /** In ms since 1970. */
   readonly time: number
-  /** That has done it. */
+  /** Id of the broker that handled the request. */
   readonly broker: number
   /** `User:alice`. */
   readonly user: string
@@ -42,18 +42,18 @@ export interface AuditEvent {
   readonly client: string | null
   readonly api: string
   readonly items: readonly { readonly what: string; readonly error: ErrorName }[]
-  /** Items beyond these that were refused. */
+  /** Number of further failed items that are not listed. */
   readonly moreRefused?: number
 }
 
-/** Of one event; a request that has done more is told in several. */
+/** Maximum items per event; a larger request produces several events. */
 const maxItems = 100
-/** Of one request: nothing came of them. */
+/** Maximum failed items listed per request, since they changed nothing. */
 const maxRefusedItems = 10
-/** Names of groups, users and clients may have any length. */
+/** Length limit for group, user and client names, which are otherwise unbounded. */
 const maxCharacters = 300
 
-/** What a request is about, in the order of its answer; lists where one answer is about several. */
+/** The resources of a request, in response order; a nested list shares one result. */
 type Subjects = readonly (string | readonly string[])[]
 
 const subjects = new Map<string, (request: RequestOf<ApiSchema>) => Subjects>()
@@ -62,11 +62,11 @@ function changes<S extends ApiSchema>(
   { name }: S,
   about: (request: RequestOf<S>) => Subjects,
 ): void {
-  // Found by the name of this schema.
+  // The cast is safe because the entry is looked up by this schema's name.
   subjects.set(name, request => about(request as RequestOf<S>))
 }
 
-// What is named twice is answered once.
+// Duplicate names get one result in the response.
 changes(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
 changes(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
 changes(DeleteTopics, ({ topics, topicNames }) =>
@@ -110,13 +110,13 @@ function configured(resource: {
   return resource.configs.map(({ name }) => `${resource.resourceName}: ${name}`)
 }
 
-/** Who only asks what would become of a change makes none. */
+/** Whether the request is audited. A `validateOnly` request changes nothing, so it is not. */
 export function isAudited({ name }: ApiSchema, request: RequestOf<ApiSchema>): boolean {
   const isTrial = 'validateOnly' in request && request.validateOnly === true
   return subjects.has(name) && !isTrial
 }
 
-/** `outcome` is the answer, or why the request was refused as a whole. */
+/** `outcome` is the response, or the error with which the whole request failed. */
 export function itemsOf(
   { name }: ApiSchema,
   request: RequestOf<ApiSchema>,
@@ -136,7 +136,10 @@ function errorsIn(outcome: ResponseOf<ApiSchema>, count: number): (index: number
   return i => errorIn(answers[i]) ?? errorIn(outcome) ?? 'NONE'
 }
 
-/** Of its partitions the first that has one. Undefined where there is no place for any. */
+/**
+ * The error of a result, or else the first among its partitions. Undefined if it has no error
+ * field.
+ */
 function errorIn(answer: unknown): ErrorName | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined
   if ('errorCode' in answer) return errorNameOf(Number(answer.errorCode))
@@ -145,7 +148,7 @@ function errorIn(answer: unknown): ErrorName | undefined {
   return errors.find(error => error !== 'NONE') ?? errors[0]
 }
 
-/** Where nothing is kept of a request but this: all that was done, and some of what was refused. */
+/** Builds the events of one request: all successful items and the first few failed ones. */
 export function auditEvents(
   context: Pick<RequestContext, 'access' | 'clientId'>,
   { items, ...about }: Pick<AuditEvent, 'time' | 'broker' | 'api' | 'items'>,
@@ -166,7 +169,7 @@ export function auditEvents(
   return [...events, { ...last, moreRefused: leftOut.size }]
 }
 
-/** Without its middle: what comes last may be what matters. */
+/** Truncates in the middle, because the end may be the significant part. */
 function shortened(text: string): string {
   const half = maxCharacters / 2
   return text.length <= maxCharacters ? text : `${text.slice(0, half)}…${text.slice(-half)}`

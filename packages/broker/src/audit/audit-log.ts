@@ -1,5 +1,5 @@
-// Keeps who has changed what in a topic of the cluster. Nobody waits for it: events that the topic
-// does not take in time, or that are too many, are in the log of the broker instead, as they are.
+// Writes audit events to an internal topic in the background. Events that overflow the buffer, or
+// are still unwritten at shutdown, go to the broker's log file instead.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, NetworkError, TaskScope } from '@klamm/base/env'
@@ -22,7 +22,7 @@ export interface AuditLogOptions {
   readonly random: Random
   readonly image: () => MetadataImage
   readonly topicsOnDemand: TopicsOnDemand
-  /** Asks a broker, perhaps this one, as brokers do. */
+  /** Sends an inter-broker request to a broker, possibly this one. */
   readonly ask: <S extends ApiSchema>(
     brokerId: number,
     schema: S,
@@ -33,12 +33,14 @@ export interface AuditLogOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** What waits at most, as characters of JSON: tens of thousands of events. */
+/** Buffer limit in characters of JSON: tens of thousands of events. */
 const maxWaitingCharacters = 8_000_000
 /** Far less than max.message.bytes. */
 const maxBatchCharacters = 250_000
 
-/** Of one user in a minute: whoever may do nothing must not fill the disks with that. */
+/**
+ * Maximum failed requests audited per user and minute, so unauthorized users cannot fill the disks.
+ */
 const maxRefusedPerMinute = 100
 const minuteMs = 60_000
 const produceVersion = 12
@@ -56,7 +58,7 @@ export class AuditLog implements AsyncDisposable {
   readonly #waiting: Waiting[] = []
   #waitingCharacters = 0
   #isWriting = false
-  /** Requests of this minute of which nothing came, by user. */
+  /** Number of entirely failed requests in the current minute, by user. */
   readonly #refused = new Map<string, number>()
   #minute = 0
 
@@ -65,12 +67,12 @@ export class AuditLog implements AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
   }
 
-  /** Returns at once. */
+  /** Queues the event without waiting for the write. */
   add(event: AuditEvent): void {
-    if (event.items.every(({ error }) => error !== 'NONE') && this.#isTooMuch(event)) return
+    if (event.items.every(({ error }) => error !== 'NONE') && this.#isRateLimited(event)) return
     const json = JSON.stringify(event)
     if (this.#waitingCharacters + json.length > maxWaitingCharacters) {
-      this.#tell(event)
+      this.#logInstead(event)
       return
     }
     this.#waiting.push({ event, json })
@@ -88,17 +90,20 @@ export class AuditLog implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#scope[Symbol.asyncDispose]()
-    for (const { event } of this.#waiting.splice(0)) this.#tell(event)
+    for (const { event } of this.#waiting.splice(0)) this.#logInstead(event)
   }
 
-  #isTooMuch({ user, time }: AuditEvent): boolean {
+  #isRateLimited({ user, time }: AuditEvent): boolean {
     const minute = Math.floor(time / minuteMs)
     if (minute !== this.#minute) this.#refused.clear()
     this.#minute = minute
     const count = (this.#refused.get(user) ?? 0) + 1
     this.#refused.set(user, count)
     if (count === maxRefusedPerMinute + 1) {
-      this.#options.log.warn('more is refused than the audit log is told in a minute', { user })
+      this.#options.log.warn(
+        'audit rate limit reached: failed requests of this user are not audited this minute',
+        { user },
+      )
     }
     return count > maxRefusedPerMinute
   }
@@ -127,7 +132,7 @@ export class AuditLog implements AsyncDisposable {
     return this.#waiting.slice(0, end < 0 ? undefined : Math.max(1, end))
   }
 
-  /** An answer that is lost may leave the events there, so that they come twice. */
+  /** Produces one batch. If the response is lost, the retry may duplicate the events. */
   async #isStored(events: readonly Waiting[], signal: AbortSignal): Promise<boolean> {
     const { image, topicsOnDemand, ask } = this.#options
     const topic = image().topics.byName(auditTopic)
@@ -146,8 +151,8 @@ export class AuditLog implements AsyncDisposable {
     }
   }
 
-  #tell(event: AuditEvent): void {
-    this.#options.log.warn('an audit event that is not in its topic', { ...event })
+  #logInstead(event: AuditEvent): void {
+    this.#options.log.warn('audit event could not be written to the audit topic', { ...event })
   }
 }
 

@@ -1,24 +1,22 @@
-// The memory for answers that clients have asked for and not yet taken. What is read for one more
-// Fetch is less while many bytes wait for slow readers, and nothing while far too many do.
+// Bounds the memory held by responses that clients have not yet read. Fetches return less data as
+// slow readers use up this memory, and none when it is far over the limit.
 
 import { assert } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 
-/** One waiter is woken for so many bytes that are free again. */
+/** One waiter is woken per this many freed bytes. */
 const bytesPerWaiter = 1024 * 1024
 
 /**
- * Counts what waits for clients to take it: above the mark of a stream whose `write` said stop,
- * behind an earlier answer, and what was read in this turn of the event loop, whose answers are
- * sent within it. What stands below the marks is not counted: a stream does not tell when it has
- * left.
+ * Counts unsent response bytes: those in a stream whose `write` returned false, those queued behind
+ * an earlier response, and those read from the log in this event loop iteration. Bytes below a
+ * stream's high-water mark are not counted, because a stream does not report when they are sent.
  *
- * Below the limit a fetch gets what is left of it, and at least one batch. From the limit on it
- * gets one batch (KIP-74: a consumer must get on), so that clients that do read are served, slowly,
- * until those that do not are closed (see BrokerListener). From twice the limit on it gets nothing
- * and waits. So of what was fetched no more than twice the limit and one batch is ever held. Of
- * other answers each connection gets some more, and then none before it has taken them (see
- * Connection).
+ * Below the limit, a fetch may use the remainder, and gets at least one batch. At or above the
+ * limit it gets one batch (KIP-74: consumers must make progress), so clients that read are served
+ * slowly until stalled ones are closed (see BrokerListener). At twice the limit it gets nothing and
+ * waits. Fetched data therefore never exceeds twice the limit plus one batch. For other responses,
+ * a connection can queue a few more and must then read them first (see Connection).
  */
 export class AnswerMemory {
   readonly #limitBytes: number
@@ -28,7 +26,7 @@ export class AnswerMemory {
   readonly #waiting = new Set<() => void>()
 
   constructor(limitBytes: number, clock: Clock) {
-    assert(limitBytes > 0, 'there is memory for answers')
+    assert(limitBytes > 0, 'the response memory limit is positive')
     this.#limitBytes = limitBytes
     this.#clock = clock
   }
@@ -37,23 +35,23 @@ export class AnswerMemory {
     return this.#queuedBytes + this.#justReadBytes
   }
 
-  /** True when those who do not take their answers keep others from theirs. */
+  /** Whether unread responses have reached the limit. */
   get isShort(): boolean {
     return this.takenBytes >= this.#limitBytes
   }
 
-  /** Bytes that one more answer may have; 0: one batch; undefined: none at the moment. */
+  /** Bytes available for the next response. 0 allows one batch; undefined means wait. */
   get room(): number | undefined {
     const { takenBytes } = this
     if (takenBytes >= 2 * this.#limitBytes) return undefined
     return Math.max(0, this.#limitBytes - takenBytes)
   }
 
-  /** Bytes were read for an answer that is on its way to its connection. */
+  /** Records bytes read from the log for a response that has not reached its connection yet. */
   read(bytes: number): void {
     if (bytes === 0) return
     if (this.#justReadBytes === 0) {
-      // By the next turn the connections have counted what they were given.
+      // By the next event loop iteration, the connections have counted these bytes.
       this.#clock.setTimer(0, () => {
         this.#justReadBytes = 0
         this.#wake()
@@ -62,16 +60,16 @@ export class AnswerMemory {
     this.#justReadBytes += bytes
   }
 
-  /** The bytes that wait at one connection have become more or fewer. */
+  /** Records a change in the bytes queued on one connection. */
   changed(deltaBytes: number): void {
     this.#queuedBytes += deltaBytes
-    assert(this.#queuedBytes >= 0, 'what waits is not less than nothing')
+    assert(this.#queuedBytes >= 0, 'queued response bytes are not negative')
     if (deltaBytes < 0) this.#wake()
   }
 
-  /** Calls `run` once when there may be room again. Returns what stops it from that. */
+  /** Calls `run` once when memory may be available again. Returns a cancel function. */
   whenRoom(run: () => void): () => void {
-    // A function of its own, so that the same may wait twice.
+    // Wrapped so that the same callback can be registered twice.
     const waiting = (): void => run()
     this.#waiting.add(waiting)
     return () => this.#waiting.delete(waiting)

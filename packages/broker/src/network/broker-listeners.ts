@@ -1,5 +1,4 @@
-// The doors of a broker, those for clients and one for other brokers, with what bounds and measures
-// what comes in by them.
+// A broker's client listeners and its inter-broker listener, with their limits and metrics.
 
 import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
 import type { ListenerKind } from '../apis/handler.ts'
@@ -24,35 +23,35 @@ export interface BrokerListenersOptions {
   readonly env: Env
   readonly brokerId: number
   readonly listeners: readonly ListenerOptions[]
-  /** Where clients of this process connect, if there are any. */
+  /** The network for in-process clients, if any. */
   readonly within: Network | undefined
   readonly logins: Logins
-  /** The configs of the broker as they are now. */
+  /** Returns the current broker configs. */
   readonly layers: () => BrokerLayers
-  /** Bytes of requests that all clients together may have here. */
+  /** Maximum request bytes buffered across all clients. */
   readonly clientRequestBytes: number
-  /** Of one request of a client. */
+  /** Maximum size of one client request. */
   readonly maxRequestBytes: number
-  /** A request of a client that takes longer is logged, in ms. */
+  /** Client requests that take longer than this are logged, in ms. */
   readonly slowRequestMs: number
-  /** What a quota allows in so many seconds may be used at once. */
+  /** The quota window: this many seconds' worth of quota can be used in one burst. */
   readonly quotaWindowSeconds: number
-  /** The same for controller_mutation_rate. */
+  /** The quota window of controller_mutation_rate. */
   readonly mutationWindowSeconds: number
 }
 
-/** What differs between the listeners of a broker. */
-type Door = Pick<BrokerListenerOptions, 'name' | 'network' | 'address' | 'identify'>
+/** The options that differ between a broker's listeners. */
+type ListenerSpec = Pick<BrokerListenerOptions, 'name' | 'network' | 'address' | 'identify'>
 
 export class BrokerListeners implements AsyncDisposable {
-  /** Shared by the answers to all clients. */
+  /** Shared by the responses to all clients. */
   readonly answerMemory: AnswerMemory
   readonly quotas: QuotaKeeper
   readonly #options: BrokerListenersOptions
   readonly #meters: Readonly<Record<ListenerKind, RequestMeter>>
   readonly #census = { client: new ConnectionCensus(), peer: new ConnectionCensus() }
   #connectionCount = 0
-  /** Those of the options, in their order, and perhaps one for clients of this process. */
+  /** The configured listeners in order, followed by the in-process one, if any. */
   readonly #clients: BrokerListener[] = []
   #peers: BrokerListener | undefined
 
@@ -68,19 +67,19 @@ export class BrokerListeners implements AsyncDisposable {
     )
     this.#meters = {
       client: new RequestMeter({ clock, log, slowRequestMs: options.slowRequestMs }),
-      // Brokers wait for each other as a matter of course.
+      // Long waits are normal for inter-broker requests.
       peer: new RequestMeter({ clock, log, slowRequestMs: Number.POSITIVE_INFINITY }),
     }
   }
 
-  /** Where clients connect; once they are open with the real ports. */
+  /** The client listener addresses, with the bound ports once they are open. */
   get addresses(): readonly Address[] {
     return this.#options.listeners.map(({ listen }, index) => {
       return this.#clients[index]?.address ?? listen
     })
   }
 
-  /** Fails with NetworkError `addressInUse`; what was opened is closed by disposing of this. */
+  /** Fails with NetworkError `addressInUse`. Disposing closes any listeners already opened. */
   async open(answer: ConnectionOptions['answer']): Promise<void> {
     const { env, brokerId, layers, clientRequestBytes: limitBytes } = this.#options
     const { clock, log } = env
@@ -98,7 +97,7 @@ export class BrokerListeners implements AsyncDisposable {
       identify: () => ({ principal: brokerPrincipal }),
       census: this.#census.peer,
       maxFrameBytes: maxPeerFrameBytes,
-      // What clients hold is bounded over all of them; brokers bound what they ask of each other.
+      // No shared limits here: each broker bounds its own outgoing requests.
       limits: undefined,
       admits: undefined,
       requestMemory: undefined,
@@ -108,12 +107,12 @@ export class BrokerListeners implements AsyncDisposable {
     })
     const requestMemory = new RequestMemory({ limitBytes, clock })
     const requestTurns = new RequestTurns(clock)
-    for (const door of this.#doors()) {
-      const limits = () => connectionLimits(layers(), door.name)
+    for (const spec of this.#specs()) {
+      const limits = () => connectionLimits(layers(), spec.name)
       const ownRate = new ConnectionRates(this.#options.quotaWindowSeconds)
       const opened = await BrokerListener.open({
         ...common,
-        ...door,
+        ...spec,
         kind: 'client',
         census: this.#census.client,
         maxFrameBytes: this.#options.maxRequestBytes,
@@ -130,19 +129,19 @@ export class BrokerListeners implements AsyncDisposable {
     }
   }
 
-  #doors(): readonly Door[] {
+  #specs(): readonly ListenerSpec[] {
     const { env, brokerId, listeners, within, logins } = this.#options
-    const doors = listeners.map((options): Door => {
+    const specs = listeners.map((options): ListenerSpec => {
       const { name, protocol, listen, network = env.network } = options
-      const identify: Door['identify'] = protocol.startsWith('SASL_')
+      const identify: ListenerSpec['identify'] = protocol.startsWith('SASL_')
         ? ({ remoteAddress }) => logins.begin(name, remoteAddress)
         : stream => certified(stream, options)
       return { name, network, address: listen, identify }
     })
-    if (within === undefined) return doors
+    if (within === undefined) return specs
     const address = { kind: 'peer', brokerId } as const
     const identify = () => ({ principal: owner })
-    return [...doors, { name: undefined, network: within, address, identify }]
+    return [...specs, { name: undefined, network: within, address, identify }]
   }
 
   report(): Pick<BrokerReport, 'requests' | 'connections'> {
@@ -166,7 +165,7 @@ export class BrokerListeners implements AsyncDisposable {
   }
 }
 
-/** Whoever his certificate says; anybody without one. */
+/** The mTLS principal from the client certificate; anonymous if there is none. */
 function certified(
   { certificateName, certificateAlias }: ByteStream,
   { userOf = own => own }: ListenerOptions,

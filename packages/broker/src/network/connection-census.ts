@@ -1,5 +1,5 @@
-// How many connections there are, and how many from each address, over all listeners for clients:
-// Kafka's limits are those of a broker.
+// Counts connections, in total and per address, across all client listeners, because Kafka's limits
+// apply per broker.
 
 export class ConnectionCensus {
   readonly #byHost = new Map<string, number>()

@@ -1,4 +1,4 @@
-// How many connections clients may have, and for how long without using them, by Kafka's configs.
+// Connection count, rate and idle limits for clients, from Kafka's configs.
 
 import { type AllowedSource, allowedSource, connectionsByAddress } from '../config/addresses.ts'
 import { listOf } from '../config/definition.ts'
@@ -24,13 +24,13 @@ export interface ConnectionLimits {
   readonly maxListenerCreationRate: number
   /** From one address. */
   readonly maxConnectionsPerIp: number
-  /** From the addresses that have a number of their own. */
+  /** Per-address overrides of `maxConnectionsPerIp`. */
   readonly overrides: ReadonlyMap<string, number>
-  /** From where anybody may connect at all; undefined: from everywhere. */
+  /** The source allowlist; undefined allows all sources. */
   readonly allowed: readonly AllowedSource[] | undefined
 }
 
-/** The limits that hold now. A negative connections.max.idle.ms means no limit, as in Kafka. */
+/** The current limits. A negative connections.max.idle.ms means no limit, as in Kafka. */
 export function connectionLimits(layers: BrokerLayers, listener?: string): ConnectionLimits {
   const number = (name: string): number => numberOf(brokerValue(name, layers) ?? '')
   const ofListener = (name: string): number => {
@@ -55,7 +55,7 @@ export function connectionLimits(layers: BrokerLayers, listener?: string): Conne
   }
 }
 
-/** Why one more connection from `host` is refused; undefined: it is not. */
+/** Returns the reason to reject a new connection from `host`, or undefined to accept it. */
 export function refusalOf(
   limits: ConnectionLimits,
   openConnections: number,
@@ -67,7 +67,7 @@ export function refusalOf(
   return openFromHost >= maxFromHost ? `too many connections from ${host}` : undefined
 }
 
-/** Whether anybody at `host` may connect to `port`, as a security group decides it. */
+/** Whether the allowlist permits `host` to connect to `port`, like a security group. */
 export function mayConnect({ allowed }: ConnectionLimits, host: string, port: number): boolean {
   if (allowed === undefined) return true
   return allowed.some(source => {
@@ -75,16 +75,19 @@ export function mayConnect({ allowed }: ConnectionLimits, host: string, port: nu
   })
 }
 
-/** `127.0.0.1` of `127.0.0.1:51234` and of `[::ffff:127.0.0.1]:51234`; `::1` of `[::1]:51234`. */
+/**
+ * Extracts the host: `127.0.0.1:51234` and `[::ffff:127.0.0.1]:51234` give `127.0.0.1`, and
+ * `[::1]:51234` gives `::1`.
+ */
 export function hostOf(remoteAddress: string): string {
   const end = remoteAddress.lastIndexOf(':')
   const host = end < 0 ? remoteAddress : remoteAddress.slice(0, end)
-  // Asked for every request, and most are of IPv4.
+  // Fast path for IPv4, since this runs for every request.
   if (!host.startsWith('[')) return host
   return host.replace(/^\[(?:::ffff:(?=\d+\.))?(.*)\]$/, '$1')
 }
 
-/** What is no such pair lets nobody in. */
+/** Parses allowed.connections. A malformed entry allows nothing. */
 function allowedOf(text: string): readonly AllowedSource[] | undefined {
   const pairs = listOf(text)
   if (pairs.length === 0) return undefined

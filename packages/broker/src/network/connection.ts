@@ -1,7 +1,7 @@
-// One connection: frames in, requests handed to dispatch, responses out. Back-pressure both ways:
-// a client with too much in progress, or one that does not read its answers, is not read from, nor
-// is one with a large request while the memory of all connections is used up, or one whose requests
-// have to wait for their turn.
+// One connection: reads frames, dispatches requests and writes responses. Applies backpressure by
+// pausing reads when the client has too many requests in flight or does not read its responses,
+// when a large request finds the shared request memory exhausted, or while other connections have
+// their turn.
 
 import {
   type ByteStream,
@@ -32,7 +32,7 @@ import { ResponseQueue } from './response-queue.ts'
 /** Chunks ready for the socket, length prefix included; undefined when nothing is to be sent. */
 export type ResponseChunks = readonly Uint8Array[] | undefined
 
-/** What is known of who is at the other end of a connection: for good, or so far. */
+/** The identity of the remote end; with SASL it changes on authentication. */
 export interface Identity {
   readonly principal: Principal
 }
@@ -41,43 +41,43 @@ export interface ConnectionOptions {
   readonly id: number
   readonly stream: ByteStream
   readonly listener: ListenerKind
-  /** As clients are told it; undefined where they are told those of any. */
+  /** The advertised listener name; undefined if any listener's endpoints may be returned. */
   readonly listenerName: string | undefined
-  /** Who is there, or the login by which he has to prove it. */
+  /** A fixed identity, or the SASL session that will establish it. */
   readonly identity: Identity
   /** A longer request closes the connection. */
   readonly maxFrameBytes: number
   readonly clock: Clock
   readonly log: Logger
-  /** Shared by the connections of clients. Brokers bound what they ask of each other themselves. */
+  /** Shared by client connections. Brokers bound their own requests to each other. */
   readonly requestMemory: RequestMemory | undefined
   readonly answerMemory: AnswerMemory | undefined
   readonly requestTurns: RequestTurns | undefined
   /** Shared by all connections of a kind. */
   readonly meter: RequestMeter
   /**
-   * Answers one frame. Called in the order of arrival, and its synchronous part has run before the
-   * next frame is looked at. A rejection closes the connection.
+   * Handles one frame. Called in arrival order; its synchronous part completes before the next
+   * frame is processed. A rejection closes the connection.
    */
   readonly answer: (connection: Connection, frame: Uint8Array) => Promise<ResponseChunks>
   readonly onClosed: (connection: Connection) => void
 }
 
-/** After how long a connection is closed, in ms; Infinity: never. */
+/** Timeouts after which a connection is closed, in ms; Infinity disables one. */
 export interface IdleLimits {
-  /** Nothing was asked and nothing answered: Kafka's connections.max.idle.ms. */
+  /** Time without requests or responses: Kafka's connections.max.idle.ms. */
   readonly maxIdleMs: number
-  /** Nobody has proved who he is, on a listener that wants to know. */
+  /** Time allowed for SASL authentication. */
   readonly loginMs: number
-  /** Not one whole request has come. Clients send the first one as soon as they are connected. */
+  /** Time allowed for the first complete request, which clients send right after connecting. */
   readonly firstRequestMs: number
-  /** Answers wait and none was taken, while others want the memory. */
+  /** Time without reading pending responses while response memory is exhausted. */
   readonly stalledMs: number
 }
 
 /**
- * One for all. Fetch sessions keep a signal, that keeps its reason, and an error keeps whoever was
- * at work when it was made: the connection, its socket, and the memory that this reads to.
+ * Shared abort reason. Fetch sessions retain the signal and thus its reason, and a new Error would
+ * retain the connection, its socket and its read buffer through the captured stack.
  */
 const connectionClosed = new Error('the connection closed')
 
@@ -86,7 +86,7 @@ export class Connection {
   readonly listener: ListenerKind
   readonly remoteAddress: string
   readonly listenerName: string | undefined
-  /** Undefined where nobody has to log in. */
+  /** Undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
   readonly #identity: Identity
   readonly #stream: ByteStream
@@ -102,27 +102,27 @@ export class Connection {
   #requestBytesInFlight = 0
   #isPaused = false
   #isTaking = false
-  /** Asked to close: nothing more is answered. */
+  /** Closing was requested; no more responses are sent. */
   #isClosing = false
   #isClosed = false
-  /** The next request waits for those of other connections. */
+  /** The next request is waiting for other connections to have their turn. */
   #awaitsTurn = false
-  /** The same, or for memory that they have: it is not for the client that nothing happens. */
+  /** Waiting for a turn or for request memory, which does not count as client idleness. */
   #isInLine = false
   readonly #openedMs: number
   #lastActiveMs: number
   #lastReceivedMs = 0
-  #hasAsked = false
-  /** Received since something happened last. */
+  #hasRequested = false
+  /** Bytes received since the last activity. */
   #quietBytes = 0
-  /** `write` has said stop, and the stream has not drained yet. */
+  /** `write` returned false, and the stream has not drained yet. */
   #mustDrain = false
-  /** Set while the client has used more than its quota. */
+  /** Set while the connection is throttled by a quota. */
   #muted: Timer | undefined
   #mutedUntilMs = 0
-  /** As counted by the memory for answers. */
+  /** This connection's bytes as counted in `AnswerMemory`. */
   #answerBytes = 0
-  /** When they became fewer, or more than none. */
+  /** When `#answerBytes` last decreased or rose from zero. */
   #lastTakenMs = 0
 
   constructor(options: ConnectionOptions) {
@@ -147,7 +147,7 @@ export class Connection {
     this.#maxRequestBytes = isPeer
       ? maxPeerRequestBytesInFlight
       : maxRequestBytesInFlightPerConnection
-    // Between brokers answers are matched by correlation id, so a parked fetch holds up nothing.
+    // Brokers match responses by correlation id, so a parked fetch blocks nothing.
     this.#responses = new ResponseQueue({
       ordered: !isPeer,
       send: chunks => this.#send(chunks),
@@ -161,24 +161,26 @@ export class Connection {
     })
   }
 
-  /** Who is at the other end, as far as he has proved it. */
+  /** The principal authenticated so far. */
   get principal(): Principal {
     return this.#identity.principal
   }
 
-  /** Aborted when the connection is gone: whatever is being done for it is pointless. */
+  /** Aborted when the connection closes, to cancel work on its behalf. */
   get signal(): AbortSignal {
     return this.#abort.signal
   }
 
-  /** Why the connection is to be closed now; undefined while it is used. */
+  /** Returns the reason to close the connection now, or undefined to keep it. */
   idleReason(limits: IdleLimits): string | undefined {
     this.#countAnswers()
     const nowMs = this.#options.clock.monotonicMs()
-    const isStranger = this.sasl?.hasOpened === false
-    if (isStranger && nowMs - this.#openedMs >= limits.loginMs) return 'it does not log in'
+    const isUnauthenticated = this.sasl?.hasOpened === false
+    if (isUnauthenticated && nowMs - this.#openedMs >= limits.loginMs)
+      return 'authentication timed out'
     if (this.#answerBytes > 0 && this.#options.answerMemory?.isShort === true) {
-      if (nowMs - this.#lastTakenMs >= limits.stalledMs) return 'it does not take its answers'
+      if (nowMs - this.#lastTakenMs >= limits.stalledMs)
+        return 'client is not reading its responses'
     }
     if (this.#requestsInFlight > 0 || this.#isInLine || this.#muted !== undefined) {
       this.#lastActiveMs = nowMs
@@ -186,11 +188,12 @@ export class Connection {
     }
     const idleMs = nowMs - this.#lastActiveMs
     if (idleMs >= limits.maxIdleMs) return 'idle'
-    if (!this.#hasAsked && idleMs >= limits.firstRequestMs) return 'no request came'
+    if (!this.#hasRequested && idleMs >= limits.firstRequestMs)
+      return 'timed out waiting for the first request'
     return undefined
   }
 
-  /** Nothing more is read for so long, be it there already. */
+  /** Stops processing requests for `durationMs`, including those already buffered. */
   mute(durationMs: number): void {
     const nowMs = this.#options.clock.monotonicMs()
     const longerMs = durationMs - Math.max(0, this.#mutedUntilMs - nowMs)
@@ -213,10 +216,10 @@ export class Connection {
       connection: this.id,
     })
     this.#stream.destroy()
-    this.#giveBack()
+    this.#release()
   }
 
-  /** A large request is read to where it stays, if there is memory for that. */
+  /** Returns the final buffer to read a large request into, if memory can be reserved for it. */
   #room(): Uint8Array | undefined {
     const { awaitedBytes } = this.#frames
     if (awaitedBytes <= freeRequestBytesPerConnection || this.#claim === undefined) return undefined
@@ -225,7 +228,7 @@ export class Connection {
 
   #onData(chunk: Uint8Array): void {
     if (this.#isClosing) return
-    const isFirst = !this.#hasAsked && this.#frames.bufferedBytes === 0
+    const isFirst = !this.#hasRequested && this.#frames.bufferedBytes === 0
     if (isFirst && beginsWithTls(chunk)) {
       this.#stream.write([tlsMismatchAlert])
       this.#end()
@@ -234,26 +237,26 @@ export class Connection {
     this.#frames.push(chunk)
     this.#lastReceivedMs = this.#options.clock.monotonicMs()
     this.#quietBytes += chunk.byteLength
-    // A large request on a slow line is activity; a byte now and then is none.
-    if (this.#quietBytes >= freeRequestBytesPerConnection) this.#isActive()
+    // A large request on a slow link counts as activity; an occasional byte does not.
+    if (this.#quietBytes >= freeRequestBytesPerConnection) this.#markActive()
     this.#takeFrames()
   }
 
   #onDrain(): void {
     this.#mustDrain = false
-    this.#isActive()
+    this.#markActive()
     this.#countAnswers()
     this.#takeFrames()
   }
 
-  #isActive(): void {
+  #markActive(): void {
     this.#quietBytes = 0
     this.#lastActiveMs = this.#options.clock.monotonicMs()
   }
 
-  readonly #goOn = (): void => this.#takeFrames()
+  readonly #resume = (): void => this.#takeFrames()
 
-  /** Begins what may begin now; one chunk can hold more requests than may be in progress. */
+  /** Starts as many buffered requests as the limits allow; one chunk may hold more than that. */
   #takeFrames(): void {
     if (this.#isTaking) return
     this.#isTaking = true
@@ -263,7 +266,7 @@ export class Connection {
         const maxBytes = this.sasl?.maxRequestBytes ?? Number.POSITIVE_INFINITY
         this.#frames.maxFrameBytes = Math.min(this.#options.maxFrameBytes, maxBytes)
         if (!this.#frames.hasNext()) break
-        this.#awaitsTurn = this.#options.requestTurns?.mayBegin(this.#goOn) === false
+        this.#awaitsTurn = this.#options.requestTurns?.mayBegin(this.#resume) === false
         const frame = this.#awaitsTurn ? undefined : this.#frames.next()
         if (frame === undefined) break
         this.#onFrame(frame)
@@ -283,8 +286,8 @@ export class Connection {
     const times = meter.begin(frame, this.#lastReceivedMs, isToken)
     const ticket = this.#responses.enter(times)
     if (this.#claim !== undefined) this.#requestMemory?.settle(this.#claim)
-    this.#hasAsked = true
-    this.#isActive()
+    this.#hasRequested = true
+    this.#markActive()
     this.#requestsInFlight += 1
     this.#requestBytesInFlight += frame.byteLength
     const answered = answer(this, frame)
@@ -307,12 +310,12 @@ export class Connection {
     )
   }
 
-  /** Whoever was refused has been told so; that is the last he hears. */
+  /** Closes the connection after flushing the rejection that was already written. */
   #end(): void {
     if (this.#isGone) return
     this.#isClosing = true
     this.#stream.end()
-    this.#giveBack()
+    this.#release()
   }
 
   #finished(frameBytes: number): void {
@@ -322,7 +325,7 @@ export class Connection {
 
   #send(chunks: readonly Uint8Array[]): void {
     if (this.#isGone) return
-    this.#isActive()
+    this.#markActive()
     if (!this.#stream.write(chunks)) this.#mustDrain = true
   }
 
@@ -332,9 +335,9 @@ export class Connection {
 
   get #isBusy(): boolean {
     const responseBytes = this.#stream.queuedBytes + this.#responses.bytes
-    // What a login ends with decides what the next request is.
+    // The result of a SASL exchange determines how the next frame is interpreted.
     if (this.sasl?.isExchanging === true && this.#requestsInFlight > 0) return true
-    // Others need the memory: what it has got already is to be taken first.
+    // Response memory is exhausted: the client must read its pending responses first.
     if (this.#answerBytes > 0 && this.#options.answerMemory?.isShort === true) return true
     return (
       this.#muted !== undefined ||
@@ -344,7 +347,7 @@ export class Connection {
     )
   }
 
-  /** Stops or resumes reading, by what this connection has in progress and by what all hold. */
+  /** Pauses or resumes reading, based on this connection's load and the shared request memory. */
   #balance(): void {
     this.#countRequests()
     if (this.#isGone) return
@@ -371,7 +374,7 @@ export class Connection {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isGone ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
-    // Not before: a request in progress keeps the socket, and that the room it was to read into.
+    // Not earlier: an in-flight request retains the socket, and with it the reserved buffer.
     if (this.#isGone && this.#requestsInFlight === 0) this.#requestMemory?.settle(this.#claim)
   }
 
@@ -387,8 +390,8 @@ export class Connection {
     memory.changed(bytes - before)
   }
 
-  /** Nothing that waits here will be needed any more. */
-  #giveBack(): void {
+  /** Releases the connection's buffers, timer and shared memory. */
+  #release(): void {
     this.#frames.discard()
     this.#muted?.cancel()
     this.#muted = undefined
@@ -400,7 +403,7 @@ export class Connection {
   #onClose(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#giveBack()
+    this.#release()
     this.#responses.discard()
     this.#abort.abort(connectionClosed)
     this.#options.onClosed(this)

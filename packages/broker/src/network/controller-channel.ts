@@ -1,5 +1,5 @@
-// Requests to the active controller, wherever it is: finds it, follows it when it moves, and tries
-// again until the deadline of the request.
+// Sends requests to the active controller: discovers it, follows failovers, and retries until the
+// request's deadline.
 
 import { Backoff, ByteBudget, type Random } from '@klamm/base'
 import { Bell, type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
@@ -21,9 +21,9 @@ export interface ControllerChannelOptions {
   readonly brokerId: number
   readonly clock: Clock
   readonly peers: PeerChannels
-  /** Who leads the quorum as far as this broker knows; -1 when it does not. */
+  /** The quorum leader known to this broker; -1 if unknown. */
   readonly controllerId: () => number
-  /** Answers a request on this very broker. */
+  /** Handles a request locally, when this broker is the controller. */
   readonly local: <S extends ApiSchema>(
     schema: S,
     version: number,
@@ -32,48 +32,48 @@ export interface ControllerChannelOptions {
   readonly random: Random
 }
 
-/** How long a forwarded request is tried, in ms: as long as clients wait by default. */
+/** Timeout of a forwarded request, in ms; equal to the clients' default request timeout. */
 const forwardTimeoutMs = 30_000
 
-/** Between two tries, unless a controller is found meanwhile. */
+/** Backoff between attempts, cut short when a controller is discovered. */
 const retryBackoff = { initialMs: 20, maxMs: 500 }
 
 export class ControllerChannel {
   readonly #options: ControllerChannelOptions
   /**
-   * The connection to the controller carries raft messages too: what clients send must neither
-   * fill it nor the controller's memory.
+   * Bounds forwarded requests, so that clients can neither fill the controller's memory nor
+   * saturate the connection, which also carries Raft messages.
    */
   readonly #forwarded = new ByteBudget('forwarded requests', maxForwardedBytes)
-  /** Questions on their way that may be asked again, by whom they are asked. */
-  readonly #underWay = new Map<AbortController, number>()
-  /** Rings when a controller is found. */
-  readonly #news: Bell
+  /** Repeatable requests in flight, each with the id of the broker it was sent to. */
+  readonly #inFlight = new Map<AbortController, number>()
+  /** Signaled when a controller is discovered. */
+  readonly #controllerFound: Bell
 
   constructor(options: ControllerChannelOptions) {
     this.#options = options
-    this.#news = new Bell(options.clock)
+    this.#controllerFound = new Bell(options.clock)
   }
 
   /**
-   * Another broker may be the controller. One that stands still keeps its connections and answers
-   * nothing: what can be asked again is not left with it.
+   * Called when the controller may have changed. Retries repeatable requests that were sent to the
+   * old one, because a stalled broker keeps its connections open without responding.
    */
   controllerChanged(): void {
     const now = this.#options.controllerId()
     if (now === -1) return
-    this.#news.ring()
-    for (const [attempt, brokerId] of this.#underWay) {
+    this.#controllerFound.ring()
+    for (const [attempt, brokerId] of this.#inFlight) {
       if (brokerId === now) continue
       attempt.abort(new NetworkError('unreachable', `broker ${brokerId} is not the controller`))
     }
   }
 
   /**
-   * Asks the active controller. `errorOf` finds the code that says NOT_CONTROLLER in the answer.
-   * The request may be sent several times, so it must be harmless to repeat; one that is not
-   * `isRepeatable` rejects with KafkaError REQUEST_TIMED_OUT when the connection is lost after it
-   * was sent. Rejects with TimeoutError after `timeoutMs`, or with `signal.reason`.
+   * Sends a request to the active controller. `errorOf` extracts the response's error code, to
+   * detect NOT_CONTROLLER. The request may be sent several times, so it must be idempotent; with
+   * `isRepeatable: false` it instead rejects with KafkaError REQUEST_TIMED_OUT if the connection is
+   * lost after sending. Rejects with TimeoutError after `timeoutMs`, or with `signal.reason`.
    */
   async request<S extends ApiSchema>(
     schema: S,
@@ -100,11 +100,11 @@ export class ControllerChannel {
             : this.#unlessMoved(answer, controllerId))
           if (options.errorOf(response) !== errorCodes.NOT_CONTROLLER) return response
         } catch (error) {
-          if (!isWorthAnotherTry(error)) throw error
+          if (!isRetriable(error)) throw error
           if (options.isRepeatable === false && mayHaveArrived(error)) throw outcomeUnknown(error)
         }
       }
-      const isNews = await this.#news.wait(backoff.failed(), deadline.signal)
+      const isNews = await this.#controllerFound.wait(backoff.failed(), deadline.signal)
       if (isNews) backoff.succeeded()
     }
   }
@@ -121,21 +121,21 @@ export class ControllerChannel {
     return peers.to(controllerId).request(schema, version, body, signal)
   }
 
-  /** As the answer, or NetworkError when the controller has become another one. */
+  /** Returns the response, or rejects with NetworkError if the controller changes first. */
   async #unlessMoved<T>(answer: Promise<T>, controllerId: number): Promise<T> {
     const attempt = new AbortController()
-    this.#underWay.set(attempt, controllerId)
+    this.#inFlight.set(attempt, controllerId)
     try {
       return await untilAborted(answer, attempt.signal)
     } finally {
-      this.#underWay.delete(attempt)
+      this.#inFlight.delete(attempt)
     }
   }
 
   /**
-   * Has the controller answer a client's request (KIP-590). Resolves with the response frame.
-   * Rejects with KafkaError REQUEST_TIMED_OUT when no controller has answered in time, or, unless
-   * it `isRepeatable`, when the connection was lost: the request may still have had its effect.
+   * Forwards a client request to the controller (KIP-590) and resolves with the response frame.
+   * Rejects with KafkaError REQUEST_TIMED_OUT on timeout or, unless `isRepeatable`, when the
+   * connection is lost. The request may still have taken effect.
    */
   async forward(
     frame: Uint8Array,
@@ -157,15 +157,20 @@ export class ControllerChannel {
       if (response.responseData !== null && response.errorCode === errorCodes.NONE) {
         return response.responseData
       }
-      throw new KafkaError(errorNameOf(response.errorCode), 'refused by the controller')
+      throw new KafkaError(
+        errorNameOf(response.errorCode),
+        'the controller rejected the forwarded request',
+      )
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      throw new KafkaError('REQUEST_TIMED_OUT', 'no controller answered in time', { cause: error })
+      throw new KafkaError('REQUEST_TIMED_OUT', 'timed out waiting for the controller', {
+        cause: error,
+      })
     }
   }
 }
 
-/** Resolves when the bytes are taken; rejects with the signal's reason, and then they are not. */
+/** Resolves once the bytes are acquired. On abort, rejects with the reason and acquires nothing. */
 function acquired(budget: ByteBudget, bytes: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
@@ -182,22 +187,21 @@ function acquired(budget: ByteBudget, bytes: number, signal: AbortSignal): Promi
   })
 }
 
-/** A lost connection, or a controller that resigned while it decided. */
-function isWorthAnotherTry(error: unknown): boolean {
+/** A lost connection, or a controller that resigned during the request. */
+function isRetriable(error: unknown): boolean {
   if (error instanceof NetworkError) return true
   return error instanceof KafkaError && error.errorName === 'NOT_CONTROLLER'
 }
 
 /**
- * Any other failure of the network comes before the request is sent. Kafka's brokers send it again
- * all the same (NodeToControllerChannelManager), so that CreateTopics may be told that its own
- * topic exists.
+ * All other network errors occur before the request is sent. Kafka's brokers resend regardless
+ * (NodeToControllerChannelManager), so CreateTopics there can fail on the topic it just created.
  */
 function mayHaveArrived(error: unknown): boolean {
   return error instanceof NetworkError && error.code === 'closed'
 }
 
 function outcomeUnknown(cause: unknown): KafkaError {
-  const message = 'the connection to the controller was lost before it answered'
+  const message = 'the connection to the controller was lost before it responded; outcome unknown'
   return new KafkaError('REQUEST_TIMED_OUT', message, { cause })
 }

@@ -174,7 +174,7 @@ test.each([
 test('what only brokers may ask is unknown to clients', async () => {
   const { dispatch } = dispatching([peersOnly])
   const frame = frameOf(AllocateProducerIds, 0, {})
-  await expect(dispatch.answer(client, frame)).rejects.toThrow('is not served')
+  await expect(dispatch.answer(client, frame)).rejects.toThrow('is not supported')
 })
 
 test.each([[0], [3], [7]])('the first %i bytes of a request are none', async length => {
@@ -304,12 +304,12 @@ test('before a login is done nothing else is answered, and tokens may come witho
   }
   const stranger = { ...client, sasl } as unknown as Connection
   const { dispatch } = dispatching([heartbeat(() => heartbeatAnswer), versions])
-  await expect(dispatch.answer(stranger, beat)).rejects.toThrow('has not logged in')
+  await expect(dispatch.answer(stranger, beat)).rejects.toThrow('before SASL authentication')
   expect(await dispatch.answer(stranger, frameOf(ApiVersions, 0, {}))).toBeDefined()
   state.expectsBareToken = true
   const answer = concatBytes((await dispatch.answer(stranger, Uint8Array.of(1, 2))) ?? [])
   expect([...answer]).toEqual([0, 0, 0, 1, 9])
-  await expect(dispatch.answer(stranger, Uint8Array.of(2))).rejects.toThrow('was refused')
+  await expect(dispatch.answer(stranger, Uint8Array.of(2))).rejects.toThrow('authentication failed')
   expect(steps).toHaveLength(2)
 })
 

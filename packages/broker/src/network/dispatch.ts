@@ -1,5 +1,5 @@
-// From a frame to its answer: decodes the header, finds the handler, decodes the request, forwards
-// what belongs to the controller, and is the one place where kinds of failure are told apart.
+// Dispatches a request frame: decodes it, runs its handler or forwards it to the controller, and
+// encodes the response. This is the one place where request failures are classified.
 
 import { assert, concatBytes, putInt32, totalBytes } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
@@ -38,7 +38,7 @@ export interface DispatchOptions<Services> {
   readonly services: Services
   /** True when this broker is the active controller. */
   readonly isController: () => boolean
-  /** Has the active controller answer a request frame; resolves with its response frame's body. */
+  /** Forwards a request frame to the active controller; resolves with the response frame's body. */
   readonly forward: (
     frame: Uint8Array,
     context: RequestContext,
@@ -46,11 +46,11 @@ export interface DispatchOptions<Services> {
   ) => Promise<Uint8Array>
   readonly clock: Clock
   readonly log: Logger
-  /** What a client may do, by who it is and where it is. */
+  /** Returns a client's permissions, by principal and address. */
   readonly accessOf: (sender: Sender) => Access
-  /** What a client may use of this broker; undefined: it has no quota. */
+  /** Returns a client's quota account; undefined if it has no quota. */
   readonly accountOf: (user: Principal, clientId: string | null) => ClientAccount | undefined
-  /** A client has changed something, or tried to, where ACLs hold. */
+  /** Called for each attempted mutation while ACLs are enforced, for the audit log. */
   readonly onChange: (
     schema: ApiSchema,
     context: RequestContext,
@@ -59,7 +59,7 @@ export interface DispatchOptions<Services> {
   readonly intercept?: Intercept | undefined
   /** A private one-way message between brokers. */
   readonly onPeerMessage: (frame: Uint8Array) => void
-  /** A bug: the broker cannot be trusted any more. */
+  /** Called on a bug, after which the broker's state cannot be trusted. */
   readonly onBug: (error: unknown) => void
 }
 
@@ -85,7 +85,7 @@ export class Dispatch<Services> {
     }
     if (connection.sasl?.expectsBareToken === true) return bareAnswer(connection, frame)
     if (connection.sasl?.allows(apiKeyOf(frame)) === false) {
-      return Promise.reject(new CloseConnection('the client has not logged in'))
+      return Promise.reject(new CloseConnection('request received before SASL authentication'))
     }
     const isClient = connection.listener === 'client'
     const interception = isClient ? this.#options.intercept?.(apiKeyOf(frame)) : undefined
@@ -99,8 +99,8 @@ export class Dispatch<Services> {
   }
 
   /**
-   * A request of this broker to itself, answered as one of another broker: also when it is refused
-   * as a whole. Rejects with KafkaError NOT_CONTROLLER alone.
+   * Handles a request from this broker to itself like an inter-broker request, including error
+   * responses. The only KafkaError it rejects with is NOT_CONTROLLER.
    */
   async call<S extends ApiSchema>(
     schema: S,
@@ -109,7 +109,7 @@ export class Dispatch<Services> {
     signal: AbortSignal,
   ): Promise<ResponseOf<S>> {
     const handler = this.#byKey.get(schema.key)
-    assert(handler !== undefined, 'a broker asks itself only what it serves')
+    assert(handler !== undefined, 'a local request has a handler')
     const context: RequestContext = {
       apiVersion: version,
       correlationId: 0,
@@ -132,17 +132,17 @@ export class Dispatch<Services> {
   }
 
   /**
-   * A request that another broker forwarded here (KIP-590); `context` names who has asked that one.
-   * Resolves with the response frame.
+   * Handles a request that another broker forwarded (KIP-590). `context` identifies the original
+   * client. Resolves with the response frame.
    */
   async answerForwarded(frame: Uint8Array, context: RequestContext): Promise<Uint8Array> {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
     if (handler === undefined || !isVersionServed(handler, header.apiVersion)) {
-      throw new KafkaError('UNSUPPORTED_VERSION', `API key ${header.apiKey} is not served`)
+      throw new KafkaError('UNSUPPORTED_VERSION', `API key ${header.apiKey} is not supported`)
     }
     if (handler.runsOn !== 'controller' || handler.askedBy === 'peer') {
-      throw new KafkaError('INVALID_REQUEST', `API key ${header.apiKey} is not forwarded`)
+      throw new KafkaError('INVALID_REQUEST', `API key ${header.apiKey} cannot be forwarded`)
     }
     this.#mustBeController(handler)
     const { schema } = handler
@@ -159,7 +159,7 @@ export class Dispatch<Services> {
     return concatBytes(chunks).subarray(4)
   }
 
-  /** For brokers: refused as for anybody, but NOT_CONTROLLER is thrown: the next one is asked. */
+  /** Turns a KafkaError into a response, but throws NOT_CONTROLLER so that the caller retries. */
   async #ownAnswer(
     handler: Handler<Services>,
     context: RequestContext,
@@ -167,7 +167,7 @@ export class Dispatch<Services> {
   ): Promise<ResponseOf<ApiSchema>> {
     try {
       const response = await this.#answerOf(handler, context, request)
-      assert(response !== noResponse, 'what brokers ask each other has an answer')
+      assert(response !== noResponse, 'an inter-broker request has a response')
       return response
     } catch (error) {
       if (!(error instanceof KafkaError)) {
@@ -194,7 +194,7 @@ export class Dispatch<Services> {
     const isDone = error === undefined && loses !== 'request'
     const answer = isDone ? await this.#answer(connection, frame) : undefined
     if (delayMs > 0) await this.#options.clock.sleep(delayMs, connection.signal)
-    if (loses !== undefined) throw new CloseConnection('the connection ends on purpose')
+    if (loses !== undefined) throw new CloseConnection('connection closed by fault injection')
     return error === undefined ? answer : this.#refused(connection, frame, error)
   }
 
@@ -238,7 +238,7 @@ export class Dispatch<Services> {
     }
     const context = this.#contextOf(connection, header, frame)
     if (handler.runsOn === 'controller' && !this.#options.isController()) {
-      // Brokers look for the controller themselves.
+      // Inter-broker requests are not forwarded: brokers find the controller themselves.
       if (connection.listener === 'peer') {
         return Promise.resolve(this.#refused(connection, frame, 'NOT_CONTROLLER'))
       }
@@ -269,7 +269,7 @@ export class Dispatch<Services> {
     const ownMs = response === noResponse ? 0 : throttleIn(response)
     const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
     if (throttleTimeMs === 0) return chunks
-    // Answered at once, so that the client knows why it has to wait (KIP-219).
+    // Respond first and then mute, so that the client learns its throttle time (KIP-219).
     connection.mute(throttleTimeMs)
     if (response === noResponse) return undefined
     return this.#encode(schema, context, { ...response, throttleTimeMs })
@@ -295,7 +295,7 @@ export class Dispatch<Services> {
     }
   }
 
-  /** Runs the synchronous part of the handler, and has the client account for its time. */
+  /** Runs the synchronous part of the handler and charges its time to the client's quota. */
   #begin(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
     const { clock } = this.#options
     const { account } = context
@@ -308,12 +308,12 @@ export class Dispatch<Services> {
   }
 
   #answerOf(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
-    const isToldOf = context.access.isEnforced && isAudited(handler.schema, request)
-    if (isToldOf) return this.#audited(handler, context, request)
+    const mustAudit = context.access.isEnforced && isAudited(handler.schema, request)
+    if (mustAudit) return this.#audited(handler, context, request)
     return handleAllowed(handler, this.#options.services, context, request)
   }
 
-  /** The same, and the audit log hears of it, whatever becomes of the request. */
+  /** Runs the handler and records an audit event, whether the request succeeds or fails. */
   async #audited(
     handler: Handler<Services>,
     context: RequestContext,
@@ -326,7 +326,7 @@ export class Dispatch<Services> {
       if (response !== noResponse) onChange(schema, context, itemsOf(schema, request, response))
       return response
     } catch (error) {
-      // Another broker is asked, and tells.
+      // On NOT_CONTROLLER the request is retried on another broker, which audits it.
       if (error instanceof KafkaError && error.errorName !== 'NOT_CONTROLLER') {
         onChange(schema, context, itemsOf(schema, request, error.errorName))
       }
@@ -334,7 +334,7 @@ export class Dispatch<Services> {
     }
   }
 
-  /** For how long the client has to wait after this answer, in ms. */
+  /** Charges the request to the client's quotas and returns the throttle time, in ms. */
   #charge(
     { schema: { key } }: Handler<Services>,
     { account, requestBytes }: RequestContext,
@@ -354,7 +354,7 @@ export class Dispatch<Services> {
     frame: Uint8Array,
     context: RequestContext,
   ): Promise<ResponseChunks> {
-    // Read here already: what is no request must cost its sender the connection, and nobody else.
+    // Decode before forwarding, so that a malformed request closes only its sender's connection.
     const request = decodeRequest(handler.schema, header.apiVersion, frame, header.bodyOffset)
     try {
       const response = await this.#options.forward(frame, context, handler)
@@ -372,12 +372,14 @@ export class Dispatch<Services> {
   }
 
   /**
-   * ApiVersions in a version we do not know is answered in version 0 with the list, so that the
-   * client can ask again (KIP-511). Anything else unknown has no answer: the connection closes.
+   * An unsupported ApiVersions version gets a v0 response with the supported versions, so that the
+   * client can retry (KIP-511). Any other unsupported request closes the connection.
    */
   #unsupported(header: RequestHeader): ResponseChunks {
     if (header.apiKey !== ApiVersions.key) {
-      throw new DecodeError(`API key ${header.apiKey} version ${header.apiVersion} is not served`)
+      throw new DecodeError(
+        `API key ${header.apiKey} version ${header.apiVersion} is not supported`,
+      )
     }
     const apiKeys = advertised(this.#options.handlers)
     const response = apiVersionsAnswer(errorCodes.UNSUPPORTED_VERSION, apiKeys)
@@ -385,7 +387,7 @@ export class Dispatch<Services> {
   }
 }
 
-/** The answer to a request of which nothing was done. */
+/** The error response for a request that was rejected as a whole. */
 function refusalOf(
   handler: Handler<never>,
   request: RequestOf<ApiSchema>,
@@ -393,23 +395,25 @@ function refusalOf(
   context: RequestContext,
 ): ResponseOf<ApiSchema> {
   if (handler.schema === Produce && 'acks' in request && request.acks === 0) {
-    throw new CloseConnection('records that nobody waits for are refused like this')
+    throw new CloseConnection('produce with acks=0 was rejected')
   }
   return handler.refuse(request, errorCodes[error], context)
 }
 
-/** What the answer itself says: some quotas are looked after by handlers. In ms. */
+/** The throttle time that the handler set, in ms; handlers enforce some quotas themselves. */
 function throttleIn(response: ResponseOf<ApiSchema>): number {
   return 'throttleTimeMs' in response ? Number(response.throttleTimeMs) : 0
 }
 
-/** Of a login without requests (SaslHandshake v0): who is refused is told nothing. */
+/**
+ * Handles a raw SASL token (SaslHandshake v0). A failure closes the connection without a response.
+ */
 async function bareAnswer(
   { sasl, signal }: Connection,
   token: Uint8Array,
 ): Promise<ResponseChunks> {
   const answer = await sasl?.authenticate(token, signal)
-  if (answer?.errorCode !== errorCodes.NONE) throw new CloseConnection('the login was refused')
+  if (answer?.errorCode !== errorCodes.NONE) throw new CloseConnection('SASL authentication failed')
   return framed(answer.authBytes)
 }
 

@@ -30,5 +30,5 @@ test('who is not named is nobody in particular, and nobody is a broker', () => {
     )
   }
   const nowhere = { requestPrincipal: null, clientHostAddress: new Uint8Array(3) }
-  expect(() => fromEnvelope(nowhere)).toThrow('an address has no 3 bytes')
+  expect(() => fromEnvelope(nowhere)).toThrow('must be 4 or 16 bytes, got 3')
 })

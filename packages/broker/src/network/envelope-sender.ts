@@ -1,5 +1,4 @@
-// Who has sent a request that one broker passes on to another (KIP-590): as the envelope tells it,
-// and read from there.
+// Encodes and decodes the original client's identity in a forwarded request's Envelope (KIP-590).
 
 import {
   DecodeError,
@@ -18,7 +17,7 @@ export type Sender = Pick<RequestContext, 'principal' | 'remoteAddress'>
 
 type EnvelopeSender = Pick<RequestOf<typeof Envelope>, 'requestPrincipal' | 'clientHostAddress'>
 
-/** Clients in the process of a broker have no address of their own. */
+/** Used for in-process clients, which have no IP address. */
 const thisHost = Uint8Array.of(127, 0, 0, 1)
 
 export function toEnvelope({ principal, remoteAddress }: Sender): EnvelopeSender {
@@ -31,7 +30,7 @@ export function toEnvelope({ principal, remoteAddress }: Sender): EnvelopeSender
   }
 }
 
-/** Throws KafkaError when no broker of ours would say that. */
+/** Throws KafkaError for values that a Klamm broker would never send. */
 export function fromEnvelope({ requestPrincipal, clientHostAddress }: EnvelopeSender): Sender {
   return {
     principal: principalIn(requestPrincipal),
@@ -40,21 +39,24 @@ export function fromEnvelope({ requestPrincipal, clientHostAddress }: EnvelopeSe
 }
 
 function principalIn(bytes: Uint8Array | null) {
-  // Brokers of releases without users send none.
+  // Releases without user support send no principal.
   if (bytes === null) return anonymous
   try {
     const { type, name, alias } = decodePrincipal(bytes)
-    // Brokers ask the controller themselves; they forward what clients ask.
+    // The broker principal is invalid here: brokers forward only client requests.
     if (type !== brokerPrincipal.type) return { type, name, alias }
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
   }
-  throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'nobody can be like that')
+  throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'invalid principal in envelope')
 }
 
 function addressIn(bytes: Uint8Array): string {
   if (bytes.length !== 4 && bytes.length !== 16) {
-    throw new KafkaError('INVALID_REQUEST', `an address has no ${bytes.length} bytes`)
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `client address must be 4 or 16 bytes, got ${bytes.length}`,
+    )
   }
   return ipaddr.fromByteArray([...bytes]).toString()
 }

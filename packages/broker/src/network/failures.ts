@@ -1,4 +1,4 @@
-// Kinds of failure of a request, and what each of them means for its connection and the broker.
+// Classifies request failures by their effect on the connection and the broker.
 
 import { InvariantError } from '@klamm/base'
 import { DecodeError, type ErrorName, KafkaError } from '@klamm/protocol'
@@ -14,12 +14,12 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
   if (error instanceof KafkaError) return { kind: 'answer', errorName: error.errorName }
   if (error instanceof InvariantError) return { kind: 'crash', bug: error }
   const isHarmless = error instanceof DecodeError || error instanceof CloseConnection
-  // Whatever else fails once nobody waits any more is a consequence of that.
+  // After an abort, any other error is assumed to be caused by it.
   if (isHarmless || signal.aborted) return { kind: 'closeConnection' }
   return { kind: 'crash', bug: error }
 }
 
-/** What may be repeated is to be asked of the next controller, whatever became of it here. */
+/** Maps an unknown outcome of a repeatable controller request to NOT_CONTROLLER, to get a retry. */
 export function toldName(
   { runsOn, isRepeatable }: Handler<never>,
   errorName: ErrorName,

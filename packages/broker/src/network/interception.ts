@@ -1,15 +1,15 @@
-// What can be done to requests of clients on purpose, so that a program sees how it bears that.
+// Fault injection for client requests, to test how an application handles failures.
 
 import type { ErrorName } from '@klamm/protocol'
 
 export interface Interception {
-  /** The request is refused with it, and not carried out. */
+  /** Rejects the request with this error instead of running it. */
   readonly error?: ErrorName | undefined
-  /** The answer, or the end of the connection, comes so much later, in ms. */
+  /** Delays the response or the disconnect, in ms. */
   readonly delayMs?: number | undefined
-  /** The connection ends: before the request is carried out, or instead of its answer. */
+  /** Closes the connection before the request runs, or instead of sending its response. */
   readonly loses?: 'request' | 'answer' | undefined
 }
 
-/** Asked about each request of a client; undefined: nothing is done to it. */
+/** Called for each client request; returns undefined to leave it unaffected. */
 export type Intercept = (apiKey: number) => Interception | undefined

@@ -1,5 +1,5 @@
-// Accepts connections on one address and owns them until it is disposed. Refuses those beyond the
-// limits, and closes those that nobody uses.
+// Accepts connections on one address and owns them until it is disposed. Rejects connections beyond
+// the limits and closes idle ones.
 
 import {
   type Address,
@@ -18,21 +18,21 @@ import { type ConnectionLimits, hostOf, mayConnect, refusalOf } from './connecti
 
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
-  /** As clients are told it; undefined where they are told those of any. */
+  /** The advertised listener name; undefined if any listener's endpoints may be returned. */
   readonly name: string | undefined
   readonly network: Network
   readonly address: Address
-  /** Who has connected, or how he is to prove it; undefined: nobody who may. */
+  /** Returns the connection's identity or SASL session; undefined rejects the connection. */
   readonly identify: (stream: ByteStream) => Identity | undefined
-  /** Who is connected on all listeners that share the limits. */
+  /** Connection counts across all listeners that share the limits. */
   readonly census: ConnectionCensus
   readonly clock: Clock
   readonly log: Logger
   readonly answer: ConnectionOptions['answer']
   readonly nextConnectionId: () => number
-  /** As the configs are now. Undefined: no limits, on the private network. */
+  /** Returns the current limits. Undefined on the inter-broker listener, which has none. */
   readonly limits: (() => ConnectionLimits) | undefined
-  /** Whether the address may open one more now, as quotas have it. */
+  /** Whether the connection rate quotas allow another connection from the address. */
   readonly admits: ((host: string, maxRate: number) => boolean) | undefined
   readonly maxFrameBytes: number
   readonly requestMemory: ConnectionOptions['requestMemory']
@@ -42,18 +42,20 @@ export interface BrokerListenerOptions {
 }
 
 /**
- * For how long who connects too often is kept before it is refused, in ms: a client that tries
- * again at once would else do nothing but that.
+ * How long a connection over the rate limit is held before it is closed, in ms. This keeps a client
+ * that reconnects immediately from spinning.
  */
 export const refusalDelayMs = 1_000
 
-/** Of all connections that there may be, so many are kept like that; others are refused at once. */
+/**
+ * The fraction of max.connections that may be held this way; further ones are closed immediately.
+ */
 const shareToDelay = 0.1
 
-/** Between two lines about connections that were refused, in ms. */
+/** Minimum interval between log messages about rejected connections, in ms. */
 const refusalPauseMs = 10_000
 
-/** How often connections are looked at that may be idle, in ms; so much later they are closed. */
+/** Interval between idle checks, in ms. An idle connection may be closed this much late. */
 export const idleCheckMs = 5_000
 
 export class BrokerListener implements AsyncDisposable {
@@ -61,7 +63,7 @@ export class BrokerListener implements AsyncDisposable {
   readonly #connections = new Set<Connection>()
   #listener: Listener | undefined
   #idleTimer: Timer | undefined
-  /** Connections that came too soon after others. */
+  /** Connections over the rate limit that are waiting to be closed. */
   readonly #refused = new Map<ByteStream, Timer>()
   readonly #refusals: Seldom
   #isClosed = false
@@ -71,7 +73,7 @@ export class BrokerListener implements AsyncDisposable {
     this.#refusals = new Seldom(options.clock, refusalPauseMs)
   }
 
-  /** Fails with NetworkError `addressInUse` when somebody listens there already. */
+  /** Fails with NetworkError `addressInUse` if the address is already bound. */
   static async open(options: BrokerListenerOptions): Promise<BrokerListener> {
     const self = new BrokerListener(options)
     self.#listener = await options.network.listen(options.address, stream => self.#accept(stream))
@@ -90,19 +92,19 @@ export class BrokerListener implements AsyncDisposable {
   #accept(stream: ByteStream): void {
     const host = hostOf(stream.remoteAddress)
     const limits = this.#options.limits?.()
-    const refusal = this.#isClosed ? 'the broker stops' : this.#refusal(limits, host)
+    const refusal = this.#isClosed ? 'the broker is shutting down' : this.#refusal(limits, host)
     if (refusal !== undefined) {
       this.#refuse(stream, refusal, 0)
       return
     }
     if (limits !== undefined && this.#options.admits?.(host, limits.maxCreationRate) === false) {
       const isDelayed = this.#refused.size < limits.maxConnections * shareToDelay
-      this.#refuse(stream, 'it connects too often', isDelayed ? refusalDelayMs : 0)
+      this.#refuse(stream, 'connection rate limit exceeded', isDelayed ? refusalDelayMs : 0)
       return
     }
     const identity = this.#options.identify(stream)
     if (identity === undefined) {
-      this.#refuse(stream, 'nobody is known by its certificate', 0)
+      this.#refuse(stream, 'client certificate maps to no user', 0)
       return
     }
     const { kind, name, clock, log, answer, meter } = this.#options
@@ -130,9 +132,9 @@ export class BrokerListener implements AsyncDisposable {
 
   #refusal(limits: ConnectionLimits | undefined, host: string): string | undefined {
     const { address } = this
-    // Whoever has the cluster in his process is not kept out of it by others.
+    // In-process clients are exempt, so that remote clients cannot lock them out.
     if (limits === undefined || address.kind !== 'tcp') return undefined
-    if (!mayConnect(limits, host, address.port)) return 'nobody may connect from there'
+    if (!mayConnect(limits, host, address.port)) return 'address is not in allowed.connections'
     if (this.#connections.size >= limits.maxListenerConnections) {
       return 'too many connections on this listener'
     }
@@ -186,7 +188,7 @@ export class BrokerListener implements AsyncDisposable {
     this.#isClosed = true
     this.#idleTimer?.cancel()
     await this.#listener?.close()
-    for (const connection of [...this.#connections]) connection.close('the broker stops')
+    for (const connection of [...this.#connections]) connection.close('the broker is shutting down')
     for (const stream of [...this.#refused.keys()]) stream.destroy()
   }
 }

@@ -1,6 +1,6 @@
-// Requests to one other broker over the private network: pipelined over one connection, matched by
-// correlation id, connected when first needed and again after a loss. A broker that owes an answer
-// and says nothing is asked whether it is there; if it does not answer, its connection is lost.
+// Sends requests to one other broker, pipelined over one connection and matched by correlation id.
+// Connects lazily and reconnects after a loss. A peer that stays silent while a response is due is
+// pinged, and disconnected if the ping gets no response.
 
 import { assert, int32At } from '@klamm/base'
 import type { ByteStream, Clock, Logger, Network, Timer } from '@klamm/base/env'
@@ -30,9 +30,9 @@ export interface PeerChannelOptions {
   readonly network: Network
   readonly clock: Clock
   readonly log: Logger
-  /** Who asks, as the other side will log it. */
+  /** The client id that the peer sees in its logs. */
   readonly clientId: string
-  /** A connection that was there is lost; not when this broker closes it. */
+  /** Called when an established connection is lost, unless this channel was disposed. */
   readonly onLost?: (brokerId: number) => void
 }
 
@@ -48,7 +48,7 @@ export class PeerChannel implements AsyncDisposable {
   #stream: ByteStream | undefined
   #connecting: Promise<ByteStream> | undefined
   #lastCorrelationId = 0
-  /** Since when something is owed and nothing came; undefined: nothing is owed. */
+  /** Start of the current silence while a response is due; undefined if none is due. */
   #silentSinceMs: number | undefined
   #isPinged = false
   #silence: Timer | undefined
@@ -60,9 +60,9 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Sends a request and resolves with its response. Rejects with NetworkError when the connection
-   * cannot be made, is lost or carries nonsense, in which case the request may or may not have had
-   * its effect, and with `signal.reason` when nobody wants the answer any more.
+   * Sends a request and resolves with its response. Rejects with NetworkError if the connection
+   * fails, is lost or delivers malformed data, in which case the request may have taken effect.
+   * Rejects with `signal.reason` on abort.
    */
   async request<S extends ApiSchema>(
     schema: S,
@@ -79,12 +79,14 @@ export class PeerChannel implements AsyncDisposable {
       return decodeResponse(schema, version, frame).body
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.#sentNonsense(stream, error)
-      throw new NetworkError('closed', `broker ${this.brokerId} sent nonsense`, { cause: error })
+      this.#onMalformed(stream, error)
+      throw new NetworkError('closed', `malformed response from broker ${this.brokerId}`, {
+        cause: error,
+      })
     }
   }
 
-  /** Sends a frame that has no answer, if the connection is there or can be made. Never waits. */
+  /** Sends a one-way frame on a best-effort basis, connecting if necessary. Never waits. */
   post(chunks: readonly Uint8Array[]): void {
     if (this.#stream !== undefined) {
       this.#write(this.#stream, chunks)
@@ -93,21 +95,21 @@ export class PeerChannel implements AsyncDisposable {
     this.#connect().then(
       stream => this.#write(stream, chunks),
       () => {
-        // Lost, as on any network: whoever posts must be able to live with it.
+        // The frame is dropped; callers must tolerate message loss.
       },
     )
   }
 
   /**
-   * Whether the other broker can be reached now. Rejects with NetworkError when it cannot; its code
-   * `refused` says that the place where it listened is there, and nobody listens.
+   * Resolves if the peer is reachable, otherwise rejects with NetworkError. The code `refused`
+   * means that the host is up but no process is listening.
    */
   async connected(): Promise<void> {
     if (this.#stream === undefined) await this.#connect()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#closed.abort(new NetworkError('closed', 'the broker stops'))
+    this.#closed.abort(new NetworkError('closed', 'the broker is shutting down'))
     this.#silence?.cancel()
     this.#stream?.destroy()
     await this.#connecting?.catch(() => undefined)
@@ -122,7 +124,7 @@ export class PeerChannel implements AsyncDisposable {
     const isBehind = stream.queuedBytes >= maxPeerBytesQueued
     if (isBehind || this.#waiting.size >= maxPeerRequestsInFlight) {
       return Promise.reject(
-        new NetworkError('unreachable', `too many requests wait for broker ${this.brokerId}`),
+        new NetworkError('unreachable', `too many pending requests to broker ${this.brokerId}`),
       )
     }
     return new Promise((resolve, reject) => {
@@ -170,7 +172,7 @@ export class PeerChannel implements AsyncDisposable {
     const stream = await network
       .connect({ kind: 'peer', brokerId }, deadline.signal)
       .catch((error: unknown) => {
-        // Not to be taken for the deadline of a request: it may well be tried again.
+        // Convert it, or callers would mistake this retriable failure for their own deadline.
         if (!(error instanceof TimeoutError)) throw error
         throw new NetworkError('timeout', error.message, { cause: error })
       })
@@ -195,32 +197,37 @@ export class PeerChannel implements AsyncDisposable {
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
         const correlationId = correlationIdOf(frame)
         const waiting = this.#waiting.get(correlationId)
-        // Absent when its sender has stopped waiting.
+        // Absent if the request was aborted.
         this.#waiting.delete(correlationId)
         waiting?.resolve(frame)
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.#sentNonsense(stream, error)
+      this.#onMalformed(stream, error)
     }
-    // Whoever waits still does, from now on.
+    // Restart the silence timeout if responses are still due.
     this.#silentSinceMs = this.#waiting.size > 0 ? this.#options.clock.monotonicMs() : undefined
     this.#isPinged = false
   }
 
-  #sentNonsense(stream: ByteStream, error: DecodeError): void {
-    this.#options.log.warn('a peer sent nonsense', { peer: this.brokerId, error })
+  #onMalformed(stream: ByteStream, error: DecodeError): void {
+    this.#options.log.warn('malformed response from a peer; disconnecting', {
+      peer: this.brokerId,
+      error,
+    })
     stream.destroy()
   }
 
-  /** To a peer that does not read, no more than the bound: a post may be lost. */
+  /** Drops the frame if the write queue is full because the peer is not reading. */
   #write(stream: ByteStream, chunks: readonly Uint8Array[]): void {
     if (stream.queuedBytes >= maxPeerBytesQueued) return
     stream.write(chunks)
     this.#owesAnswer()
   }
 
-  /** Whatever is sent has an answer, that of a ping if no other. */
+  /**
+   * Starts the silence timeout. Even a one-way frame expects a sign of life, if need be by a ping.
+   */
   #owesAnswer(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()
     if (this.#silence === undefined) this.#listen(peerSilenceMs)
@@ -238,15 +245,18 @@ export class PeerChannel implements AsyncDisposable {
     if (stream === undefined || sinceMs === undefined) return
     const silentMs = this.#options.clock.monotonicMs() - sinceMs
     if (silentMs >= peerDeadMs) {
-      this.#options.log.warn('a peer does not answer', { peer: this.brokerId, silentMs })
-      stream.destroy(new NetworkError('timeout', `nothing came for ${Math.round(silentMs)} ms`))
+      this.#options.log.warn('peer is not responding; disconnecting', {
+        peer: this.brokerId,
+        silentMs,
+      })
+      stream.destroy(new NetworkError('timeout', `no data received for ${Math.round(silentMs)} ms`))
       return
     }
     if (silentMs >= peerSilenceMs && !this.#isPinged) this.#ping(stream)
     this.#listen((this.#isPinged ? peerDeadMs : peerSilenceMs) - silentMs)
   }
 
-  /** A request that every broker answers at once, however long it takes for others. */
+  /** Sends ApiVersions, which a broker answers immediately even while other requests wait. */
   #ping(stream: ByteStream): void {
     this.#isPinged = true
     const correlationId = this.#nextCorrelationId()
@@ -264,7 +274,7 @@ export class PeerChannel implements AsyncDisposable {
     this.#silence = undefined
     const waiting = [...this.#waiting.values()]
     this.#waiting.clear()
-    const error = new NetworkError('closed', `the connection to broker ${this.brokerId} is lost`, {
+    const error = new NetworkError('closed', `the connection to broker ${this.brokerId} was lost`, {
       cause,
     })
     for (const { reject } of waiting) reject(error)
@@ -275,6 +285,6 @@ export class PeerChannel implements AsyncDisposable {
 const ping = { clientSoftwareName: '', clientSoftwareVersion: '', clusterId: null, nodeId: -1 }
 
 function correlationIdOf(frame: Uint8Array): number {
-  if (frame.byteLength < 4) throw new DecodeError('a response without a header')
+  if (frame.byteLength < 4) throw new DecodeError('response is too short for a header')
   return int32At(frame, 0)
 }

@@ -1,4 +1,4 @@
-// The channels to the other brokers, one each, made when first needed.
+// One lazily created channel per peer broker.
 
 import { PeerChannel, type PeerChannelOptions } from './peer-channel.ts'
 
@@ -16,7 +16,7 @@ export class PeerChannels implements AsyncDisposable {
     if (channel === undefined) {
       channel = new PeerChannel({ ...this.#options, brokerId })
       this.#channels.set(brokerId, channel)
-      // Asked for while the broker stops: every request on it is refused.
+      // A channel created during shutdown is closed, so it rejects every request.
       if (this.#isClosed) void channel[Symbol.asyncDispose]()
     }
     return channel

@@ -1,4 +1,4 @@
-// The quotas as the metadata have them, for whoever has to hold clients to them.
+// Keeps the broker's client and connection quotas in sync with the metadata.
 
 import type { Clock } from '@klamm/base/env'
 import { type BrokerLayers, brokerValue } from '../config/effective.ts'
@@ -23,7 +23,7 @@ export class QuotaKeeper implements MetadataPublisher {
   readonly #layers: () => BrokerLayers
   #total: TotalRates = { produced: undefined, fetched: undefined }
 
-  /** What a rate allows in `windowSeconds` may be used at once; `layers`: configs as they are. */
+  /** `windowSeconds` is the quota window; `layers` returns the current broker configs. */
   constructor(
     clock: Clock,
     windowSeconds: number,
@@ -51,7 +51,7 @@ export class QuotaKeeper implements MetadataPublisher {
     this.#connections.update(host => connectionRate(quotas, host))
   }
 
-  /** What all clients of this broker may use together. */
+  /** Updates the broker-wide ingress and egress limits. */
   #limitAll(): void {
     const layers = this.#layers()
     const rate = (name: string): number | undefined => {
@@ -65,14 +65,14 @@ export class QuotaKeeper implements MetadataPublisher {
     this.#clients.limitAll(this.#total, this.#clock.monotonicMs())
   }
 
-  /** Undefined: nobody has a quota. Clients with ids that are too long share that of no id. */
+  /** Undefined if no quota is set. Overlong client ids are treated as the empty id. */
   accountOf(user: string, clientId: string | null, alias?: string): ClientAccount | undefined {
     if (!this.#clients.isNeeded) return undefined
     const name = clientId === null || clientId.length > maxClientIdLength ? '' : clientId
     return this.#clients.accountOf(user, name, this.#clock.monotonicMs(), alias)
   }
 
-  /** Whether one more connection may be opened now; `maxRate` is for all addresses together. */
+  /** Whether to accept a new connection now. `maxRate` is the broker-wide limit. */
   admits(host: string, maxRate: number): boolean {
     return this.#connections.admit(host, maxRate, this.#clock.monotonicMs())
   }

@@ -1,4 +1,4 @@
-// Logs bugs that show while a request is handled or its response is encoded.
+// Logs internal errors that occur while handling a request or encoding its response.
 
 import { type Clock, type Logger, Seldom } from '@klamm/base/env'
 import type { ApiSchema } from '@klamm/protocol'

@@ -1,29 +1,29 @@
-// The memory for requests that the client connections of a broker share, Kafka's
-// queued.max.request.bytes. When it is used up, connections with large requests are not read, and
-// stand in line; whoever keeps others waiting and sends nothing is closed.
+// The request memory shared by a broker's client connections (Kafka's queued.max.request.bytes).
+// When it is exhausted, connections with large requests are paused and queued. A connection that
+// holds memory without making progress while others wait is closed.
 
 import { assert } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
 
-/** Who holds the bytes: a connection. */
+/** The connection that holds a claim. */
 export interface RequestHolder {
-  /** It may read again. */
+  /** Resumes reading. */
   readOn(): void
-  /** It must go, and give its bytes back before this returns. */
+  /** Closes the connection, which must release its bytes before returning. */
   evict(reason: string): void
 }
 
-/** What one connection holds. Its fields belong to RequestMemory. */
+/** The memory that one connection holds. Only RequestMemory may change the fields. */
 export interface RequestClaim {
   readonly holder: RequestHolder
-  /** Received, and not yet a whole frame. */
+  /** Bytes received for a partial frame. */
   receivingBytes: number
-  /** Frames that are worked on. */
+  /** Bytes of requests being processed. */
   inProgressBytes: number
-  /** When the last bytes of a large half frame came. */
+  /** When bytes of a large partial frame last arrived. */
   lastBytesMs: number
-  /** Size of the half frame if it has memory in advance; else 0. */
+  /** Size of the partial frame if its buffer was preallocated, otherwise 0. */
   advancedBytes: number
 }
 
@@ -32,7 +32,7 @@ interface Turn {
   /** Received since the last check. */
   bytes: number
   checks: number
-  /** The frame has come; the turn goes on to the next when an answer has left. */
+  /** The frame is complete; the turn passes on once a request finishes. */
   isWhole: boolean
 }
 
@@ -41,48 +41,45 @@ export interface RequestMemoryOptions {
   readonly clock: Clock
 }
 
-/** How often it is looked at who keeps whom waiting, while somebody waits, in ms. */
+/** Interval between checks for slow senders while connections are queued, in ms. */
 const checkMs = 2_000
 
-/** What who has the turn must send between two checks: 256 KiB/s. */
+/** Minimum bytes that the turn holder must send between checks: 256 KiB/s. */
 const minTurnBytes = 512 * 1024
 
-/** Checks after which a turn has lasted long enough: 30 s for one request and its answer. */
+/** Maximum checks per turn: 30 s for one request and its response. */
 const maxTurnChecks = 15
 
-/** A large half frame of which nothing has come for so long is given up if others wait, in ms. */
+/** A large partial frame without progress for this long is evicted if others are waiting, in ms. */
 const stalledMs = 10_000
 
 /**
- * What counts is what was received, never what a length announces: thousands of connections that
- * announce 50 MiB and send a byte per second take a few bytes each, not the memory of all.
+ * Counts bytes received, never announced lengths: thousands of connections that announce 50 MiB and
+ * send one byte per second hold only a few bytes each.
  *
- * Always true, with `limitBytes` L, the longest frame F and n connections: no more than L + F and
- * a little per connection are held. The little is one chunk of its stream, which has arrived when
- * the memory is found to be used up, and `freeRequestBytesPerConnection`: who holds no more
- * than that is read in any case, so ordinary requests never stand in line behind large ones. On top
- * come the few MiB of `advance`.
+ * Invariant: with `limitBytes` L and the largest frame F, at most L + F is held, plus the few MiB
+ * of `advance` and a small amount per connection. That amount is one stream chunk (already received
+ * when exhaustion is detected) plus `freeRequestBytesPerConnection`. A connection within that
+ * allowance is always read, so ordinary requests never queue behind large ones.
  *
- * Nothing waits for ever. Requests in progress end, by their time-outs if by nothing else. Half
- * frames could block each other, when all of the memory is taken by them and none is whole. So one
- * connection at a time, the first in line with a half frame, has the *turn*: it is read although
- * the memory is used up, until its frame is whole and something of it was answered; that is the F
- * above. Who has the turn and sends less than 256 KiB/s, or takes more than 30 s, shows that the
- * memory is held by senders that do not deliver: it is closed, and so are the oldest large half
- * frames until they hold no more than half of the memory, all at once, since one after the other
- * would take minutes against hundreds of them. A large half frame that was being read and has got
- * nothing for 10 s is closed as soon as anybody waits.
+ * Liveness: requests in progress finish or time out, but partial frames could deadlock by filling
+ * the memory. So the first queued connection with a partial frame gets the *turn*: it is read
+ * despite the exhaustion until its frame is complete and a request finishes (the F above). If the
+ * holder sends less than 256 KiB/s or takes more than 30 s, slow senders are holding the memory. It
+ * is closed, along with the oldest large partial frames until they hold at most half of the memory;
+ * closing hundreds one at a time would take minutes. An unpaused large partial frame without
+ * progress for 10 s is closed as soon as any connection waits.
  *
- * Fair: the line is first come, first served, and newcomers stand at its end.
+ * Fairness: the queue is first come, first served.
  */
 export class RequestMemory {
   readonly #limitBytes: number
-  /** Reading begins again below this, so that the line is not woken for every answer. */
+  /** Reading resumes at this level, so that the queue is not woken for every response. */
   readonly #lowBytes: number
   readonly #clock: Clock
-  /** In order of arrival. All of them are paused. */
+  /** The queue of paused connections, in arrival order. */
   readonly #line = new Set<RequestClaim>()
-  /** Half frames beyond what is free, the oldest first. */
+  /** Partial frames larger than the per-connection allowance, oldest first. */
   readonly #large = new Set<RequestClaim>()
   #largeBytes = 0
   #advancedBytes = 0
@@ -92,7 +89,7 @@ export class RequestMemory {
   #timer: Timer | undefined
 
   constructor({ limitBytes, clock }: RequestMemoryOptions) {
-    assert(limitBytes > 0, 'there is memory for requests')
+    assert(limitBytes > 0, 'the request memory limit is positive')
     this.#limitBytes = limitBytes
     this.#lowBytes = limitBytes - Math.floor(limitBytes / 8)
     this.#clock = clock
@@ -102,7 +99,7 @@ export class RequestMemory {
     return this.#takenBytes
   }
 
-  /** Connections that are not read because the memory is used up. */
+  /** Number of connections paused because the memory is exhausted. */
   get waiters(): number {
     return this.#line.size
   }
@@ -111,7 +108,7 @@ export class RequestMemory {
     return { holder, receivingBytes: 0, inProgressBytes: 0, lastBytesMs: 0, advancedBytes: 0 }
   }
 
-  /** What the connection holds now. */
+  /** Updates the bytes that the connection holds. */
   holds(claim: RequestClaim, receivingBytes: number, inProgressBytes: number): void {
     const received = receivingBytes - claim.receivingBytes
     const begun = inProgressBytes - claim.inProgressBytes
@@ -125,10 +122,7 @@ export class RequestMemory {
     else if (this.#isShort && this.#takenBytes <= this.#lowBytes) this.#enough()
   }
 
-  /**
-   * Whether the connection may be read. If not it stands in line from now on, and `readOn` is
-   * called when that has changed.
-   */
+  /** Whether the connection may read. If not, it is queued, and `readOn` is called when it may. */
   mayRead(claim: RequestClaim): boolean {
     const turn = this.#turn
     if (turn?.claim === claim) return !turn.isWhole
@@ -144,9 +138,9 @@ export class RequestMemory {
   }
 
   /**
-   * Whether the half frame of so many bytes may have all of its memory now. If so it may until
-   * `settle`. Who is refused is read all the same, in pieces that are joined: so those who announce
-   * and do not send take nothing from others but a little speed.
+   * Reserves memory to preallocate the whole frame, until `settle`. If this returns false, the
+   * frame is read in chunks and joined, so clients that announce large frames without sending them
+   * cost others only some speed.
    */
   advance(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.advancedBytes > 0) return true
@@ -157,23 +151,23 @@ export class RequestMemory {
     return true
   }
 
-  /** The half frame is whole, or nothing keeps its memory any more. */
+  /** Releases the reservation once the frame is complete or its buffer is no longer referenced. */
   settle(claim: RequestClaim): void {
     this.#advancedBytes -= claim.advancedBytes
     claim.advancedBytes = 0
   }
 
-  /** The connection does not want to read at the moment, for reasons of its own. */
+  /** Dequeues a connection that has paused for another reason. */
   leave(claim: RequestClaim): void {
     this.#line.delete(claim)
     const turn = this.#turn
-    // A whole frame keeps the turn until it is answered: else there could be many of them.
+    // A complete frame keeps the turn until its response, or many could exceed the limit.
     if (turn?.claim !== claim || turn.isWhole) return
     this.#turn = undefined
     this.#giveTurn()
   }
 
-  /** The connection is gone: so is its half frame; what is in progress is still told by `holds`. */
+  /** Releases a closed connection's partial frame. `holds` still reports its in-flight requests. */
   end(claim: RequestClaim): void {
     this.leave(claim)
     this.holds(claim, 0, claim.inProgressBytes)
@@ -204,7 +198,7 @@ export class RequestMemory {
   #giveTurn(): void {
     if (this.#turn !== undefined || !this.#isShort) return
     for (const claim of this.#line) {
-      // Who has begun nothing new waits for its own answers.
+      // A connection without a partial frame is only waiting for its own responses.
       if (claim.receivingBytes === 0) continue
       this.#line.delete(claim)
       this.#turn = { claim, bytes: 0, checks: 0, isWhole: false }
@@ -213,11 +207,11 @@ export class RequestMemory {
     }
   }
 
-  /** There is room again: everybody in line is read. */
+  /** Memory is available again: resumes all queued connections. */
   #enough(): void {
     this.#isShort = false
     const waiting = [...this.#line]
-    // It is not read either once its frame is whole.
+    // The turn holder is also paused once its frame is complete.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#line.clear()
@@ -232,7 +226,7 @@ export class RequestMemory {
     })
   }
 
-  /** Closes those who keep others waiting. */
+  /** Closes slow senders that keep other connections waiting. */
   #check(): void {
     const nowMs = this.#clock.monotonicMs()
     const turn = this.#turn
@@ -246,17 +240,17 @@ export class RequestMemory {
     for (const claim of this.#large) {
       if (this.#line.has(claim) || this.#turn?.claim === claim) continue
       if (nowMs - claim.lastBytesMs < stalledMs) continue
-      claim.holder.evict('it sends no more of a large request while others wait')
+      claim.holder.evict('large request stalled while request memory is exhausted')
     }
   }
 
   #takeBack({ claim: slow, isWhole }: Turn): void {
-    slow.holder.evict('a large request takes too long while others wait')
+    slow.holder.evict('large request too slow while request memory is exhausted')
     if (isWhole) return
     for (const claim of this.#large) {
       if (this.#largeBytes <= this.#limitBytes / 2) return
       if (claim === this.#turn?.claim) continue
-      claim.holder.evict('half of a large request, the rest of which does not come')
+      claim.holder.evict('incomplete large request evicted to free request memory')
     }
   }
 }

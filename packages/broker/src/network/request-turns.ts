@@ -1,35 +1,35 @@
-// How much the event loop does for clients before everything else has its turn. One chunk of a few
-// KiB may have thousands of requests, each with an answer that takes ms to make: all at once, they
-// would keep the broker from its heartbeats, its followers, and all other clients.
+// Limits the time spent on client requests per event loop iteration (a turn). A chunk of a few KiB
+// can hold thousands of requests that take milliseconds each; handling them in one go would starve
+// heartbeats, followers and other clients.
 
 import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTurnMs } from '../limits.ts'
 
 /**
- * Who sends so many bytes has paid for a ms of work: they take their time to come, and others are
- * served meanwhile. To store records takes a fraction of that, so producers never use up a turn.
+ * Request bytes that earn 1 ms of uncounted work, since others are served while they arrive.
+ * Appending records takes a fraction of that, so producers never exhaust a turn.
  */
 const paidBytesPerMs = 100 * 1024
 
-/** Less work than this, in ms, is counted together with that of the next turns. */
+/** Work below this many ms is carried over to the following turns. */
 const countedMs = 1
 
 /**
- * Shared by the connections of clients. While they ask for little in one turn of the event loop, as
- * they do with ordinary requests, everything begins as it comes. When the time of a turn is used
- * up, whoever has more requests stands in line; the next turns go round, with one request of each
- * as long as there is time. So each gets on, and who has sent most waits most.
+ * Shared by client connections. Under ordinary load, requests start as they arrive. Once a turn's
+ * time is used up, connections with further requests are queued, and later turns serve them
+ * round-robin, one request at a time. Every connection makes progress, and the busiest waits
+ * longest.
  *
- * What counts is the time until a handler first waits, less what was paid for. To encode an answer
- * comes after that, and can take as long again.
+ * The time counted is the handler's synchronous part, less the credit for request bytes. Encoding
+ * the response is not counted and can take as long again.
  *
- * Always true: while anybody is in line, the next turn is asked for.
+ * Invariant: while the queue is not empty, the next turn is scheduled.
  */
 export class RequestTurns {
   readonly #nextTurn: NextTurn
-  /** What has each go on, in order of arrival. */
+  /** Resume callbacks of the queued connections, in arrival order. */
   readonly #line = new Set<() => void>()
-  /** Whose turn it is, for one request. */
+  /** The connection that may start one request now. */
   #called: (() => void) | undefined
   #workedMs = 0
 
@@ -38,8 +38,8 @@ export class RequestTurns {
   }
 
   /**
-   * Whether one more request of a connection may begin. If not, `goOn` is called in another turn of
-   * the event loop, and is to ask again; the same function has one place in line.
+   * Whether the connection may start another request. If not, `goOn` is called in a later turn and
+   * must call this again. Each callback is queued at most once.
    */
   mayBegin(goOn: () => void): boolean {
     if (this.#called === goOn) {
@@ -51,7 +51,7 @@ export class RequestTurns {
     return false
   }
 
-  /** A request of so many bytes has kept the event loop busy for so long. */
+  /** Records the event loop time that a request of `requestBytes` used. */
   worked(requestBytes: number, durationMs: number): void {
     this.#workedMs += Math.max(0, durationMs - requestBytes / paidBytesPerMs)
     if (this.#workedMs >= countedMs) this.#nextTurn.ask()
@@ -63,7 +63,7 @@ export class RequestTurns {
 
   #turn(): void {
     this.#workedMs = 0
-    // Who has more stands at the end again, and is met again.
+    // A connection with more requests rejoins at the end, and this loop reaches it again.
     for (const goOn of this.#line) {
       if (this.#isOver) break
       this.#line.delete(goOn)

@@ -1,9 +1,9 @@
-// Responses leave in the order of their requests (Kafka's contract with clients), although requests
-// of one connection are worked on at the same time.
+// Sends responses in request order, as the Kafka protocol requires, although a connection's
+// requests are processed concurrently.
 
 import { assert, totalBytes } from '@klamm/base'
 
-/** The place of one request in the order. */
+/** A request's slot in the queue. */
 export interface Ticket<Request> {
   readonly request: Request
   chunks: readonly Uint8Array[] | undefined
@@ -11,14 +11,14 @@ export interface Ticket<Request> {
 }
 
 export interface ResponseQueueOptions<Request> {
-  /** False between brokers: there a response leaves as soon as it is ready. */
+  /** False between brokers, where a response is sent as soon as it is ready. */
   readonly ordered: boolean
   readonly send: (chunks: readonly Uint8Array[]) => void
-  /** A request is done with: its response is sent, or it has none and those before it are sent. */
+  /** Called once a request's response is sent or, if it has none, once all earlier ones are. */
   readonly finished: (request: Request) => void
 }
 
-/** `Request`: what the owner knows a request by. */
+/** `Request` is the owner's handle for a request. */
 export class ResponseQueue<Request> {
   readonly #ordered: boolean
   readonly #options: ResponseQueueOptions<Request>
@@ -34,19 +34,19 @@ export class ResponseQueue<Request> {
     return this.#waiting.length
   }
 
-  /** Bytes of responses that are ready and wait for those before them. */
+  /** Bytes of completed responses queued behind earlier requests. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** A request has arrived. */
+  /** Reserves a slot for a new request. */
   enter(request: Request): Ticket<Request> {
     const ticket: Ticket<Request> = { request, chunks: undefined, isSettled: false }
     if (this.#ordered) this.#waiting.push(ticket)
     return ticket
   }
 
-  /** Its response is ready; `undefined` when the request has none (Produce with acks=0). */
+  /** Completes a request. `chunks` is undefined if it has no response (Produce with acks=0). */
   settle(ticket: Ticket<Request>, chunks: readonly Uint8Array[] | undefined): void {
     assert(!ticket.isSettled, 'a request is answered once')
     ticket.isSettled = true
@@ -66,7 +66,7 @@ export class ResponseQueue<Request> {
     if (sent > 0) this.#waiting = this.#waiting.slice(sent)
   }
 
-  /** The connection is gone. */
+  /** Drops all queued responses after the connection has closed. */
   discard(): void {
     this.#waiting = []
     this.#bytes = 0

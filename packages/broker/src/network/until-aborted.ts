@@ -1,8 +1,8 @@
-// Waiting for a promise that knows nothing of signals.
+// Makes waiting for a promise abortable.
 
 /**
- * The promise's outcome, or the signal's reason if that comes first; what the promise does after
- * that is nobody's concern any more.
+ * Settles like the promise, or rejects with the signal's reason if it aborts first. The promise's
+ * later outcome is then ignored.
  */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {

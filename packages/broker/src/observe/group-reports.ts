@@ -1,4 +1,4 @@
-// The groups of one shard as whoever observes the broker sees them.
+// Reports the groups of one coordinator shard for monitoring.
 
 import type { Groups } from '../coordinator/groups/groups.ts'
 import type { GroupReport } from './report.ts'

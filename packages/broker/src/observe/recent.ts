@@ -1,5 +1,5 @@
-// What happened lately, for values that dashboards want as they are now and not since the start.
-// Two parts take turns: one fills, the one before is whole. Pure.
+// A sliding window for metrics that show recent values rather than totals since startup. It keeps
+// two intervals: the current one and the last complete one. Pure.
 
 export interface Recent<T> {
   /** One or two; the older one first. */
@@ -15,7 +15,7 @@ export class RecentParts<T> {
   #now: T
   #beganMs: number
 
-  /** The last `partMs` are always in, and never more than twice as much. */
+  /** The window covers between `partMs` and twice that. */
   constructor(partMs: number, nowMs: number, empty: () => T) {
     this.#partMs = partMs
     this.#empty = empty
@@ -23,7 +23,7 @@ export class RecentParts<T> {
     this.#beganMs = nowMs
   }
 
-  /** The part to which something is added that happens now. */
+  /** Returns the current interval, rolling over if it has ended. */
   at(nowMs: number): T {
     const passed = Math.floor((nowMs - this.#beganMs) / this.#partMs)
     if (passed > 0) {

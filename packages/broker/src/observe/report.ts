@@ -1,5 +1,5 @@
-// What a broker tells whoever observes it: plain values, which can be sent from a thread or a
-// process. Made when it is asked for; in between only counters are kept.
+// A broker's monitoring report, as plain values that can be sent between threads and processes.
+// Built on demand; between reports the broker only maintains counters.
 
 import type { RaftRates } from '../quorum/raft-meter.ts'
 import type { ApiTimes } from './request-meter.ts'
@@ -8,9 +8,9 @@ import type { TopicCounts } from './topic-traffic.ts'
 export interface BrokerReport {
   readonly brokerId: number
   readonly clusterId: string
-  /** The controller knows this incarnation of the broker. */
+  /** Whether this incarnation of the broker is registered with the controller. */
   readonly isRegistered: boolean
-  /** The controller lets it lead and be in sync. */
+  /** Whether the broker is unfenced. */
   readonly isServing: boolean
   readonly isActiveController: boolean
   readonly topics: readonly (TopicCounts & { readonly topic: string })[]
@@ -23,24 +23,24 @@ export interface BrokerReport {
   readonly connections: {
     readonly client: number
     readonly peer: number
-    /** For how long those of clients were not read because of a quota, all together. */
+    /** Total time for which client connections were throttled by quotas. */
     readonly throttledMs: number
   }
-  /** What this broker has, or should have. */
+  /** The replicas assigned to this broker, including offline ones. */
   readonly replicas: readonly ReplicaReport[]
-  /** Those whose coordinator is this broker. */
+  /** The groups that this broker coordinates. */
   readonly groups: readonly GroupReport[]
   readonly quorum: QuorumReport
-  /** How often it became a leader that may lack acknowledged records. */
+  /** Number of unclean elections that made this broker a leader. */
   readonly uncleanElections: number
   readonly cluster: ClusterReport
-  /** Bytes; of the volume of the data directory, and of this broker there. */
+  /** Free space on the data volume, and the space that this broker uses, in bytes. */
   readonly disk: {
     readonly freeBytes: number
     readonly usedBytes: number
-    /** So that nothing is taken from producers. */
+    /** Whether produce requests are rejected for lack of disk space. */
     readonly isFull: boolean
-    /** How often the volume became larger. */
+    /** Number of times the volume was expanded. */
     readonly expansions: number
   }
 }
@@ -49,7 +49,7 @@ export interface ReplicaReport {
   readonly topic: string
   readonly partition: number
   readonly isInSync: boolean
-  /** Undefined: the replica is out of service. */
+  /** Undefined if the replica is offline. */
   readonly log:
     | {
         readonly sizeBytes: number
@@ -91,7 +91,7 @@ export interface QuorumReport extends RaftRates {
   readonly logEndOffset: number
 }
 
-/** The cluster by the metadata that this broker has applied. */
+/** The cluster state according to this broker's metadata image. */
 export interface ClusterReport {
   readonly metadataOffset: number
   readonly brokers: readonly { readonly brokerId: number; readonly isServing: boolean }[]

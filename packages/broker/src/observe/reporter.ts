@@ -1,4 +1,4 @@
-// Makes the report of a broker from its parts.
+// Builds a broker's monitoring report from its components.
 
 import { topicConfig } from '../config/topic-config.ts'
 import type { GroupService } from '../coordinators/group-service.ts'
@@ -32,10 +32,10 @@ export interface Observed {
   }
 }
 
-/** Partitions that are named of each kind of trouble. */
+/** Maximum example partitions listed for each kind of problem. */
 const maxExamples = 5
 
-/** What the metadata and the replicas say; the rest is the broker's own. */
+/** The part of the report that derives from the metadata and the replicas. */
 export type StateReport = Pick<
   BrokerReport,
   'isActiveController' | 'topics' | 'replicas' | 'groups' | 'quorum' | 'cluster'
@@ -52,7 +52,7 @@ export function stateReport(broker: Observed): StateReport {
     const wanted = minInSyncOf(image, name, broker)
     images.forEach((partition, index) => {
       const { isr, replicas: assigned, leader } = partition
-      // As producers have it: a partition never waits for more replicas than it has.
+      // As for produce requests, min.insync.replicas is capped at the replica count.
       const minInSync = Math.min(wanted, assigned.length)
       if (leader === noLeader) offline.add(name, index)
       if (isr.length < minInSync) underMinIsr.add(name, index)

@@ -1,29 +1,29 @@
-// How long requests take, by API and by stage:
+// Request latency metrics, by API and by stage:
 //
 //   received ── queue ── begun ── handler ── returned ── waiting ── answered ── sending ── sent
 //
-// The handler is what keeps the event loop busy before the request first waits for something: for
-// the disk, for followers, for records to fetch. What is slower than allowed is logged, once each.
+// The handler stage is the event loop time before the request first waits for the disk, followers
+// or new records. Requests slower than the threshold are logged once each.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import { apiNameOf, peekRequestHeader, SaslAuthenticate } from '@klamm/protocol'
 import { RecentParts } from './recent.ts'
 
-/** Moments of one request, in ms of the monotonic clock. */
+/** Timestamps of one request, in ms of the monotonic clock. */
 export interface RequestTimes {
   readonly apiKey: number
-  /** A token of a login that comes without a request: nothing in it may be told. */
+  /** A raw SASL token without a request header. Its content must never be logged. */
   readonly isToken: boolean
   readonly requestBytes: number
   /**
-   * When the last of its bytes came; later than that when they were left in the buffer because the
-   * connection had too much in progress, and more came.
+   * When the last byte arrived. May be later if the request sat in the buffer of a busy connection
+   * while more data arrived.
    */
   readonly receivedMs: number
   readonly begunMs: number
   returnedMs: number
   answeredMs: number
-  /** Set when it was slow: who is to be named. */
+  /** Set for a slow request, to identify the client in the log. */
   requester: { readonly clientId: string | null } | undefined
 }
 
@@ -39,23 +39,23 @@ export interface ApiTimes {
   readonly handlerMs: number
   readonly waitingMs: number
   readonly sendingMs: number
-  /** How many took how long from `received` to `sent`, see `bucketBoundsMs`; not cumulative. */
+  /** Histogram of the time from `received` to `sent`; see `bucketBoundsMs`. Not cumulative. */
   readonly buckets: readonly number[]
-  /** The same of the last minute or two. */
+  /** The same histogram for the last one to two minutes. */
   readonly recentBuckets: readonly number[]
 }
 
 export interface RequestMeterOptions {
   readonly clock: Clock
   readonly log: Logger
-  /** A request that is answered later is logged; Infinity: none is. */
+  /** Requests that take at least this long are logged; Infinity disables the log. */
   readonly slowRequestMs: number
 }
 
-/** Lines about slow requests in one second; how many more there were stands in the next one. */
+/** Maximum slow-request log lines per second. The next line reports how many were suppressed. */
 export const maxSlowLinesPerSecond = 10
 
-/** They wait because the client asks for it, so for these waiting is not slow. */
+/** APIs that wait by design, so their waiting time does not count as slow. */
 const waitingByDesign: ReadonlySet<string> = new Set(['Fetch', 'JoinGroup', 'SyncGroup'])
 
 const recentMs = 60_000
@@ -89,17 +89,17 @@ export class RequestMeter {
     this.#options = options
   }
 
-  /** For how long connections had to wait because of a quota, all together. */
+  /** Total time for which connections were throttled by quotas. */
   get throttledMs(): number {
     return this.#throttledMs
   }
 
-  /** A client has used more than it may: nothing is read of it for so long. */
+  /** Records that a connection is muted for `durationMs` because it exceeded a quota. */
   throttled(durationMs: number): void {
     this.#throttledMs += durationMs
   }
 
-  /** A request is about to be looked at. */
+  /** Called before a request is processed. */
   begin(frame: Uint8Array, receivedMs: number, isToken: boolean): RequestTimes {
     const begunMs = this.#options.clock.monotonicMs()
     return {
@@ -114,14 +114,14 @@ export class RequestMeter {
     }
   }
 
-  /** Its handler waits for something, or has answered. */
+  /** Called when the handler's synchronous part returns. */
   returned(times: RequestTimes): void {
     times.returnedMs = this.#options.clock.monotonicMs()
   }
 
   /**
-   * The answer is there. What comes now does not make the request slow: it waits for answers to
-   * earlier ones, which are told themselves.
+   * Called when the response is ready. Time after this does not count as slow: it is spent behind
+   * earlier responses, which are logged themselves.
    */
   answered(times: RequestTimes, frame: Uint8Array): void {
     times.answeredMs = this.#options.clock.monotonicMs()
@@ -133,7 +133,7 @@ export class RequestMeter {
     times.requester = { clientId: times.isToken ? null : peekRequestHeader(frame).clientId }
   }
 
-  /** Its answer has left, or there is none to be sent. */
+  /** Called when the response has been sent, or the request has none. */
   finished(times: RequestTimes, remoteAddress: string): void {
     const { apiKey, receivedMs, begunMs, returnedMs, answeredMs } = times
     const sentMs = this.#options.clock.monotonicMs()
@@ -155,7 +155,7 @@ export class RequestMeter {
     if (times.requester !== undefined) this.#slow(times, sentMs, remoteAddress)
   }
 
-  /** What has been answered so far, by API. */
+  /** Totals for the completed requests, by API. */
   counts(): ApiTimes[] {
     const counts: ApiTimes[] = []
     const nowMs = this.#options.clock.monotonicMs()

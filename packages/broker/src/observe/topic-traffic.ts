@@ -1,23 +1,23 @@
-// What clients send to and take from the topics of a broker, as counters that only grow. Adding to
-// them is all that the paths of produce and fetch do for whoever observes the broker.
+// Per-topic traffic counters of a broker. Incrementing them is the only monitoring work on the
+// produce and fetch paths.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /** Requests count once for each partition they name, as in Kafka. */
 export interface TopicCounts {
-  /** Records appended here by clients and coordinators; a batch that is sent again is not. */
+  /** Records appended by clients and coordinators, excluding duplicate batches. */
   readonly messagesIn: number
   readonly bytesIn: number
-  /** Read by consumers; what followers read is not in it. */
+  /** Bytes fetched by consumers, excluding replication. */
   readonly bytesOut: number
   readonly produceRequests: number
   readonly failedProduceRequests: number
-  /** Of consumers. */
+  /** Consumer fetches only. */
   readonly fetchRequests: number
   readonly failedFetchRequests: number
 }
 
-/** Answers that send a client somewhere else, which is no failure of anybody. */
+/** Errors that merely redirect the client and do not count as failures. */
 const redirections: ReadonlySet<ErrorName> = new Set([
   'NOT_LEADER_OR_FOLLOWER',
   'FENCED_LEADER_EPOCH',
@@ -52,8 +52,8 @@ export class TopicTraffic implements TopicCounts {
 }
 
 /**
- * By topic id. The counters outlive the replicas: one that moves away and comes back must not make
- * a counter smaller.
+ * Counters by topic id. They outlive replicas, so that moving a replica away and back does not
+ * reset them.
  */
 export class TopicTraffics {
   readonly #byTopic = new Map<string, TopicTraffic>()
@@ -67,7 +67,9 @@ export class TopicTraffics {
     return traffic
   }
 
-  /** The topics there are, by name; what `nameOf` does not know is deleted, and forgotten here. */
+  /**
+   * Returns the counters by topic name, and drops those of deleted topics (unknown to `nameOf`).
+   */
   counts(
     nameOf: (topicId: string) => string | undefined,
   ): (TopicCounts & { readonly topic: string })[] {

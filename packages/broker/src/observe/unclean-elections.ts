@@ -1,5 +1,5 @@
-// Counts how often this broker became the leader of a partition without a proof that it has all
-// that was acknowledged. One broker counts each election, so that sums over brokers are right.
+// Counts the unclean elections that made this broker a partition leader. Only the new leader counts
+// an election, so the sum across brokers is correct.
 
 import { localChanges, type MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
@@ -20,7 +20,7 @@ export class UncleanElections implements MetadataPublisher {
 
   publish(changes: MetadataChanges): void {
     for (const { partition, previous } of localChanges(changes, this.#brokerId).leading) {
-      // Of what is new to this broker it cannot tell how the leader was elected.
+      // For a partition that is new to this broker, the kind of election is unknown.
       if (previous === undefined || previous.leader === this.#brokerId) continue
       const { isr, elr } = previous
       const isClean = isr.includes(this.#brokerId) || elr.includes(this.#brokerId)

@@ -72,7 +72,7 @@ function reading({ partition, clock }: Replica, asked: Asked = {}) {
         logStartOffset: 0,
       },
     ],
-    isCountedOn: async () => true,
+    confirmNotFenced: async () => true,
     refusal: () => undefined,
     throttle: unthrottled,
     limits: {
@@ -351,10 +351,10 @@ test.each([
 
 test('a leader in doubt looks again when it is counted on after all', async () => {
   const replica = await leading()
-  const { promise: isCountedOn, resolve } = Promise.withResolvers<boolean>()
+  const { promise: confirmed, resolve } = Promise.withResolvers<boolean>()
   const fetch = reading(replica, {
     ...{ fetchOffset: 1, currentLeaderEpoch: -1, leader: 2 },
-    isCountedOn: () => isCountedOn,
+    confirmNotFenced: () => confirmed,
   })
   replica.partition.follow(partitionImage({ leader: 2, leaderEpoch: 2 }))
   resolve(true)

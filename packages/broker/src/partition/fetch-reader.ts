@@ -63,7 +63,7 @@ export interface FetchReaderOptions {
   readonly clock: Clock
   readonly lookup: PartitionLookup
   /** See `BrokerServices`. */
-  readonly isCountedOn: (signal: AbortSignal) => Promise<boolean>
+  readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   /** Why the topic must not be read, as things are now; undefined: it may. */
   readonly refusal: (topicName: string) => ErrorName | undefined
   readonly partitions: readonly FetchPartition[]
@@ -109,7 +109,7 @@ export class FetchReader {
 
   /** One answer per partition asked for, in order. */
   async answer(): Promise<readonly FetchedData[]> {
-    const { clock, signal, isCountedOn } = this.#options
+    const { clock, signal, confirmNotFenced } = this.#options
     const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     let isCertain: boolean | undefined
     for (;;) {
@@ -117,7 +117,7 @@ export class FetchReader {
       // While it waits nothing is held of what was read.
       const data = this.#dataUnless(remainingMs > 0, isCertain)
       if (data === 'too little') await this.#news(Math.min(remainingMs, this.#heldUpMs))
-      else if (data === 'in doubt') isCertain = await isCountedOn(signal)
+      else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
       else return data
     }
   }

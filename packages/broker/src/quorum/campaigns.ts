@@ -1,6 +1,6 @@
-// When this node asks for votes sooner than raft's own time-out: from its start until somebody
-// leads, and when the leader's process has ended. Each attempt is a pre-vote, which disturbs no
-// leader that there is and costs one message per voter.
+// Starts elections before Raft's election timeout: from startup until there is a leader, and when
+// the leader's process has exited. Each attempt is a pre-vote, which does not disrupt an existing
+// leader and costs one message per voter.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
@@ -14,26 +14,26 @@ export interface CampaignsOptions {
 }
 
 /**
- * Between two attempts, in ms. Long enough for a pre-vote and a vote, whose two flushes a disk that
- * is not busy does in a few ms; much shorter than the time-out after which raft itself tries again.
+ * Delay between attempts, in ms. Long enough for a pre-vote and a vote, whose two flushes take a
+ * few ms on an idle disk, and much shorter than Raft's election timeout.
  */
 const retry = { minMs: 100, spreadMs: 100 }
 
 export class Campaigns implements Disposable {
   readonly #options: CampaignsOptions
   #timer: Timer | undefined
-  /** Seen by the last look. */
+  /** The term at the last check. */
   #term = 0
 
   constructor(options: CampaignsOptions) {
     this.#options = options
   }
 
-  /** Asks for votes after `delayMs`, and again and again until somebody leads. */
+  /** Campaigns after `delayMs`, and retries until there is a leader. */
   begin(delayMs: number): void {
     this.#timer?.cancel()
     this.#term = this.#options.status().term
-    this.#set(delayMs)
+    this.#schedule(delayMs)
   }
 
   [Symbol.dispose](): void {
@@ -41,21 +41,22 @@ export class Campaigns implements Disposable {
     this.#timer = undefined
   }
 
-  #set(delayMs: number): void {
-    this.#timer = this.#options.clock.setTimer(delayMs, () => this.#look())
+  #schedule(delayMs: number): void {
+    this.#timer = this.#options.clock.setTimer(delayMs, () => this.#check())
   }
 
-  #look(): void {
+  #check(): void {
     const { status, campaign, random } = this.#options
     const { leader, role, term } = status()
     if (leader !== undefined || role === 'unreadable') {
       this.#timer = undefined
       return
     }
-    // In a new term somebody has asked for votes, perhaps this node: that is waited for once. Who
-    // is a candidate still waits for a disk: asking anew would only give up what it has got.
+    // If the term changed, an election is in progress: skip this round. Also skip while we are a
+    // candidate: votes are still being flushed, and a new election would discard those already
+    // granted.
     if (term === this.#term && role !== 'candidate') campaign()
     this.#term = term
-    this.#set(retry.minMs + random.float() * retry.spreadMs)
+    this.#schedule(retry.minMs + random.float() * retry.spreadMs)
   }
 }

@@ -1,5 +1,5 @@
-// Drives the active controller while this broker leads the quorum: runs decisions, proposes their
-// records, lets the replies go when all that was decided is committed, and keeps its clock.
+// Drives the active controller while this broker leads the quorum: runs operations, proposes their
+// records, releases replies once all prior decisions are committed, and runs the timers.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -22,7 +22,7 @@ export interface ControllerDriverOptions {
   readonly random: Random
   readonly log: Logger
   readonly controller: ControllerOptions
-  /** What a new cluster starts with. */
+  /** Bootstrap records for a new cluster. */
   readonly firstRecords: readonly MetadataRecord[]
   /** Kafka's leader.imbalance.check.interval.seconds, in ms. */
   readonly balanceIntervalMs: number
@@ -31,16 +31,16 @@ export interface ControllerDriverOptions {
   /** The committed image. */
   readonly image: () => MetadataImage
   readonly raft: () => RaftDriver
-  /** It decides from now on. */
+  /** Called when this broker becomes the active controller. */
   readonly onActive: () => void
   readonly onBug: (error: unknown) => void
 }
 
-/** Leaders moved by one round of balancing at most: each move stops a partition for a moment. */
+/** Maximum leader changes per balancing round: each one briefly interrupts a partition. */
 const maxBalancedPerRound = 1_000
 
 interface Waiting {
-  /** The entry with which everything the reply depends on is committed. */
+  /** The reply is released once the entry at this index is committed. */
   readonly index: number
   readonly release: () => void
   readonly fail: (error: KafkaError) => void
@@ -50,7 +50,7 @@ interface Waiting {
 interface Active {
   readonly controller: Controller
   readonly term: number
-  /** Of the last entry proposed in this term. */
+  /** Index of the last entry proposed in this term. */
   lastIndex: number
 }
 
@@ -95,8 +95,8 @@ export class ControllerDriver implements ControllerService {
   }
 
   /**
-   * The raft node has become something else, or follows somebody else. `predecessor` is who led
-   * before, when it leads now.
+   * Called when the Raft role or leader changes. `predecessor` is the previous leader, if this node
+   * is now the leader.
    */
   roleChanged({ role, term }: RoleChange, predecessor?: Predecessor): void {
     if (role === 'leader') {
@@ -111,10 +111,10 @@ export class ControllerDriver implements ControllerService {
 
   /** An entry was applied to the committed image. */
   applied(entry: Entry): void {
-    // The first entry of our own term: everything before it is committed and applied too, so the
-    // image is complete.
+    // The first entry of our own term: all earlier entries are committed and applied, so the image
+    // is complete.
     if (entry.term === this.#leadsTerm && this.#active === undefined) this.#activate(entry)
-    // At the index of a proposal another leader may have put something else.
+    // Another leader may have overwritten our proposal at this index.
     if (entry.term !== this.#active?.term) return
     let released = 0
     for (const { index, release } of this.#waiting) {
@@ -125,10 +125,11 @@ export class ControllerDriver implements ControllerService {
     if (released > 0) this.#waiting = this.#waiting.slice(released)
   }
 
-  /** The process of this incarnation has ended: nothing has to be waited for. */
+  /** Fences an incarnation whose process has exited, without waiting for its session to expire. */
   brokerEnded(brokerId: number, brokerEpoch: number): void {
     void this.#runOwn(controller => controller.brokerEnded(brokerId, brokerEpoch)).then(isNews => {
-      if (isNews === true) this.#options.log.warn('a broker has ended', { brokerId })
+      if (isNews === true)
+        this.#options.log.warn('fenced a broker whose process exited', { brokerId })
     })
   }
 
@@ -175,21 +176,24 @@ export class ControllerDriver implements ControllerService {
     }
   }
 
-  /** Proposes the records and replays them at once. Answers why not, when it cannot. */
+  /** Proposes the records and replays them immediately. Returns an error if the proposal fails. */
   #append(active: Active, { records }: Outcome<unknown>): KafkaError | undefined {
     if (records.length === 0) return undefined
     const result = this.#options.raft().propose(encodeRecords(records))
     if (!result.ok) {
       if (result.reason === 'tooLarge') {
-        return new KafkaError('POLICY_VIOLATION', 'the change is too large for one step')
+        return new KafkaError(
+          'POLICY_VIOLATION',
+          'the metadata change exceeds the maximum Raft entry size',
+        )
       }
       return result.reason === 'busy'
-        ? new KafkaError('THROTTLING_QUOTA_EXCEEDED', 'too many metadata changes at once')
+        ? new KafkaError('THROTTLING_QUOTA_EXCEEDED', 'too many uncommitted metadata changes')
         : notController()
     }
     const { index, term } = result.position
     active.lastIndex = index
-    // A quorum of one may have committed it, or the leadership may have ended, inside `propose`.
+    // During `propose`, a single-voter quorum may have committed it, or leadership may have ended.
     if (this.#active === active) {
       active.controller.replay(records, { offset: index, epoch: term })
     }
@@ -233,7 +237,7 @@ export class ControllerDriver implements ControllerService {
     this.#setTimer()
   }
 
-  /** A decision nobody asked for: what becomes of it shows in the metadata. */
+  /** Runs an operation that the controller initiates itself; the result shows in the metadata. */
   async #runOwn<Reply>(
     decide: (controller: Controller) => Outcome<Reply>,
   ): Promise<Reply | undefined> {
@@ -250,7 +254,10 @@ function notController(): KafkaError {
   return new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
 }
 
-/** Another controller may find the records in its log and commit them, or cut them off. */
+/** The next controller may either commit the records or truncate them. */
 function outcomeUnknown(): KafkaError {
-  return new KafkaError('REQUEST_TIMED_OUT', 'this broker is not the active controller any more')
+  return new KafkaError(
+    'REQUEST_TIMED_OUT',
+    'controller changed before the commit; outcome unknown',
+  )
 }

@@ -1,4 +1,4 @@
-// Metadata records as bytes: the data of a raft entry, and of a snapshot.
+// Serializes metadata records for Raft entries and snapshots.
 
 import { StorageError } from '@klamm/base/env'
 import { Packr } from 'msgpackr'
@@ -11,14 +11,14 @@ import {
   type MetadataRecord,
 } from '../metadata/index.ts'
 
-// Without records: msgpackr would otherwise build readers from strings it was sent.
+// Disables msgpackr's record extension, which would compile readers from received strings.
 const packr = new Packr({ useRecords: false, variableMapSize: true })
 
 export function encodeRecords(records: readonly MetadataRecord[]): Uint8Array {
   return packr.pack(batchToPlain(records))
 }
 
-/** Throws when the bytes are not what `encodeRecords` made: a broker that cannot read must stop. */
+/** Throws on bytes that `encodeRecords` did not produce; the broker must then stop. */
 export function decodeRecords(data: Uint8Array): readonly MetadataRecord[] {
   return batchFromPlain(unpack(data))
 }
@@ -35,6 +35,6 @@ function unpack(data: Uint8Array): unknown {
   try {
     return packr.unpack(data)
   } catch (cause) {
-    throw new StorageError('corrupt', 'an entry of the metadata log is not readable', { cause })
+    throw new StorageError('corrupt', 'cannot decode a metadata log entry', { cause })
   }
 }

@@ -1,5 +1,5 @@
-// Committed entries of the metadata log become images, and the parts of the broker are told of
-// every new image in a fixed order.
+// Builds images from committed metadata log entries and passes each new image to the publishers in
+// a fixed order.
 
 import { assert } from '@klamm/base'
 import type { Entry, Snapshot } from '@klamm/raft'
@@ -12,18 +12,16 @@ import {
 import { decodeImage, decodeRecords, encodeImage } from './metadata-codec.ts'
 import type { StateMachine } from './raft-driver.ts'
 
-/**
- * A part of the broker that acts on new metadata. Acts at once, never throws for a peer's fault.
- */
+/** A broker component that acts on new metadata, synchronously. Never throws for a peer's fault. */
 export interface MetadataPublisher {
   readonly name: string
   publish(changes: MetadataChanges): void
 }
 
 export interface MetadataLoaderOptions {
-  /** In the order they are told. */
+  /** Notified in this order. */
   readonly publishers: readonly MetadataPublisher[]
-  /** Every applied entry, of all kinds, before the publishers hear of its records. */
+  /** Called for every applied entry of any kind, after its records were published. */
   readonly onApplied: (entry: Entry) => void
 }
 
@@ -40,7 +38,7 @@ export class MetadataLoader implements StateMachine {
   }
 
   restore({ index, term, data }: Snapshot): void {
-    assert(index > this.#image.position.offset, 'a snapshot is restored only to go forward')
+    assert(index > this.#image.position.offset, 'a restored snapshot is newer than the image')
     const position = { offset: index, epoch: term }
     this.#publish(data.byteLength === 0 ? MetadataImage.empty : decodeImage(data, position))
   }

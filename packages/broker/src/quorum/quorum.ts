@@ -1,5 +1,5 @@
-// The metadata quorum as one broker takes part in it: raft node, its store, the loader of what is
-// committed, and the controller when this broker leads.
+// One broker's part in the metadata quorum: the Raft node, its store, the metadata loader, and the
+// controller while this broker is the leader.
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, NetworkError } from '@klamm/base/env'
@@ -29,7 +29,7 @@ import { VoterKeeper } from './voter-keeper.ts'
 
 export interface QuorumOptions {
   readonly id: VoterId
-  /** Brokers that are to vote, and that may know who leads. */
+  /** The intended voters, which are contacted to discover the leader. */
   readonly contacts: readonly number[]
   readonly state: PersistedState | Unreadable
   readonly store: RaftWriter
@@ -41,34 +41,40 @@ export interface QuorumOptions {
   readonly firstRecords: readonly MetadataRecord[]
   readonly balanceIntervalMs: number
   readonly isBalancing: boolean
-  /** A snapshot is made when so many bytes of entries have come after the last one. */
+  /** A snapshot is taken after this many bytes of entries since the last one. */
   readonly snapshotAfterBytes: number
   readonly publishers: readonly MetadataPublisher[]
-  /** Another broker may be the controller, or none is known. */
+  /** Called when the active controller may have changed or become unknown. */
   readonly onController: () => void
   readonly onFailure: (error: unknown) => void
 }
 
-/** Changes of voters are rare: nobody is told of their commit, so it is looked for, in ms. */
+/**
+ * Poll interval for the commit of a voter change, in ms. Such changes are rare, so there is no
+ * notification.
+ */
 const commitPollMs = 20
 
-/** As many entries are kept before a snapshot as usually lie between two, up to this. */
+/**
+ * Maximum entries retained before a snapshot. Below this, one typical snapshot interval is
+ * retained.
+ */
 const maxKeptEntries = 1_000
 const usualEntryBytes = 1_000
 
-/** Five come before anybody asks for votes: more would only wake idle brokers more often, in ms. */
+/** Raft heartbeat interval in ms: five per election timeout. More would only wake idle brokers. */
 const heartbeatMs = 200
 
 /**
- * When voters ask for votes that know of no leader, because they have just started or because its
- * process has ended: one after the other, in the order of their ids, so that one is usually alone.
+ * Voters without a leader (after startup, or after the leader's process exited) campaign this many
+ * ms apart in order of their ids, which usually avoids split votes.
  */
 const stepMs = 30
 
-/** How often it is looked whether a broker is about to end, and after how long again, in ms. */
-const endingLooks = { most: 20, pauseMs: 50 }
+/** Maximum probes of a broker that may be exiting, and the pause between them in ms. */
+const exitProbes = { most: 20, pauseMs: 50 }
 
-/** So long it takes until all have heard that a leader has ended. */
+/** Time for all voters to notice that the leader has exited, in ms. */
 const heardMs = 10
 
 export class Quorum implements MetadataService, AsyncDisposable {
@@ -81,7 +87,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   #hasStarted = false
   #isStopped = false
   #lastRole: Role | undefined
-  /** The leader that was followed last, since this node led itself. */
+  /** The last leader that this node followed; cleared when this node becomes leader. */
   #lastLeader: { readonly brokerId: number; heardMs: number } | undefined
 
   constructor(options: QuorumOptions) {
@@ -98,7 +104,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       isBalancing: options.isBalancing,
       image: () => this.#loader.image,
       raft: () => this.#raft,
-      onActive: () => this.#lookForEnded(),
+      onActive: () => this.#probeBrokers(),
       onBug: onFailure,
     })
     this.#loader = new MetadataLoader({
@@ -149,7 +155,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
     return this.#raft.node.status()
   }
 
-  /** How fast the metadata log grows and commits. */
+  /** Append, fetch and commit metrics of the metadata log. */
   get rates(): RaftRates {
     return this.#raft.rates
   }
@@ -161,17 +167,17 @@ export class Quorum implements MetadataService, AsyncDisposable {
   start(): void {
     const { state } = this.#options
     this.#hasStarted = true
-    // The node hands out the entries after its snapshot; what is in that, nobody else has.
+    // The node only emits entries after its snapshot, so the snapshot must be restored here.
     if ('snapshot' in state && state.snapshot.index > 0) this.#loader.restore(state.snapshot)
     this.#raft.start()
-    this.#campaigns.begin(this.#turnMs())
+    this.#campaigns.begin(this.#campaignDelayMs())
   }
 
-  /** A private frame from another broker. */
+  /** Handles a Raft frame from another broker. */
   receive(frame: Uint8Array): void {
     const { state, log } = this.#options
-    // The doors of a broker open one after the other. What comes meanwhile is lost, as packets may
-    // be: it could have entries applied, and those belong on top of the snapshot.
+    // A listener may open before `start`. Drop early packets, which Raft tolerates: they could
+    // apply entries before the snapshot is restored.
     if (!this.#hasStarted && 'snapshot' in state && state.snapshot.index > 0) return
     const packet = packetOf(frame, log)
     if (packet === undefined) return
@@ -181,39 +187,41 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * The connection to a broker is lost, or nobody knows of one. If nobody listens any more where
-   * it did, then its process has ended, and there is nothing to wait for: a leader is succeeded,
-   * and the leader fences a broker. No answer at all may mean that the network fails: then the
-   * time-outs decide.
+   * Probes a broker after a lost connection, or when its state is unknown. A refused connection
+   * means that its process has exited, so no timeout is awaited: a dead leader is replaced, and the
+   * leader fences a dead broker. No response may mean a network failure, which is left to the
+   * timeouts.
    */
   async connectionLost(brokerId: number): Promise<void> {
     const brokerEpoch = this.image.cluster.broker(brokerId)?.epoch
     if (this.controllerId !== brokerId && !this.controller.isActive) return
-    if (!(await this.#hasEnded(brokerId))) return
-    this.#leaderEnded(brokerId)
+    if (!(await this.#hasExited(brokerId))) return
+    this.#leaderExited(brokerId)
     if (brokerEpoch !== undefined) this.controller.brokerEnded(brokerId, brokerEpoch)
   }
 
-  /** A process that ends closes one door after the other: who is let in may still be thrown out. */
-  async #hasEnded(brokerId: number): Promise<boolean> {
+  /**
+   * An exiting process may still accept a connection and then close it, so the probe is retried.
+   */
+  async #hasExited(brokerId: number): Promise<boolean> {
     const { peers, clock } = this.#options
-    for (let looks = 1; ; looks++) {
+    for (let probes = 1; ; probes++) {
       try {
         await peers.to(brokerId).connected()
         return false
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
         if (error.code === 'refused') return true
-        if (error.code !== 'closed' || looks === endingLooks.most || this.#isStopped) return false
+        if (error.code !== 'closed' || probes === exitProbes.most || this.#isStopped) return false
       }
-      await clock.sleep(endingLooks.pauseMs)
+      await clock.sleep(exitProbes.pauseMs)
     }
   }
 
   /**
-   * Gives or takes a vote; resolves when that is committed. Rejects with KafkaError NOT_CONTROLLER
-   * when this node does not lead, REQUEST_TIMED_OUT when it ceases to or `signal` says so (then the
-   * outcome is unknown), and with the reason when the change cannot be.
+   * Adds or removes a voter and resolves once the change is committed. Rejects with KafkaError
+   * NOT_CONTROLLER if this node is not the leader, REQUEST_TIMED_OUT if it loses leadership or
+   * `signal` times out (the outcome is then unknown), or the reason why the change is invalid.
    */
   async changeVoters(change: ConfigChange, signal: AbortSignal): Promise<void> {
     const result = this.#raft.changeVoters(change)
@@ -221,13 +229,14 @@ export class Quorum implements MetadataService, AsyncDisposable {
     const { index, term } = result.position
     for (;;) {
       const { commitIndex, term: now } = this.status
-      if (now !== term) throw new KafkaError('REQUEST_TIMED_OUT', 'the quorum has another leader')
+      if (now !== term)
+        throw new KafkaError('REQUEST_TIMED_OUT', 'the quorum leader changed; outcome unknown')
       if (commitIndex >= index) return
       await this.#options.clock.sleep(commitPollMs, signal)
     }
   }
 
-  /** Hands the leadership of the quorum over, if it is here. */
+  /** Transfers quorum leadership if this node is the leader. */
   resign(): void {
     this.#raft.resign()
   }
@@ -243,7 +252,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   #roleChanged(change: RoleChange): void {
     const { role, term, leader } = change
     const { id, log, clock } = this.#options
-    // Without a majority votes are asked for several times a second: that is said once.
+    // Without a majority, pre-votes repeat several times a second: log only the first.
     const isAgain = role === 'preCandidate' && this.#lastRole === role
     if (!isAgain) log.info('quorum role', { role, term, leader: leader?.nodeId })
     this.#lastRole = role
@@ -256,8 +265,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
     this.#options.onController()
   }
 
-  /** Who ended together with the last controller, or while there was none. */
-  #lookForEnded(): void {
+  /** Detects brokers that exited together with the previous controller, or while there was none. */
+  #probeBrokers(): void {
     const { cluster } = this.image
     for (const id of cluster.brokers.keys()) {
       if (id === this.#options.id.nodeId || !cluster.isUnfenced(id)) continue
@@ -265,17 +274,17 @@ export class Quorum implements MetadataService, AsyncDisposable {
     }
   }
 
-  #leaderEnded(brokerId: number): void {
+  #leaderExited(brokerId: number): void {
     if (this.controllerId !== brokerId) return
     const { log } = this.#options
-    log.info('the leader of the quorum has ended', { leader: brokerId })
+    log.info('quorum leader process exited', { leader: brokerId })
     this.#lastLeader = { brokerId, heardMs: Number.NEGATIVE_INFINITY }
     this.#raft.forgetLeader(brokerId)
-    this.#campaigns.begin(heardMs + this.#turnMs(brokerId))
+    this.#campaigns.begin(heardMs + this.#campaignDelayMs(brokerId))
   }
 
-  /** How long those come first that have lower ids, except who has `ended`. */
-  #turnMs(ended?: number): number {
+  /** This node's campaign delay: one step per voter with a lower id, not counting `ended`. */
+  #campaignDelayMs(ended?: number): number {
     const { id } = this.#options
     const { voters } = this.#raft.node.status().configuration
     const before = voters.filter(({ nodeId }) => nodeId < id.nodeId && nodeId !== ended)

@@ -179,7 +179,7 @@ test('a leader whose disk hangs hands over, and ends when it hangs on', async ()
   expect(failures).toEqual([])
   clock.advance(1)
   expect(failures).toMatchObject([
-    { name: 'StorageError', code: 'io', message: 'the disk has not finished a write for 30 s' },
+    { name: 'StorageError', code: 'io', message: 'disk is hung: no write has completed for 30 s' },
   ])
   expect(node.told.filter(each => each === 'transfer')).toHaveLength(1)
   expect(clock.pendingTimers).toBe(0)

@@ -1,5 +1,6 @@
-// Drives one raft node: feeds it packets, time and proposals, writes before it reports, applies in
-// order. It decides nothing; see `Ready` in @klamm/raft for the order it keeps.
+// Drives one Raft node: feeds it packets, time and proposals, persists writes before acknowledging
+// them, and applies entries in order. It makes no decisions; see `Ready` in @klamm/raft for the
+// required order.
 
 import { type Clock, StorageError, type Timer } from '@klamm/base/env'
 import type {
@@ -17,7 +18,7 @@ import type {
 import { RaftMeter, type RaftRates } from './raft-meter.ts'
 import { WriteWatch } from './write-watch.ts'
 
-/** Where the raft state lives. */
+/** Persistent storage for the Raft state. */
 export interface RaftWriter {
   /**
    * Applies the write atomically; resolves when it is durable. Writes take effect in call order.
@@ -25,7 +26,7 @@ export interface RaftWriter {
   write(write: Write): Promise<void>
 }
 
-/** What committed entries are applied to. */
+/** The state machine that committed entries are applied to. */
 export interface StateMachine {
   restore(snapshot: Snapshot): void
   /** All the entries of one step, in order. */
@@ -41,18 +42,18 @@ export interface RaftDriverOptions {
   readonly clock: Clock
   readonly send: (packet: Packet) => void
   readonly onRole: (change: RoleChange) => void
-  /** A write failed or a bug showed: the node takes no further part, the broker must end. */
+  /** Called on a failed write or a bug. The node has stopped, and the broker must exit. */
   readonly onFailure: (error: unknown) => void
-  /** A snapshot is made when so many bytes of entries have come after the last one. */
+  /** A snapshot is taken after this many bytes of entries since the last one. */
   readonly snapshotAfterBytes: number
 }
 
-/** A leader that has not got anything onto its disk for so long hands over, in ms. */
+/** A leader whose writes are stalled for this long transfers leadership, in ms. */
 const handOverAfterMs = 5_000
 
 /**
- * A broker that has not got anything onto its disk for so long ends, in ms. Disks on networks stand
- * still for some seconds and go on; to end for that would cost more than to wait.
+ * A broker whose writes are stalled for this long exits, in ms. Network disks can stall for several
+ * seconds and recover, and waiting for that is cheaper than a restart.
  */
 const hungAfterMs = 30_000
 
@@ -65,9 +66,9 @@ export class RaftDriver implements AsyncDisposable {
   #isPumping = false
   #isStopped = false
   #writing: Promise<void> = Promise.resolve()
-  /** Who waits to hear whether this node still leads, by the id of the question. */
-  readonly #askers = new Map<number, (leads: boolean) => void>()
-  #lastQuestion = 0
+  /** Pending leadership checks, by ReadIndex request id. */
+  readonly #pendingReads = new Map<number, (leads: boolean) => void>()
+  #lastReadId = 0
 
   constructor(options: RaftDriverOptions) {
     this.#options = options
@@ -89,12 +90,12 @@ export class RaftDriver implements AsyncDisposable {
     return this.#meter.rates()
   }
 
-  /** Begins: what the loaded state has to say is done, and time runs. */
+  /** Processes the output of the loaded state and starts the timer. */
   start(): void {
     this.#pump()
   }
 
-  /** Asks for votes now. A pre-vote: it disturbs no leader that there is. */
+  /** Starts an election now. It begins with a pre-vote, so an existing leader is not disrupted. */
   campaign(): void {
     this.#input(nowMs => {
       this.node.tick(nowMs)
@@ -102,7 +103,7 @@ export class RaftDriver implements AsyncDisposable {
     })
   }
 
-  /** The process of this node has ended: if it led, it does so no more. */
+  /** Stops treating `nodeId` as the leader, because its process has exited. */
   forgetLeader(nodeId: number): void {
     this.#input(nowMs => {
       this.node.tick(nowMs)
@@ -115,7 +116,7 @@ export class RaftDriver implements AsyncDisposable {
     this.#input(nowMs => this.node.step(packet, nowMs))
   }
 
-  /** Proposes an entry; its fate shows when it, or another at its index, is applied. */
+  /** Proposes an entry. The outcome is known once an entry at its index is applied. */
   propose(data: Uint8Array): ProposeResult {
     const result = this.node.propose(data)
     if (result.ok) this.#meter.proposed(result.position.index)
@@ -123,30 +124,30 @@ export class RaftDriver implements AsyncDisposable {
     return result
   }
 
-  /** One voter more or less. Ends like a proposal. */
+  /** Proposes adding or removing one voter. The outcome is known as for `propose`. */
   changeVoters(change: ConfigChange): ConfigChangeResult {
     const result = this.node.proposeConfigChange(change)
     this.#pump()
     return result
   }
 
-  /** Whether a majority still takes this node for the leader, asked after the call. */
+  /** Confirms with a majority, after the call, that this node is still the leader (ReadIndex). */
   async leads(): Promise<boolean> {
     if (this.#isStopped) return false
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    const question = ++this.#lastQuestion
-    this.#askers.set(question, resolve)
-    if (!this.node.readIndex(question).ok) this.#answer(question, false)
+    const readId = ++this.#lastReadId
+    this.#pendingReads.set(readId, resolve)
+    if (!this.node.readIndex(readId).ok) this.#answer(readId, false)
     this.#pump()
     return promise
   }
 
-  #answer(question: number, leads: boolean): void {
-    this.#askers.get(question)?.(leads)
-    this.#askers.delete(question)
+  #answer(readId: number, leads: boolean): void {
+    this.#pendingReads.get(readId)?.(leads)
+    this.#pendingReads.delete(readId)
   }
 
-  /** Hands leadership over, if it is here. */
+  /** Transfers leadership if this node is the leader. */
   resign(): void {
     this.#input(() => this.node.transferLeadership())
   }
@@ -156,7 +157,7 @@ export class RaftDriver implements AsyncDisposable {
     await this.#writing
   }
 
-  /** Tells the node something. A bug that shows ends this broker, not whoever called. */
+  /** Feeds an input to the node. An exception stops the broker instead of reaching the caller. */
   #input(tell: (nowMs: number) => void): void {
     if (this.#isStopped) return
     try {
@@ -208,11 +209,11 @@ export class RaftDriver implements AsyncDisposable {
     )
   }
 
-  /** As if the write had failed, but that nobody waits for it when the broker ends. */
+  /** Treats a hung write as failed, except that shutdown does not wait for it. */
   #hung(): void {
     this.#writing = Promise.resolve()
     const seconds = hungAfterMs / 1_000
-    this.#fail(new StorageError('io', `the disk has not finished a write for ${seconds} s`))
+    this.#fail(new StorageError('io', `disk is hung: no write has completed for ${seconds} s`))
   }
 
   #maybeCompact(): void {
@@ -223,7 +224,9 @@ export class RaftDriver implements AsyncDisposable {
     while (node.hasReady() && !this.#isStopped) this.#perform(node.ready())
   }
 
-  /** One timer, moved only when it must fire earlier: most wake-ups find a later one due. */
+  /**
+   * Uses one timer, rescheduled only to fire earlier; on most wake-ups the deadline has moved on.
+   */
   #setTimer(): void {
     if (this.#isStopped) return
     const wakeMs = this.node.nextWakeMs()
@@ -247,6 +250,6 @@ export class RaftDriver implements AsyncDisposable {
     this.#isStopped = true
     this.#timer?.cancel()
     this.#watch[Symbol.dispose]()
-    for (const question of [...this.#askers.keys()]) this.#answer(question, false)
+    for (const readId of [...this.#pendingReads.keys()]) this.#answer(readId, false)
   }
 }

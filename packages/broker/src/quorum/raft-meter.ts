@@ -1,16 +1,16 @@
-// How fast the metadata log grows and commits, as Kafka's raft-metrics tell it: over the last half
-// minute or a little more.
+// Rates and commit latency of the metadata log, as in Kafka's raft-metrics. They cover at least the
+// last 30 seconds.
 
 import type { Clock } from '@klamm/base/env'
 import type { Entry } from '@klamm/raft'
 import { RecentParts } from '../observe/recent.ts'
 
 export interface RaftRates {
-  /** From the proposal of an entry here until it is committed and applied, in ms; 0 without any. */
+  /** Time from proposing an entry on this node to applying it, in ms; 0 if there were none. */
   readonly commitLatencyMs: { readonly average: number; readonly max: number }
-  /** Entries in a second that this node appended as the leader. */
+  /** Entries per second appended as the leader. */
   readonly appendRate: number
-  /** Entries in a second that it got from another leader. */
+  /** Entries per second received from another leader. */
   readonly fetchRate: number
 }
 
@@ -27,7 +27,7 @@ const partMs = 30_000
 export class RaftMeter {
   readonly #clock: Clock
   readonly #recent: RecentParts<Sums>
-  /** When entries were proposed here that are not committed yet, by index. */
+  /** Proposal times of this node's uncommitted entries, by index. */
   readonly #proposedMs = new Map<number, number>()
   #isLeader = false
 
@@ -36,7 +36,7 @@ export class RaftMeter {
     this.#recent = new RecentParts(partMs, clock.monotonicMs(), () => new Sums())
   }
 
-  /** What was proposed here and is not committed yet is another leader's to decide. */
+  /** Drops pending proposals, since the next leader decides their outcome. */
   roleChanged(isLeader: boolean): void {
     this.#isLeader = isLeader
     this.#proposedMs.clear()
@@ -46,7 +46,7 @@ export class RaftMeter {
     this.#proposedMs.set(index, this.#clock.monotonicMs())
   }
 
-  /** Entries go to the disk: this node's own when it leads. */
+  /** Counts entries written to disk: as appended on the leader, otherwise as fetched. */
   written(entries: readonly Entry[]): void {
     const sums = this.#recent.at(this.#clock.monotonicMs())
     if (this.#isLeader) sums.appended += entries.length

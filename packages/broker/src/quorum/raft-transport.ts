@@ -1,5 +1,5 @@
-// Raft packets over the private network: frames of a private API key, one way, lost with a broken
-// connection like any packet.
+// Sends Raft packets over the inter-broker network as one-way frames with a private API key.
+// Packets are lost when a connection breaks.
 
 import { putInt32 } from '@klamm/base'
 import type { Logger } from '@klamm/base/env'
@@ -17,13 +17,13 @@ export function frameOf(packet: Packet): readonly Uint8Array[] {
   return [head, body]
 }
 
-/** Undefined, and logged, when the frame is not one of ours. `frame` starts with the API key. */
+/** Logs and returns undefined if the frame is malformed. `frame` starts with the API key. */
 export function packetOf(frame: Uint8Array, log: Logger): Packet | undefined {
   try {
     return decodePacket(frame.subarray(2))
   } catch (error) {
     if (!(error instanceof RaftDecodeError)) throw error
-    log.warn('a peer sent what is no raft packet', { error })
+    log.warn('dropped a malformed Raft packet from a peer', { error })
     return undefined
   }
 }

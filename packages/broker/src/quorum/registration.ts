@@ -1,5 +1,5 @@
-// The broker's standing with the controller: registers at start, sends heartbeats, learns whether
-// it is fenced, and asks leave to stop (KIP-631).
+// The broker's lifecycle with the controller (KIP-631): registers at startup, sends heartbeats,
+// tracks whether it is fenced, and requests controlled shutdown.
 
 import { assert } from '@klamm/base'
 import { Bell, type Clock, type Logger, Seldom, TaskScope, TimeoutError } from '@klamm/base/env'
@@ -18,58 +18,58 @@ export interface RegistrationOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** What is told about this broker; `previousBrokerEpoch` is the proof of a clean stop. */
+  /** The registration request; `previousBrokerEpoch` is the proof of a clean shutdown. */
   readonly request: BrokerRegistrationRequest
   readonly heartbeatIntervalMs: number
-  /** Whether the controller may unfence this broker, as far as the broker is concerned. */
+  /** Whether the broker is ready to be unfenced. */
   readonly mayServe: () => boolean
-  /** Whether the disk has room for what producers send. */
+  /** Whether the disk has free space for produced records. */
   readonly hasRoom: () => boolean
-  /** The epoch of this incarnation in the metadata; -1 while they have none. */
+  /** This incarnation's epoch in the metadata image; -1 until it appears there. */
   readonly publishedEpoch: () => number
   /** Offset of the last metadata entry this broker has applied. */
   readonly metadataOffset: () => number
   readonly onFailure: (error: unknown) => void
 }
 
-/** How long one request to the controller is tried before it is made anew, in ms. */
+/** Timeout of one controller request, after which a new one is sent, in ms. */
 const requestTimeoutMs = 5_000
 
-/** Between two lines about a registration that has to wait, in ms. */
+/** Minimum interval between log messages about a blocked registration, in ms. */
 const waitingPauseMs = 30_000
 
 /**
- * Between two heartbeats of a broker that is fenced, in ms, twice as long each time: mostly it only
- * has to hear of its own registration.
+ * Heartbeat interval while fenced, in ms, doubling each time. It starts short because the broker
+ * usually only needs to apply its own registration.
  */
 const fencedPauseMs = { first: 5, most: 50 }
 
-/** Between two heartbeats whatever there is to be told or asked, in ms. */
-const leastPauseMs = 5
-/** How long who has to know now waits for the answer, in ms: another controller may be elected. */
-const answerMs = 3_000
+/** Minimum interval between heartbeats, even urgent ones, in ms. */
+const minPauseMs = 5
+/** Timeout of `confirmNotFenced`, in ms. Leaves time for a controller election. */
+const confirmTimeoutMs = 3_000
 
 export class Registration implements AsyncDisposable {
   readonly #options: RegistrationOptions
   readonly #scope: TaskScope
   #brokerEpoch = -1
   #isFenced = true
-  /** When the last heartbeat was sent whose answer says that all is as this broker knows it. */
-  #countedOnMs = Number.NEGATIVE_INFINITY
+  /** Send time of the last heartbeat whose response was caught up and unfenced. */
+  #confirmedMs = Number.NEGATIVE_INFINITY
   #wantsShutDown = false
   readonly #unfenced = Promise.withResolvers<void>()
   readonly #mayShutDown = Promise.withResolvers<void>()
-  /** Rings when the controller is to be told something. */
-  readonly #news: Bell
-  /** Rings when a heartbeat was answered. */
-  readonly #answers: Bell
+  /** Signaled to send a heartbeat early. */
+  readonly #heartbeatDue: Bell
+  /** Signaled when a heartbeat response arrives. */
+  readonly #responses: Bell
 
   private constructor(options: RegistrationOptions) {
     this.#options = options
-    this.#news = new Bell(options.clock)
-    this.#answers = new Bell(options.clock)
+    this.#heartbeatDue = new Bell(options.clock)
+    this.#responses = new Bell(options.clock)
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
-    // Whoever waits for these hears of a failure through `onFailure`.
+    // Failures are reported through `onFailure`, so these rejections need no handler.
     this.#unfenced.promise.catch(() => undefined)
     this.#mayShutDown.promise.catch(() => undefined)
   }
@@ -80,7 +80,9 @@ export class Registration implements AsyncDisposable {
     return registration
   }
 
-  /** Granted by the controller; -1 before. The metadata may tell of it before the answer does. */
+  /**
+   * Assigned by the controller; -1 until then. It may reach the image before the response arrives.
+   */
   get brokerEpoch(): number {
     return Math.max(this.#brokerEpoch, this.#options.publishedEpoch())
   }
@@ -90,43 +92,44 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Whether all that this broker leads is still its own: it asks the controller. Who hears nothing
-   * of that may have successors that it does not know of.
+   * Confirms with the controller that this broker is not fenced and knows of every leadership it
+   * has lost. False on timeout: a broker that cannot reach the controller may have lost leadership
+   * without knowing it.
    */
-  async isCountedOn(signal: AbortSignal): Promise<boolean> {
+  async confirmNotFenced(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#options
     const sinceMs = clock.monotonicMs()
-    while (this.#countedOnMs < sinceMs) {
-      const leftMs = sinceMs + answerMs - clock.monotonicMs()
+    while (this.#confirmedMs < sinceMs) {
+      const leftMs = sinceMs + confirmTimeoutMs - clock.monotonicMs()
       if (leftMs <= 0) return false
-      this.#news.ring()
-      await this.#answers.wait(leftMs, signal)
+      this.#heartbeatDue.ring()
+      await this.#responses.wait(leftMs, signal)
     }
     return true
   }
 
-  /** Resolves when the controller lets this broker serve; rejects when this ends before. */
+  /** Resolves once the controller unfences this broker; rejects if the broker stops first. */
   whenUnfenced(): Promise<void> {
     return this.#unfenced.promise
   }
 
-  /** Asks the controller to move leadership away; resolves when it has. */
+  /** Requests a controlled shutdown; resolves once the controller has moved all leaderships. */
   requestShutDown(): Promise<void> {
     this.#wantsShutDown = true
-    this.#news.ring()
+    this.#heartbeatDue.ring()
     return this.#mayShutDown.promise
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#scope[Symbol.asyncDispose]()
-    this.#unfenced.reject(new Error('the broker stopped before it was let serve'))
+    this.#unfenced.reject(new Error('the broker stopped before it was unfenced'))
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#register(signal)
-      await this.#beat(signal)
-      // The controller does not know this epoch any more: register again.
+      await this.#sendHeartbeats(signal)
+      // The broker epoch is stale: register again.
     }
   }
 
@@ -148,21 +151,21 @@ export class Registration implements AsyncDisposable {
         }
         const name = errorNameOf(response.errorCode)
         if (name === 'DUPLICATE_BROKER_REGISTRATION') {
-          // Mostly the session of the process before this one, which ends soon.
-          waiting.tell(() => log.warn('a broker with this id is still there: this one waits'))
+          // Usually the previous process's session, which expires soon.
+          waiting.tell(() => log.warn('another broker with this id is still registered; retrying'))
         } else if (!isRetriable(name)) {
-          throw new KafkaError(name, 'the controller refused to register this broker')
+          throw new KafkaError(name, 'the controller rejected the broker registration')
         }
         await clock.sleep(this.#options.heartbeatIntervalMs, signal)
       } catch (error) {
         if (!(error instanceof TimeoutError)) throw error
-        log.info('no controller has answered yet')
+        log.info('broker registration timed out waiting for a controller; retrying')
       }
     }
   }
 
-  /** Until the controller says that the epoch is not ours any more. */
-  async #beat(signal: AbortSignal): Promise<void> {
+  /** Sends heartbeats until the controller rejects the broker epoch. */
+  async #sendHeartbeats(signal: AbortSignal): Promise<void> {
     const { heartbeatIntervalMs, metadataOffset, controller, hasRoom, request, clock } =
       this.#options
     assert(this.#brokerEpoch >= 0, 'a broker registers before it sends heartbeats')
@@ -172,7 +175,7 @@ export class Registration implements AsyncDisposable {
         brokerId: request.brokerId,
         brokerEpoch: this.#brokerEpoch,
         currentMetadataOffset: metadataOffset(),
-        // Once unfenced it stays so for its own part.
+        // Once unfenced, the broker never asks to be fenced.
         wantFence: this.#isFenced && !this.#options.mayServe(),
         wantShutDown: this.#wantsShutDown,
         offlineLogDirs: [],
@@ -188,15 +191,15 @@ export class Registration implements AsyncDisposable {
         if (response.errorCode !== errorCodes.NONE) {
           const name = errorNameOf(response.errorCode)
           if (name === 'STALE_BROKER_EPOCH' || name === 'BROKER_ID_NOT_REGISTERED') {
-            this.#options.log.warn('the controller knows another broker epoch', { error: name })
+            this.#options.log.warn('broker epoch is stale; registering again', { error: name })
             this.#isFenced = true
             return
           }
-          if (!isRetriable(name)) throw new KafkaError(name, 'the controller refused a heartbeat')
+          if (!isRetriable(name)) throw new KafkaError(name, 'the controller rejected a heartbeat')
         } else {
-          if (response.isCaughtUp && !response.isFenced) this.#countedOnMs = sentMs
-          this.#learned(response.isFenced, response.shouldShutDown)
-          this.#answers.ring()
+          if (response.isCaughtUp && !response.isFenced) this.#confirmedMs = sentMs
+          this.#updateState(response.isFenced, response.shouldShutDown)
+          this.#responses.ring()
         }
       } catch (error) {
         if (!(error instanceof TimeoutError)) throw error
@@ -204,15 +207,18 @@ export class Registration implements AsyncDisposable {
       signal.throwIfAborted()
       const delayMs = this.#isFenced ? pauseMs : heartbeatIntervalMs
       pauseMs = this.#isFenced ? Math.min(2 * pauseMs, fencedPauseMs.most) : fencedPauseMs.first
-      // From when the last one was sent, else one that took long would leave little of the session.
+      // Measured from the send time, so that a slow heartbeat does not use up the session.
       const spentMs = clock.monotonicMs() - sentMs
-      await this.#news.wait(Math.max(0, Math.min(delayMs, heartbeatIntervalMs) - spentMs), signal)
-      const earlyMs = sentMs + leastPauseMs - clock.monotonicMs()
+      await this.#heartbeatDue.wait(
+        Math.max(0, Math.min(delayMs, heartbeatIntervalMs) - spentMs),
+        signal,
+      )
+      const earlyMs = sentMs + minPauseMs - clock.monotonicMs()
       if (earlyMs > 0) await clock.sleep(earlyMs, signal)
     }
   }
 
-  #learned(isFenced: boolean, shouldShutDown: boolean): void {
+  #updateState(isFenced: boolean, shouldShutDown: boolean): void {
     this.#isFenced = isFenced
     if (!isFenced) this.#unfenced.resolve()
     if (shouldShutDown) this.#mayShutDown.resolve()

@@ -1,21 +1,24 @@
-// Why the voters cannot be changed, in Kafka's words.
+// Maps rejected voter changes to Kafka errors.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { ConfigRefusal, ProposeRefusal } from '@klamm/raft'
 
 const errors: Readonly<Record<ConfigRefusal | ProposeRefusal, readonly [ErrorName, string]>> = {
-  notLeader: ['NOT_CONTROLLER', 'another broker leads the quorum'],
-  unreadable: ['NOT_CONTROLLER', 'this broker takes no part in the quorum'],
-  transferring: ['NOT_CONTROLLER', 'the quorum changes its leader'],
-  busy: ['REQUEST_TIMED_OUT', 'too much waits to be committed'],
+  notLeader: ['NOT_CONTROLLER', 'this broker is not the quorum leader'],
+  unreadable: ['NOT_CONTROLLER', 'the Raft state of this broker is unreadable'],
+  transferring: ['NOT_CONTROLLER', 'a quorum leadership transfer is in progress'],
+  busy: ['REQUEST_TIMED_OUT', 'too many uncommitted metadata entries'],
   tooLarge: ['INVALID_REQUEST', 'there are too many voters'],
-  notReady: ['REQUEST_TIMED_OUT', 'the leader of the quorum has just begun'],
-  changePending: ['REQUEST_TIMED_OUT', 'another change of the voters is under way'],
-  alreadyVoter: ['DUPLICATE_VOTER', 'it votes already'],
-  nodeHasVoter: ['DUPLICATE_VOTER', 'the broker votes with another directory: remove that one'],
-  notVoter: ['VOTER_NOT_FOUND', 'there is no such voter'],
-  notCaughtUp: ['INVALID_REQUEST', 'it does not follow the quorum closely enough to vote'],
-  lastVoter: ['INVALID_REQUEST', 'nobody would be left to vote'],
+  notReady: ['REQUEST_TIMED_OUT', 'the quorum leader was just elected and is not ready'],
+  changePending: ['REQUEST_TIMED_OUT', 'another voter change is in progress'],
+  alreadyVoter: ['DUPLICATE_VOTER', 'the replica is already a voter'],
+  nodeHasVoter: [
+    'DUPLICATE_VOTER',
+    'the broker is a voter with another directory id: remove it first',
+  ],
+  notVoter: ['VOTER_NOT_FOUND', 'the replica is not a voter'],
+  notCaughtUp: ['INVALID_REQUEST', 'the replica must catch up with the leader to become a voter'],
+  lastVoter: ['INVALID_REQUEST', 'cannot remove the last voter'],
 }
 
 export function voterError(reason: ConfigRefusal | ProposeRefusal): KafkaError {

@@ -1,8 +1,7 @@
-// Keeps the quorum complete. A broker that came back as another replica of the metadata, with an
-// empty directory or a raft state that was lost, gets its vote back (KIP-853): the replica it was
-// is removed from the voters, then the one it is now is added. Where voters are missing, because
-// the cluster has grown or one was removed, another broker begins to vote. Nobody loses a vote for
-// being away. Runs on the leader.
+// Maintains the voter set; runs on the leader. A broker that returns with a new directory id (empty
+// directory or lost Raft state) regains its vote (KIP-853): its old replica is removed, then the
+// new one is added. If there are too few voters, because the cluster grew or one was removed, an
+// observer is promoted. A voter is never removed merely for being offline.
 
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import type { ConfigChange, ConfigChangeResult, FollowerStatus, Status, VoterId } from '@klamm/raft'
@@ -21,16 +20,16 @@ export interface VoterKeeperOptions {
   readonly change: (change: ConfigChange) => ConfigChangeResult
 }
 
-/** How often the leader looks, in ms. One change is made at a time, so two looks make a voter. */
+/** Check interval in ms. Each check makes at most one change, so replacing a voter takes two. */
 const intervalMs = 500
 
 /**
- * A voter that was not heard of for so long is gone, one heard of since is there, in ms. Two
- * processes with one id must not take the vote from each other.
+ * A replica without contact for this long counts as offline, in ms. Only offline voters are
+ * replaced, so that two processes with the same id do not keep taking the vote from each other.
  */
 const silentAfterMs = 3_000
 
-/** The new voter counts for the majority at once, so it must not have much to catch up with. */
+/** A new voter counts toward the majority immediately, so it must be nearly caught up. */
 const maxLagEntries = 100
 
 export class VoterKeeper implements Disposable {
@@ -41,10 +40,10 @@ export class VoterKeeper implements Disposable {
     this.#options = options
   }
 
-  /** The role of this node has changed. */
+  /** Starts the checks when this node becomes leader, and stops them otherwise. */
   roleChanged(role: Status['role']): void {
     this[Symbol.dispose]()
-    if (role === 'leader') this.#set()
+    if (role === 'leader') this.#schedule()
   }
 
   [Symbol.dispose](): void {
@@ -52,23 +51,24 @@ export class VoterKeeper implements Disposable {
     this.#timer = undefined
   }
 
-  #set(): void {
+  #schedule(): void {
     this.#timer = this.#options.clock.setTimer(intervalMs, () => {
-      this.#look()
-      this.#set()
+      this.#check()
+      this.#schedule()
     })
   }
 
-  #look(): void {
+  #check(): void {
     const { clock, log, brokers, status, change } = this.#options
     const next = nextChange(status(), brokers(), clock.monotonicMs())
     if (next === undefined) return
-    // Refused, as while another change is under way: it is tried again.
-    if (change(next).ok) log.warn('the voters change', { change: next.kind, ...next.voter })
+    // A rejected change (for example, while another is pending) is retried at the next check.
+    if (change(next).ok)
+      log.warn('changing the quorum voters', { change: next.kind, ...next.voter })
   }
 }
 
-/** The change of the voters that comes next, if any. */
+/** The next voter change to make, if any. */
 export function nextChange(
   status: SeenStatus,
   brokers: Brokers,
@@ -93,7 +93,7 @@ export function nextChange(
   return voter === undefined ? undefined : { kind: 'addVoter', voter }
 }
 
-/** Of a zone with as few votes as can be, so that the quorum survives the loss of one. */
+/** Picks a candidate from the zone with the fewest voters, so the quorum survives a zone outage. */
 function nextVoter(
   ready: readonly FollowerStatus[],
   voters: readonly VoterId[],

@@ -1,30 +1,30 @@
-// Notices that writes hang: begun, and neither done nor failed. A disk that fails says so; one that
-// hangs, or whose controller resets for ever, says nothing.
+// Detects writes that neither complete nor fail. A failing disk returns errors, but a hung one, or
+// one whose controller keeps resetting, does not.
 
 import type { Clock, Timer } from '@klamm/base/env'
 
 export interface WriteWatchOptions {
   readonly clock: Clock
-  /** No write has ended for so many ms though some are under way; called once. */
+  /** `onSlow` is called once when writes are in flight and none has completed for this many ms. */
   readonly slowAfterMs: number
   readonly onSlow: () => void
-  /** The same, later: they are not waited for any more; called once, last. */
+  /** Likewise for `onHung`, after which the watch stops. */
   readonly hungAfterMs: number
   readonly onHung: () => void
 }
 
 /**
- * Time is counted in looks, one per second: a process that was stopped, or a machine that slept,
- * looks once when it goes on, and finds what was written meanwhile before it looks again.
+ * Time is counted in checks, one per second, rather than by the clock. After a process pause or
+ * system sleep only one check runs, and completed writes are seen before the next.
  */
-const lookIntervalMs = 1_000
+const checkIntervalMs = 1_000
 
 export class WriteWatch implements Disposable {
   readonly #options: WriteWatchOptions
   #timer: Timer | undefined
-  #underWay = 0
-  /** Looks since a write ended. */
-  #idleLooks = 0
+  #inFlight = 0
+  /** Checks since a write last completed. */
+  #idleChecks = 0
   #isOver = false
 
   constructor(options: WriteWatchOptions) {
@@ -32,15 +32,15 @@ export class WriteWatch implements Disposable {
   }
 
   began(): void {
-    if (this.#underWay === 0) this.#idleLooks = 0
-    this.#underWay += 1
+    if (this.#inFlight === 0) this.#idleChecks = 0
+    this.#inFlight += 1
     // Not cancelled when the write ends: at most one timer per second, however many writes.
-    if (!this.#isOver) this.#timer ??= this.#nextLook()
+    if (!this.#isOver) this.#timer ??= this.#nextCheck()
   }
 
   ended(): void {
-    this.#underWay -= 1
-    this.#idleLooks = 0
+    this.#inFlight -= 1
+    this.#idleChecks = 0
   }
 
   [Symbol.dispose](): void {
@@ -49,23 +49,23 @@ export class WriteWatch implements Disposable {
     this.#timer = undefined
   }
 
-  #nextLook(): Timer {
-    return this.#options.clock.setTimer(lookIntervalMs, () => this.#look())
+  #nextCheck(): Timer {
+    return this.#options.clock.setTimer(checkIntervalMs, () => this.#check())
   }
 
-  #look(): void {
+  #check(): void {
     this.#timer = undefined
-    if (this.#underWay === 0) return
+    if (this.#inFlight === 0) return
     const { slowAfterMs, onSlow, hungAfterMs, onHung } = this.#options
-    this.#idleLooks += 1
-    const idleMs = this.#idleLooks * lookIntervalMs
+    this.#idleChecks += 1
+    const idleMs = this.#idleChecks * checkIntervalMs
     if (idleMs >= hungAfterMs) {
       this.#isOver = true
       onHung()
       return
     }
-    this.#timer = this.#nextLook()
-    // Exactly then: once per hang.
-    if (idleMs - lookIntervalMs < slowAfterMs && idleMs >= slowAfterMs) onSlow()
+    this.#timer = this.#nextCheck()
+    // Only when the threshold is crossed, so once per stall.
+    if (idleMs - checkIntervalMs < slowAfterMs && idleMs >= slowAfterMs) onSlow()
   }
 }

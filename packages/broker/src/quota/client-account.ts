@@ -1,18 +1,18 @@
-// What one client may use of this broker. Using it allocates nothing.
+// One client's quota usage on this broker. Recording usage allocates nothing.
 
 import type { TokenBucket } from './token-bucket.ts'
 
 export interface AccountOptions {
-  /** All of them hold; other clients may have the same buckets. */
+  /** All of these buckets apply; they may be shared with other clients. */
   readonly produced: readonly TokenBucket[]
   readonly fetched: readonly TokenBucket[]
-  /** Of the event loop's time, in ms. */
+  /** Event loop time, in ms. */
   readonly workedMs: TokenBucket | undefined
   /** Partitions created and deleted. */
   readonly changed: TokenBucket | undefined
   /**
-   * The client is held up no longer than this at once, in ms, whatever it owes: its heartbeats may
-   * come over the same connection. What is left it waits after its next request.
+   * Maximum throttle time per response, in ms, because the client's heartbeats may share the
+   * connection. Any remaining debt throttles the next request.
    */
   readonly maxThrottleMs: number
 }
@@ -27,8 +27,8 @@ export class ClientAccount {
   }
 
   /**
-   * Bytes a fetch may have without going into debt by itself; 1, and so one batch at most, when
-   * there is debt already: however many share a quota, each is held up for a while only.
+   * Bytes that a fetch can return without exceeding the quota. If it is already exceeded, returns 1
+   * (at most one batch), which bounds the throttle time however many clients share the quota.
    */
   maxFetchBytes(nowMs: number): number {
     let least = Number.POSITIVE_INFINITY
@@ -36,12 +36,12 @@ export class ClientAccount {
     return Math.max(1, Math.floor(least))
   }
 
-  /** A request has kept the event loop busy. */
+  /** Records the event loop time that a request used. */
   worked(durationMs: number, nowMs: number): void {
     this.#options.workedMs?.take(durationMs, nowMs)
   }
 
-  /** Returns for how long the client is to be held up, in whole ms. */
+  /** Records a response and returns the throttle time, in whole ms. */
   answered(api: 'produce' | 'fetch' | 'other', bytes: number, nowMs: number): number {
     const { produced, fetched, workedMs } = this.#options
     let waitMs = workedMs?.waitMs(nowMs) ?? 0
@@ -52,12 +52,12 @@ export class ClientAccount {
     return this.#throttleMs(waitMs)
   }
 
-  /** So many partitions were created or deleted. */
+  /** Records created or deleted partitions. */
   changed(partitionCount: number, nowMs: number): void {
     this.#options.changed?.take(partitionCount, nowMs)
   }
 
-  /** Until the client may create or delete partitions again, in whole ms. */
+  /** Time until the client may create or delete partitions again, in whole ms. */
   changesWaitMs(nowMs: number): number {
     return this.#throttleMs(this.#options.changed?.waitMs(nowMs) ?? 0)
   }

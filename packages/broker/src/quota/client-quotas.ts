@@ -1,4 +1,4 @@
-// Which quota holds for which client, and what is left of it (KIP-13, KIP-55, KIP-124,
+// Resolves which quotas apply to a client and tracks their usage (KIP-13, KIP-55, KIP-124,
 // KIP-599).
 
 import { ClientAccount } from './client-account.ts'
@@ -7,10 +7,10 @@ import { TokenBucket } from './token-bucket.ts'
 /** A part of an entity: a name, null for the default, undefined when the part is left out. */
 export type EntityName = string | null | undefined
 
-/** What was set for exactly this entity. */
+/** Returns the quotas set on exactly this entity. */
 export type LimitsOf = (user: EntityName, clientId: EntityName) => ReadonlyMap<string, number>
 
-/** Bytes a second that all clients together may send and get; undefined: as many as they like. */
+/** Bytes per second that all clients together may produce and fetch; undefined means unlimited. */
 export interface TotalRates {
   readonly produced: number | undefined
   readonly fetched: number | undefined
@@ -21,35 +21,33 @@ interface User {
   readonly alias: string | undefined
 }
 
-/** Clients and quotas that are remembered; beyond that, those not in use are forgotten. */
+/** Maximum cached accounts and buckets; beyond it, idle ones are evicted. */
 export const maxRemembered = 10_000
 
 const noTotals = { produced: undefined, fetched: undefined }
 const noLimits: LimitsOf = () => new Map()
 
-/**
- * Always true: clients that share a quota share its bucket, also when the quota is changed.
- */
+/** Invariant: clients that share a quota share its bucket, even after the quota changes. */
 export class ClientQuotas {
   readonly #windowSeconds: number
   readonly #mutationWindowSeconds: number
-  /** Undefined while nobody has a quota: then nothing is looked up. */
+  /** Undefined while no quotas are set, which skips all lookups. */
   #limitsOf: LimitsOf | undefined
-  /** By user and client id: what was found out since the quotas were changed last. */
+  /** Accounts by user and client id; cleared when the quotas change. */
   readonly #accounts = new Map<string, Map<string, ClientAccount>>()
   #accountCount = 0
-  /** By whom they are shared by. */
+  /** Keyed by quota name and the user and client id that share the bucket. */
   readonly #buckets = new Map<string, TokenBucket>()
 
   #totals: { readonly [K in keyof TotalRates]: TokenBucket | undefined } = noTotals
 
-  /** What a rate allows in its window may be used at once. */
+  /** A window's worth of quota can be used in one burst. */
   constructor(windowSeconds: number, mutationWindowSeconds = windowSeconds) {
     this.#mutationWindowSeconds = mutationWindowSeconds
     this.#windowSeconds = windowSeconds
   }
 
-  /** These hold from now on, besides what each client has. */
+  /** Sets the broker-wide rates, which apply in addition to per-client quotas. */
   limitAll({ produced, fetched }: TotalRates, nowMs: number): void {
     const bucket = (known: TokenBucket | undefined, rate: number | undefined) => {
       if (rate === undefined) return undefined
@@ -63,25 +61,25 @@ export class ClientQuotas {
     this.#forgetAccounts()
   }
 
-  /** The quotas are others from now on; undefined: there are none. */
+  /** Replaces the quotas; undefined means that none are set. */
   update(limitsOf: LimitsOf | undefined): void {
     this.#limitsOf = limitsOf
     this.#forgetAccounts()
     if (limitsOf === undefined) this.#buckets.clear()
   }
 
-  /** Whether there is anything to hold clients to. */
+  /** Whether any quota is set. */
   get isNeeded(): boolean {
     const { produced, fetched } = this.#totals
     return this.#limitsOf !== undefined || produced !== undefined || fetched !== undefined
   }
 
-  /** Clients and buckets, whichever are more. */
+  /** The number of accounts or buckets, whichever is larger. */
   get size(): number {
     return Math.max(this.#accountCount, this.#buckets.size)
   }
 
-  /** Undefined when there is nothing to hold clients to. `alias` is a second name of the user. */
+  /** Undefined if no quota is set. `alias` is a second name of the user. */
   accountOf(
     name: string,
     clientId: string,
@@ -100,7 +98,7 @@ export class ClientQuotas {
     const account = new ClientAccount({
       produced: present([bucket('producer_byte_rate'), this.#totals.produced]),
       fetched: present([bucket('consumer_byte_rate'), this.#totals.fetched]),
-      // One percent of a second are 10 ms.
+      // One percent of a second is 10 ms.
       workedMs: bucket('request_percentage', 10),
       changed: bucket('controller_mutation_rate'),
       // Responses carry it as an int32.
@@ -128,7 +126,7 @@ export class ClientQuotas {
     for (const [ofUser, ofClient] of entitiesFor(user, clientId)) {
       const limit = limitsOf(ofUser, ofClient).get(key)
       if (limit === undefined) continue
-      // A quota for users is one for all clients of a user, be it the default of all users.
+      // A user quota, including the default one, is shared by all clients of that user.
       const sharers = [
         ofUser === null ? user.name : ofUser,
         ofClient === undefined ? undefined : clientId,
@@ -149,7 +147,7 @@ export class ClientQuotas {
   #makeRoom(nowMs: number): void {
     this.#forgetAccounts()
     for (const [id, bucket] of this.#buckets) if (bucket.isUnused(nowMs)) this.#buckets.delete(id)
-    // Somebody makes up client ids: to remember what each of them owes would help nobody.
+    // A client is probably inventing client ids, so tracking each id's debt is pointless.
     if (this.#buckets.size >= maxRemembered) this.#buckets.clear()
   }
 
@@ -167,7 +165,7 @@ function present(buckets: readonly (TokenBucket | undefined)[]): readonly TokenB
   return buckets.filter(bucket => bucket !== undefined)
 }
 
-/** Whose quota may hold for a client; the first that has one wins (KIP-55). */
+/** The entities whose quota may apply to a client, in order of precedence (KIP-55). */
 function entitiesFor(
   { name, alias }: User,
   clientId: string,

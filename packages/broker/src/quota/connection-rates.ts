@@ -1,14 +1,14 @@
-// How many connections may be opened by the second: from one address (KIP-612), and in all.
+// Connection creation rate limits: per IP address (KIP-612) and broker-wide.
 
 import { TokenBucket } from './token-bucket.ts'
 
-/** Connections by the second from one address; undefined: as many as there are. */
+/** Connections per second allowed from one address; undefined means unlimited. */
 export type RateOf = (host: string) => number | undefined
 
-/** Addresses that are remembered; beyond that, those that opened nothing lately are forgotten. */
+/** Maximum tracked addresses; beyond it, those without recent connections are evicted. */
 const maxRemembered = 10_000
 
-/** Those that are refused do not count: who comes too often gets his share all the same. */
+/** Rejected connections are not charged, so a client over the limit still gets its share. */
 export class ConnectionRates {
   readonly #windowSeconds: number
   #rateOf: RateOf | undefined
@@ -19,13 +19,13 @@ export class ConnectionRates {
     this.#windowSeconds = windowSeconds
   }
 
-  /** Other rates for addresses from now on; undefined: there are none. */
+  /** Replaces the per-address rates; undefined means that none are set. */
   update(rateOf: RateOf | undefined): void {
     this.#rateOf = rateOf
     if (rateOf === undefined) this.#byHost.clear()
   }
 
-  /** Whether one more may be opened now; `maxRate` is for all addresses together. */
+  /** Whether to accept a new connection now. `maxRate` is the broker-wide limit. */
   admit(host: string, maxRate: number, nowMs: number): boolean {
     const all = this.#ofAll(maxRate, nowMs)
     const own = this.#ofHost(host, nowMs)

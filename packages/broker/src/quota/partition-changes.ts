@@ -1,10 +1,10 @@
-// Partitions that one request creates or deletes, against the quota of whoever asks (KIP-599).
+// Charges the partitions that a request creates or deletes to the client's quota (KIP-599).
 
 import type { ClientAccount } from './client-account.ts'
 
 /**
- * A client that knows of this quota is refused once it has changed more than it may, and tries
- * again later; an older one gets all it asks for, and is held up for as long afterwards.
+ * A client whose API version supports this quota is rejected once it exceeds it, and retries later.
+ * An older client's request succeeds, and the client is throttled afterwards.
  */
 export class PartitionChanges {
   readonly #account: ClientAccount | undefined
@@ -17,7 +17,7 @@ export class PartitionChanges {
     this.#mayRefuse = mayRefuse
   }
 
-  /** What the controller asks, topic by topic, while it decides at that time. */
+  /** Returns the check that the controller calls for each topic during a decision at `nowMs`. */
   admitAt(nowMs: number): (partitionCount: number) => boolean {
     const account = this.#account
     if (account === undefined) return () => true
@@ -30,7 +30,7 @@ export class PartitionChanges {
     }
   }
 
-  /** For how long the client had better not come back, in ms. */
+  /** How long the client should back off, in ms. */
   get throttleTimeMs(): number {
     return this.#throttleTimeMs
   }

@@ -1,18 +1,18 @@
-// How much may be used by the second. Who uses more goes into debt, and is told how long it takes
-// until nothing is owed any more.
+// A token bucket that allows debt: usage beyond the rate succeeds, and the bucket reports how long
+// it takes to pay off.
 
 /**
- * Allows a rate on the average, and at once as much as the rate allows in `windowSeconds`: an idle
- * client may catch up. That is what Kafka's rates, measured over a window, come to; but this is two
- * numbers, and using it allocates nothing.
+ * Allows an average rate with bursts of up to `windowSeconds` worth of tokens, so an idle client
+ * can catch up. This is equivalent to Kafka's windowed rates, but needs only two numbers and no
+ * allocation.
  *
- * Always true: what was ever taken is at most the rate times the time, one window, and whatever the
- * last one took that was allowed to begin.
+ * Invariant: the total taken is at most rate times elapsed time, plus one window, plus the last
+ * admitted amount.
  */
 export class TokenBucket {
   readonly #windowMs: number
   #perMs: number
-  /** Negative while something is owed. */
+  /** Available tokens; negative while in debt. */
   #left: number
   #atMs: number
 
@@ -23,12 +23,12 @@ export class TokenBucket {
     this.#atMs = nowMs
   }
 
-  /** What may be taken at once by whoever has taken nothing for a while. */
+  /** The bucket's capacity, which is the maximum burst. */
   get most(): number {
     return this.#perMs * this.#windowMs
   }
 
-  /** Another rate from now on. What is owed stays owed. */
+  /** Changes the rate. Existing debt remains. */
   change(perSecond: number, nowMs: number): void {
     this.#refill(nowMs)
     this.#perMs = perSecond / 1_000
@@ -40,19 +40,19 @@ export class TokenBucket {
     this.#left -= amount
   }
 
-  /** For how long nothing more may be taken, in ms. */
+  /** Time until the debt is paid off, in ms. */
   waitMs(nowMs: number): number {
     const left = this.left(nowMs)
     return left >= 0 ? 0 : -left / this.#perMs
   }
 
-  /** What may be taken now without going into debt; negative while something is owed. */
+  /** Tokens available now; negative while in debt. */
   left(nowMs: number): number {
     this.#refill(nowMs)
     return this.#left
   }
 
-  /** It makes no difference whether it is there or made anew. */
+  /** Whether the bucket is full, and thus equivalent to a new one. */
   isUnused(nowMs: number): boolean {
     return this.left(nowMs) >= this.most
   }

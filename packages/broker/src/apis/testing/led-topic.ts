@@ -23,7 +23,7 @@ type Services = Pick<
   BrokerServices,
   | 'clock'
   | 'partitions'
-  | 'isCountedOn'
+  | 'confirmNotFenced'
   | 'metadata'
   | 'recordWork'
   | 'produceQueue'
@@ -53,7 +53,7 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
       image: () => metadata.image,
       partition: (id, index) => (index === 0 && id !== undefined ? partition : undefined),
     }),
-    isCountedOn: async () => true,
+    confirmNotFenced: async () => true,
     fetchSessions: new FetchSessionCache({
       maxPartitions: 100,
       maxSlots: 10,

@@ -95,7 +95,7 @@ test.each(['*', '127.0.0.1', '::1', '10.0.0.0/8', 'fd00::/8'])('%s is a host', h
 })
 
 test.each(['', 'localhost', '10.0.0.0/33', '10.0.0.*'])('"%s" is no host', host => {
-  expect(problemWithHost(host)).toContain('neither an address')
+  expect(problemWithHost(host)).toContain('must be an IP address')
 })
 
 test('super users need no rule, and none holds them', () => {

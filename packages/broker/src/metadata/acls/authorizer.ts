@@ -1,11 +1,11 @@
-// Whether somebody may do something: the rules of Kafka's StandardAuthorizer. Deny goes before
-// allow, and what no rule allows is refused.
+// Authorizes operations by the rules of Kafka's StandardAuthorizer: DENY takes precedence over
+// ALLOW, and an operation that no ACL allows is denied.
 
 import type { AclsImage } from '../image/acls.ts'
 import { type Acl, type AclOperation, type AclResourceType, anyName } from '../records/acl.ts'
 import { isHostMatching } from './hosts.ts'
 
-/** Who asks, and from where. */
+/** The principal and host of a request. */
 export interface Asker {
   /** `User:alice`. */
   readonly principal: string
@@ -16,13 +16,13 @@ export interface Asker {
 }
 
 export interface AclPolicy {
-  /** Kafka's `super.users`: they may do everything, whatever the ACLs say. */
+  /** Kafka's `super.users`: principals that bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
-  /** Kafka's `allow.everyone.if.no.acl.found`: what no ACL is about is open to all. */
+  /** Kafka's `allow.everyone.if.no.acl.found`: resources without an ACL are open to all. */
   readonly allowsWithoutAcl: boolean
 }
 
-/** Who may do the first may also do these (KIP-11). Who must not do it still may. */
+/** Operations implied by an ALLOW of the key (KIP-11). A DENY implies nothing. */
 const implied: { readonly [O in Acl['operation']]?: readonly AclOperation[] } = {
   read: ['describe'],
   write: ['describe'],
@@ -58,7 +58,7 @@ export function isAllowed(
   return isAnyAllowing || (!isAnyFound && policy.allowsWithoutAcl)
 }
 
-/** Whether there is any name, of an existing resource or not, that is allowed (KIP-679). */
+/** Whether the operation is allowed on at least one resource name, existing or not (KIP-679). */
 export function isAnyAllowed(
   acls: AclsImage,
   policy: AclPolicy,
@@ -68,7 +68,7 @@ export function isAnyAllowed(
 ): boolean {
   const isOpen = (name: string): boolean =>
     isAllowed(acls, policy, asker, operation, resourceType, name)
-  // Of all names with a prefix this one has no rule of its own.
+  // A suffix that yields a name which matches the prefix but has no ACL of its own.
   const unnamed = '\0'
   if (isOpen(unnamed)) return true
   return acls.all().some(acl => {

@@ -1,19 +1,19 @@
-// Which addresses an ACL is for.
+// Validation and matching of the host of an ACL.
 
 import ipaddr from 'ipaddr.js'
 import { anyName } from '../records/acl.ts'
 
-/** Why no client would ever have such an address; undefined when one may. */
+/** Returns an error message if `host` cannot match any client address, otherwise undefined. */
 export function problemWithHost(host: string): string | undefined {
   if (host === anyName || ipaddr.isValid(host) || ipaddr.isValidCIDR(host)) return undefined
-  return `${host} is neither an address, nor a block of them like 10.0.0.0/8, nor ${anyName}.`
+  return `ACL host must be an IP address, a CIDR block or ${anyName}, got '${host}'.`
 }
 
-/** `address` is that of a client, in any form; one that cannot be read is in no block. */
+/** `address` is the client's IP in any notation. An unparsable address is in no CIDR block. */
 export function isHostMatching(host: string, address: string): boolean {
   if (host === anyName || host === address) return true
   if (!ipaddr.isValid(address)) return false
-  // Of 10.0.0.1 and ::ffff:10.0.0.1, which are the same, the first.
+  // Normalizes IPv4-mapped addresses: ::ffff:10.0.0.1 becomes 10.0.0.1.
   const asked = ipaddr.process(address)
   if (!host.includes('/')) return ipaddr.process(host).toString() === asked.toString()
   const [network, bits] = ipaddr.parseCIDR(host)

@@ -1,8 +1,11 @@
-// Kafka's `super.users`: who may do everything, whatever the ACLs say.
+// Kafka's `super.users`: principals that bypass all ACLs.
 
 import type { BrokerLayers } from '../../config/effective.ts'
 
-/** `User:alice;User:bob`. Who was one at the start stays one: nobody can lock all others out. */
+/**
+ * Parses `User:alice;User:bob`. Super users from the static config always remain, so a dynamic
+ * change cannot lock them out.
+ */
 export function superUsersIn({ brokerDefault, static: atStart }: BrokerLayers): string[] {
   return [brokerDefault, atStart]
     .flatMap(layer => (layer.get('super.users') ?? '').split(';'))

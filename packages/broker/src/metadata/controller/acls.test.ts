@@ -67,7 +67,7 @@ test('there are as many ACLs as brokers can hold, and no more', () => {
 test('what is refused does not keep the others from being there', () => {
   const c = upgraded()
   expect(create(c, [{ host: 'localhost' }, {}])).toEqual([
-    expect.stringContaining('neither an address'),
+    expect.stringContaining('must be an IP address'),
     'NONE',
   ])
   expect(c.replayed.acls.all()).toEqual([reading])

@@ -1,4 +1,4 @@
-// CreateAcls and DeleteAcls (KIP-140, KIP-290): who may do what.
+// CreateAcls and DeleteAcls (KIP-140, KIP-290).
 
 import { problemWithHost } from '../acls/hosts.ts'
 import { type Acl, type AclPatternType, anyName, clusterResource } from '../records/acl.ts'
@@ -7,10 +7,10 @@ import type { MetadataRecord } from '../records/records.ts'
 import { type ControllerState, noError, refused } from './state.ts'
 import type { AclFilter, DeletedAcls, ItemResult, Outcome } from './types.ts'
 
-/** ACLs of a cluster: each broker has all of them in memory, and a snapshot holds them. */
+/** Maximum ACLs per cluster: every broker holds them all in memory, as does every snapshot. */
 export const maxAcls = 100_000
 
-/** One result per ACL, in order; what is refused does not keep the others from being there. */
+/** One result per ACL, in order. A rejected ACL does not prevent the creation of the others. */
 export function createAcls(
   { image }: ControllerState,
   acls: readonly Acl[],
@@ -24,7 +24,7 @@ export function createAcls(
     if (problem !== undefined) return refused('INVALID_REQUEST', problem)
     const key = JSON.stringify(acl)
     if (image.acls.has(acl) || records.has(key)) return noError
-    if (room === 0) return refused('POLICY_VIOLATION', `There are ${maxAcls} ACLs already.`)
+    if (room === 0) return refused('POLICY_VIOLATION', `ACL limit of ${maxAcls} reached.`)
     room -= 1
     records.set(key, { kind: 'acl', ...acl })
     return noError
@@ -32,7 +32,7 @@ export function createAcls(
   return { records: [...records.values()], reply }
 }
 
-/** One result per filter, in order; an ACL that several filters find is told with each. */
+/** One result per filter, in order. An ACL that matches several filters is reported for each. */
 export function deleteAcls(
   { image }: ControllerState,
   filters: readonly AclFilter[],
@@ -51,7 +51,7 @@ export function deleteAcls(
   return { records: [...deleted].map(acl => ({ kind: 'removeAcl', ...acl })), reply }
 }
 
-/** By Kafka's ResourcePatternFilter and AccessControlEntryFilter. */
+/** Matches as Kafka's ResourcePatternFilter and AccessControlEntryFilter do. */
 export function isAclMatching(filter: AclFilter, acl: Acl): boolean {
   const { resourceName: name, patternType } = filter
   if (isOther(filter.resourceType, acl.resourceType)) return false
@@ -76,7 +76,7 @@ const covers: { readonly [P in AclPatternType]: (pattern: string, name: string) 
 
 function problemWithLevel(level: number): ItemResult | undefined {
   if (level >= aclsLevel) return undefined
-  const message = `ACLs need ${klammVersion}=${aclsLevel}: see klamm cluster upgrade.`
+  const message = `ACLs require ${klammVersion}=${aclsLevel}: run klamm cluster upgrade.`
   return refused('UNSUPPORTED_VERSION', message)
 }
 
@@ -86,7 +86,7 @@ function problemWithAcl({ resourceType, resourceName, principal, host }: Acl): s
     return `The only valid name for the CLUSTER resource is ${clusterResource}`
   }
   if (!principal.includes(':')) {
-    return `Could not parse principal from \`${principal}\`: it is of the form User:name.`
+    return `Could not parse principal from \`${principal}\`: it must have the form User:name.`
   }
   return problemWithHost(host)
 }

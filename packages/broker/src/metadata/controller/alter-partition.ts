@@ -1,11 +1,11 @@
-// The leader of a partition proposes an ISR (KIP-497, KIP-841, KIP-903).
+// AlterPartition: a partition leader proposes a new ISR (KIP-497, KIP-841, KIP-903).
 //
-// A proposal may come late, twice and after its own retry: brokers send it again over a new
-// connection, or to another controller, when one breaks. It is harmless because the partition epoch
-// is compared and set: a copy of an accepted proposal is of a past epoch. A refusal of a member
-// ends the epoch too. The leader then forgets whom it wanted to let in, and commits records that
-// those lack; if a copy were accepted afterwards, because the member is eligible again, it could be
-// elected without them.
+// Brokers resend a proposal when a connection breaks, so it may arrive late, twice or after its own
+// retry. The compare-and-set on the partition epoch makes that harmless: a duplicate of an accepted
+// proposal has a stale epoch. Rejecting an ineligible replica also bumps the epoch, because the
+// leader then drops the pending expansion and commits records that the replica lacks. If a
+// duplicate were accepted once the replica is eligible again, it could be elected without those
+// records.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ElectionConfig } from '../image/effective-config.ts'
@@ -39,7 +39,7 @@ export function alterPartition(
       topicId,
       partitions: partitions.map(proposed => {
         if (topic === undefined) return failed(proposed, 'UNKNOWN_TOPIC_ID')
-        // The second of two proposals was made without knowing of the first.
+        // A second proposal for the same partition cannot have taken the first into account.
         const key = `${topicId}/${proposed.partitionIndex}`
         if (seen.has(key)) return failed(proposed, 'INVALID_REQUEST')
         seen.add(key)
@@ -80,16 +80,16 @@ function alterOne(
       mayLead: id => state.image.cluster.isActive(id),
     },
   )
-  // A retry that asks for what is there already changes nothing, and is told so.
+  // A retry that proposes the current state succeeds without a record.
   if (record === undefined) return altered(proposed, before)
   records.push(record)
   const after = partitionAfter(before, record)
-  // The ISR completes a reassignment that takes the leader itself away.
+  // The new ISR completes a reassignment that removes the current leader.
   if (after.leader !== brokerId) return failed(proposed, 'NEW_LEADER_ELECTED')
   return altered(proposed, after)
 }
 
-/** A change of nothing but the partition epoch. */
+/** A record that only bumps the partition epoch. */
 function endOfEpoch(topicId: TopicId, partitionIndex: number): PartitionChangeRecord {
   return {
     kind: 'partitionChange',
@@ -106,7 +106,7 @@ function endOfEpoch(topicId: TopicId, partitionIndex: number): PartitionChangeRe
   }
 }
 
-/** Epochs from the future: this controller is not the active one any more, whatever it thinks. */
+/** An epoch newer than ours means that this controller is no longer the active one. */
 function problemWithEpochs(
   brokerId: number,
   partition: PartitionImage,
@@ -134,8 +134,8 @@ function problemWithIsr(
 }
 
 /**
- * Each member is there, stays, and is still the incarnation that was seen to have caught up: who
- * joins must be named with its epoch.
+ * Every member must be active and still be the incarnation that the leader saw catch up. A replica
+ * that joins the ISR must be given with its broker epoch.
  */
 function problemWithMembers(
   state: ControllerState,

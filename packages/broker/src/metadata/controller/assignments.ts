@@ -1,4 +1,4 @@
-// The replicas of new partitions: placed by the controller, or checked when a client placed them.
+// Replica assignment for new partitions: automatic placement, or validation of a manual assignment.
 
 import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -8,7 +8,7 @@ import { hasRoom } from './relief.ts'
 import { type ControllerState, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 
-/** Replicas of each new partition, or why there are none. */
+/** The replicas of each new partition, or an error. */
 export type Assignment =
   | { readonly kind: 'assigned'; readonly replicas: readonly (readonly number[])[] }
   | { readonly kind: 'refused'; readonly result: ItemResult }
@@ -16,11 +16,11 @@ export type Assignment =
 export interface Wanted {
   readonly partitionCount: number
   readonly replicationFactor: number
-  /** Of the partitions the topic has already. */
+  /** Replicas of the topic's existing partitions. */
   readonly existing: ExistingReplicas
 }
 
-/** Lets the controller place the replicas. */
+/** Places the replicas automatically. */
 export function placed(state: ControllerState, wanted: Wanted, random: Random): Assignment {
   const { cluster } = state.image
   const brokers = cluster.sortedIds().flatMap(id => {
@@ -35,7 +35,7 @@ export function placed(state: ControllerState, wanted: Wanted, random: Random): 
   return { kind: 'refused', result: refused('INVALID_REPLICATION_FACTOR', message) }
 }
 
-/** Checks replicas that a client has placed; all lists must be as long as `replicationFactor`. */
+/** Validates a manual assignment. Every list must have `replicationFactor` entries. */
 export function checked(
   state: ControllerState,
   replicas: readonly (readonly number[])[],
@@ -44,21 +44,21 @@ export function checked(
   const { cluster } = state.image
   const expected = replicationFactor ?? replicas[0]?.length
   for (const ids of replicas) {
-    if (ids.length === 0) return invalid('A partition is assigned no replicas.')
+    if (ids.length === 0) return invalid('Each partition must be assigned at least one replica.')
     if (ids.length !== expected) {
-      return invalid(`A partition is assigned ${ids.length} replicas, others ${expected}.`)
+      return invalid(`Each partition must be assigned ${expected} replicas, got ${ids.length}.`)
     }
-    if (new Set(ids).size < ids.length) return invalid(`A broker is named twice: ${ids}.`)
+    if (new Set(ids).size < ids.length) return invalid(`Replicas must be distinct, got ${ids}.`)
     const unknown = ids.find(id => cluster.broker(id) === undefined)
     if (unknown !== undefined) return invalid(`Broker ${unknown} is not registered.`)
     if (!ids.some(id => cluster.isActive(id))) {
-      return invalid(`All of ${ids} are fenced or in controlled shutdown.`)
+      return invalid(`All assigned brokers (${ids}) are fenced or in controlled shutdown.`)
     }
   }
   return { kind: 'assigned', replicas }
 }
 
-/** A partition begins with whoever is there, led by the first of them. */
+/** The initial ISR consists of the active replicas; the first of them is the leader. */
 export function newPartition(
   state: ControllerState,
   topicId: TopicId,

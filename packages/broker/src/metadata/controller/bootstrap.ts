@@ -5,8 +5,9 @@ import { supportedFeatures } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 
 /**
- * Written by the first controller of a cluster whose metadata log is empty. It uses all that this
- * release knows, and has the users before whom nobody could log in to make any.
+ * Written by the first controller of a cluster with an empty metadata log. Enables the highest
+ * feature levels of this release and creates the initial users, without which no client could
+ * authenticate to create others.
  */
 export function firstRecords(
   users: readonly UserCredential[] = [],

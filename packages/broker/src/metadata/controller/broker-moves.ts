@@ -1,4 +1,4 @@
-// What the coming and going of brokers does to the partitions they have replicas of.
+// Partition changes that result from brokers being fenced, unfenced, restarted or removed.
 
 import type { PartitionImage } from '../image/partition.ts'
 import { noLeader, type PartitionChangeRecord } from '../records/records.ts'
@@ -6,17 +6,17 @@ import { changePartition, type PartitionTarget } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 export interface BrokerMoves {
-  /** Leave every ISR, and lead no more. */
+  /** Brokers that leave every ISR and lose their leaderships. */
   readonly going: ReadonlySet<number>
-  /** May lead from now on, though the image says otherwise still. */
+  /** A broker that may lead from now on, although the image does not show that yet. */
   readonly coming?: number
-  /** One of those that go, without proof that it kept what it had: leaves every ELR too. */
+  /** A broker in `going` that may have lost data (unclean shutdown): it also leaves every ELR. */
   readonly lost?: number
-  /** One of those that go, with nothing left on its disks. */
+  /** A broker in `going` whose disks are empty. */
   readonly emptied?: number
 }
 
-/** The changes of all partitions concerned, in the order of the image. */
+/** Changes for all affected partitions, in image order. */
 export function partitionChangesFor(
   state: ControllerState,
   moves: BrokerMoves,

@@ -1,4 +1,4 @@
-// Brokers come and go: registration, unregistration, and the sessions that run out.
+// Broker registration, unregistration and session expiry.
 
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader, type RegisterBrokerRecord } from '../records/records.ts'
@@ -7,8 +7,8 @@ import { type ControllerState, noError, refused } from './state.ts'
 import type { ItemResult, Outcome, RegisterBrokerReply, RegisterBrokerRequest } from './types.ts'
 
 /**
- * A broker has started. `nextOffset`, where the records will be appended, becomes its epoch: it may
- * only be unfenced once it has applied its own registration.
+ * Registers a broker that has started. `nextOffset`, the offset at which the records will be
+ * appended, becomes its epoch: it can only be unfenced after applying its own registration.
  */
 export function registerBroker(
   state: ControllerState,
@@ -33,8 +33,9 @@ export function registerBroker(
 }
 
 /**
- * Nobody knows what comes back under an id that was forgotten, so it counts as empty. A broker that
- * is there is refused when it alone has a partition: that would be lost by a slip.
+ * A broker that later reuses the id may have any data, so the replicas are treated as empty.
+ * Rejected for an active broker that is the only possible leader of a partition, to prevent
+ * accidental data loss.
  */
 export function unregisterBroker(state: ControllerState, brokerId: number): Outcome<ItemResult> {
   const broker = state.image.cluster.broker(brokerId)
@@ -45,14 +46,14 @@ export function unregisterBroker(state: ControllerState, brokerId: number): Outc
   const moves = { going: new Set([brokerId]), lost: brokerId, emptied: brokerId }
   const changes = partitionChangesFor(state, moves)
   if (state.image.cluster.isActive(brokerId) && changes.some(({ leader }) => leader === noLeader)) {
-    const message = `Broker ${brokerId} is running, and has partitions that nobody else can lead.`
+    const message = `Broker ${brokerId} is running and is the only eligible leader of some partitions. Reassign them first.`
     return { records: [], reply: refused('INVALID_REQUEST', message) }
   }
   const forgotten = { kind: 'unregisterBroker', brokerId, brokerEpoch: broker.epoch } as const
   return { records: [...changes, forgotten], reply: noError }
 }
 
-/** The records that fence the brokers, and move away what they lead. */
+/** Records that fence the brokers and move their leaderships. */
 export function fencingRecords(
   state: ControllerState,
   brokers: readonly BrokerImage[],
@@ -94,14 +95,14 @@ function problemWithRequest(
   request: RegisterBrokerRequest,
 ): ItemResult | undefined {
   if (request.clusterId !== options.clusterId) {
-    const message = `This is cluster ${options.clusterId}, not ${request.clusterId}.`
+    const message = `Cluster id must be ${options.clusterId}, got ${request.clusterId}.`
     return refused('INCONSISTENT_CLUSTER_ID', message)
   }
   if (request.brokerId < 0) {
-    return refused('INVALID_REQUEST', `A broker id is not negative: ${request.brokerId}.`)
+    return refused('INVALID_REQUEST', `Broker id must not be negative, got ${request.brokerId}.`)
   }
   if (new Set(request.logDirs).size < request.logDirs.length) {
-    return refused('INVALID_REGISTRATION', 'A directory is named twice.')
+    return refused('INVALID_REGISTRATION', 'Log directory ids must be distinct.')
   }
   for (const other of image.cluster.brokers.values()) {
     if (other.id === request.brokerId) continue
@@ -112,7 +113,7 @@ function problemWithRequest(
   return problemWithFeatures(image.features, request)
 }
 
-/** Every finalized feature must be among what the broker can work with. */
+/** The broker must support the level of every finalized feature. */
 function problemWithFeatures(
   finalized: ReadonlyMap<string, number>,
   request: RegisterBrokerRequest,
@@ -122,16 +123,16 @@ function problemWithFeatures(
     const minLevel = range?.minLevel ?? 0
     const maxLevel = range?.maxLevel ?? 0
     if (minLevel <= level && level <= maxLevel) continue
-    const message = `Feature ${name} is at level ${level}, the broker knows ${minLevel}-${maxLevel}.`
+    const message = `Feature ${name} is at level ${level}, but the broker supports only ${minLevel}-${maxLevel}.`
     return refused('UNSUPPORTED_VERSION', message)
   }
   return undefined
 }
 
 /**
- * Another process with the same id that is alive is refused, unless the new one holds the very
- * directories of the old one: they are locked, so the old process is gone, however recently it was
- * heard of. That makes a restart quick.
+ * Rejects a registration while another process with the same id is alive, unless the new process
+ * has the same log directories. Directories are locked, so the old process must have exited,
+ * however recent its last heartbeat. This makes restarts fast.
  */
 function problemWithExisting(
   state: ControllerState,
@@ -143,7 +144,7 @@ function problemWithExisting(
   if (existing.fenced || existing.inControlledShutdown) return undefined
   if (!state.heartbeats.isAlive(existing.id, existing.epoch, nowMs)) return undefined
   if (request.logDirs.length > 0 && haveSameDirs(request, existing)) return undefined
-  const message = `Another broker ${existing.id} is alive.`
+  const message = `Another broker with id ${existing.id} is registered and has an active session.`
   return refused('DUPLICATE_BROKER_REGISTRATION', message)
 }
 
@@ -155,8 +156,8 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
 }
 
 /**
- * A new incarnation leads nothing and is in no ISR until it has caught up. Without the proof that
- * it stopped cleanly (the epoch it had then), it may have lost its tail: KIP-966.
+ * A new incarnation leads nothing and is in no ISR until it has caught up. Without proof of a clean
+ * shutdown (its previous epoch), it may have lost the tail of its logs (KIP-966).
  */
 function movesOfRestart(request: RegisterBrokerRequest, existing: BrokerImage): BrokerMoves {
   const { brokerId } = request

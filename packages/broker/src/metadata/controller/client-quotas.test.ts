@@ -82,7 +82,7 @@ const refusals: readonly (readonly [Entity, Limits, string])[] = [
   [[client('a')], { nonsense: 5 }, 'Invalid configuration key'],
   [[client('a')], { connection_creation_rate: 5 }, 'Invalid configuration key'],
   [[client('')], { producer_byte_rate: 5 }, 'Empty client-id'],
-  [[client('a'.repeat(256))], { producer_byte_rate: 5 }, 'longer than 255'],
+  [[client('a'.repeat(256))], { producer_byte_rate: 5 }, 'at most 255'],
   [[client('a'), client('b')], { producer_byte_rate: 5 }, 'more than one client-id'],
   [[{ type: 'group', name: 'g' }], { producer_byte_rate: 5 }, 'Unhandled'],
   [[ip('10.0.0.1')], { producer_byte_rate: 5 }, 'Invalid configuration key'],

@@ -1,4 +1,4 @@
-// AlterClientQuotas (KIP-546): how much users, clients and addresses may use of every broker.
+// AlterClientQuotas (KIP-546): per-broker quotas for users, client ids and IP addresses.
 
 import { addressOf } from '../../config/addresses.ts'
 import { clientQuotasLevel, klammVersion } from '../records/features.ts'
@@ -25,8 +25,8 @@ const limits: ReadonlyMap<string, Limit> = new Map([
 ])
 
 /**
- * A client id may have 32 KiB, and brokers remember those of all clients that have a quota. Longer
- * ones than this have none of their own.
+ * A client id can be 32 KiB long, and brokers keep the id of every client with a quota in memory.
+ * Ids longer than this cannot have their own quota.
  */
 export const maxClientIdLength = 255
 
@@ -37,7 +37,7 @@ export function alterClientQuotas(
   validateOnly: boolean,
 ): Outcome<readonly ItemResult[]> {
   if (image.featureLevel(klammVersion) < clientQuotasLevel) {
-    const message = `Quotas need ${klammVersion}=${clientQuotasLevel}: see klamm cluster upgrade.`
+    const message = `Quotas require ${klammVersion}=${clientQuotasLevel}: run klamm cluster upgrade.`
     return { records: [], reply: alterations.map(() => refused('UNSUPPORTED_VERSION', message)) }
   }
   const records: ClientQuotaRecord[] = []
@@ -58,7 +58,7 @@ export function alterClientQuotas(
   return { records: validateOnly ? [] : records, reply }
 }
 
-/** The parts in the order in which they are stored. */
+/** The entity's parts in canonical (stored) order. */
 function entityOf({ entity }: NamedQuotaEntity): QuotaEntityPart[] {
   return quotaEntityTypes.flatMap(type => {
     const part = entity.find(each => each.type === type)
@@ -76,14 +76,14 @@ function problemWithEntity({ entity }: NamedQuotaEntity): string | undefined {
     if (types.has(type)) return `The entity has more than one ${type}.`
     if (name === '') return `Empty ${type} not supported`
     if (type === 'client-id' && (name?.length ?? 0) > maxClientIdLength) {
-      return `The client-id is longer than ${maxClientIdLength}.`
+      return `The client-id must be at most ${maxClientIdLength} characters, got ${name?.length}.`
     }
     types.add(type)
   }
   if (!types.has('ip')) return undefined
   if (types.size > 1) return 'An ip cannot be combined with a user or a client-id.'
   const [address] = entity
-  // Kafka also takes the names of hosts; those may stand for another address at every broker.
+  // Kafka also accepts host names, but those may resolve differently on each broker.
   const isAddress = address?.name === undefined || addressOf(address.name) !== undefined
   return isAddress ? undefined : `${address.name} is not a valid IP.`
 }
@@ -98,7 +98,7 @@ function problemWithChanges({ entity, changes }: QuotaAlteration): string | unde
   for (const { key, value } of changes) {
     if (keys.has(key)) return `Duplicate quota key ${key}`
     keys.add(key)
-    // Taking away what is not there is no fault.
+    // Removing a quota that is not set is not an error.
     if (value === undefined) continue
     const limit = limits.get(key)
     if (limit?.of !== kind) return `Invalid configuration key ${key}`

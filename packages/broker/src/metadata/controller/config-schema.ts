@@ -1,4 +1,4 @@
-// What may be set for whom: names, values, and values that contradict each other.
+// Validation of dynamic configs: names, values and conflicts between values.
 
 import { conflictOf } from '../../config/addresses.ts'
 import { brokerKey } from '../../config/broker-key.ts'
@@ -33,7 +33,7 @@ export function configDefinition(
   return type === 'group' ? groupDefinitions.get(name) : undefined
 }
 
-/** Why `name` cannot be set for the resource at all; undefined when it can. */
+/** Returns an error if `name` cannot be set on the resource, otherwise undefined. */
 export function problemWithConfigName(
   resource: ConfigResource,
   name: string,
@@ -53,7 +53,7 @@ export function problemWithConfigName(
   return undefined
 }
 
-/** Why `value` is no value of a config that exists; undefined when it is. */
+/** Returns an error if `value` is invalid for a known config, otherwise undefined. */
 export function problemWithConfigValue(
   type: ConfigResourceType,
   name: string,
@@ -71,7 +71,7 @@ export function problemWithConfigValue(
   return refused('INVALID_CONFIG', `Invalid value ${shown} for configuration ${name}: ${problem}`)
 }
 
-/** Counts bytes of UTF-8; each half of a surrogate pair stands for two. */
+/** Counts UTF-8 bytes; each half of a surrogate pair counts as two. */
 function isTooLong(value: string): boolean {
   let bytes = 0
   for (let i = 0; i < value.length && bytes <= maxValueBytes; i++) {
@@ -102,7 +102,7 @@ export function problemWithListenerConfigs(
   return undefined
 }
 
-/** Of one broker, or of all when `brokerName` is empty. */
+/** The listeners of one broker, or of all brokers if `brokerName` is empty. */
 function listenersOf({ image }: ControllerState, brokerName: string): RunningListener[] {
   return [...image.cluster.brokers.values()]
     .filter(({ id }) => brokerName === '' || brokerName === `${id}`)
@@ -113,7 +113,7 @@ function listenersOf({ image }: ControllerState, brokerName: string): RunningLis
     }))
 }
 
-/** Everything that will be set for one broker, or for all when `name` is empty. */
+/** Validates the resulting configs of one broker, or the cluster default if `name` is empty. */
 export function problemWithBrokerConfigs(
   name: string,
   values: ReadonlyMap<string, string>,
@@ -130,7 +130,7 @@ export function problemWithBrokerConfigs(
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
 
-/** Everything that will be set for a topic, taken together. */
+/** Validates the resulting configs of a topic as a whole. */
 export function problemWithTopicConfigs(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,

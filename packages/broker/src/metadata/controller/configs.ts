@@ -24,7 +24,7 @@ import type {
   ResourceReplacement,
 } from './types.ts'
 
-/** What becomes of one resource: its values afterwards, or why nothing does. */
+/** The resulting values of one resource, or an error. */
 type NewValues =
   | { readonly kind: 'values'; readonly values: ReadonlyMap<string, string> }
   | { readonly kind: 'refused'; readonly result: ItemResult }
@@ -74,7 +74,7 @@ function alter<R extends ConfigResource>(
   return { records: all, reply }
 }
 
-/** What becomes of it, taken together. */
+/** Validates the resulting values as a whole. */
 function conflictWith(
   state: ControllerState,
   { type, name }: ConfigResource,
@@ -97,12 +97,12 @@ function problemWithResource(
       if (name === '') return refused('INVALID_REQUEST', 'Default topic resources are not allowed.')
       if (image.topics.byName(name) !== undefined) return undefined
       return problemWithTopicName(name) !== undefined
-        ? refused('INVALID_TOPIC_EXCEPTION', `'${name}' is no name of a topic.`)
+        ? refused('INVALID_TOPIC_EXCEPTION', `'${name}' is not a valid topic name.`)
         : refused('UNKNOWN_TOPIC_OR_PARTITION', `The topic '${name}' does not exist.`)
     case 'broker':
       if (name === '') return undefined
       if (!/^\d{1,10}$/.test(name)) {
-        return refused('INVALID_REQUEST', `Invalid broker name ${name}: it is no broker id.`)
+        return refused('INVALID_REQUEST', `Invalid broker name ${name}: must be a broker id.`)
       }
       if (image.cluster.broker(Number(name)) !== undefined && `${Number(name)}` === name) {
         return undefined
@@ -112,7 +112,7 @@ function problemWithResource(
       if (name !== '') return undefined
       return refused('INVALID_REQUEST', 'Default group resources are not allowed.')
     case 'clientMetrics':
-      return refused('INVALID_REQUEST', 'Client metrics are not offered.')
+      return refused('INVALID_REQUEST', 'Client metrics are not supported.')
   }
 }
 
@@ -134,7 +134,7 @@ function changedValues({ image }: ControllerState, resource: ResourceChange): Ne
   return { kind: 'values', values }
 }
 
-/** Makes the change in `values`, or says why it cannot be made. */
+/** Applies the change to `values`, or returns an error. */
 function applied(
   resource: ConfigResource,
   { name, operation, value }: ConfigChange,
@@ -176,7 +176,7 @@ function replacedValues(resource: ResourceReplacement): NewValues {
   return { kind: 'values', values }
 }
 
-/** Records only for what is different afterwards. */
+/** One record per changed value. */
 function differences(
   image: MetadataImage,
   { type, name: resourceName }: ConfigResource,

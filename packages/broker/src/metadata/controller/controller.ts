@@ -1,6 +1,6 @@
-// The active controller: operations on the metadata are decided here, by whoever leads the quorum.
-// The driver appends what was decided to the raft log and replays it at once, so that the next
-// decision builds on it.
+// The active controller, which runs on the quorum leader and decides all metadata operations. The
+// driver appends the resulting records to the Raft log and replays them immediately, so the next
+// decision builds on them.
 
 import { assert, type Random } from '@klamm/base'
 import { imageAfter } from '../image/delta.ts'
@@ -58,14 +58,13 @@ import type {
 } from './types.ts'
 
 /**
- * One term of leadership. Made from the image that holds everything up to and including the first
- * committed entry of the term; thrown away on resignation, and with it whatever was decided but
- * never committed. So nothing is ever reverted: the committed image lives elsewhere.
+ * The controller for one term. It is created from the image that includes the term's first
+ * committed entry, and discarded on resignation together with any uncommitted decisions. Nothing is
+ * ever rolled back: the committed image is kept elsewhere.
  *
- * Operations read `image` and change nothing but the record of who was heard of when; `replay` is
- * the only thing that changes the image.
+ * Operations read `image` and update only the heartbeat state; only `replay` changes the image.
  *
- * Always true: the image is what every broker will have once the log is applied up to `position`.
+ * Invariant: the image equals the one every broker has after applying the log up to `position`.
  */
 export class Controller {
   readonly #options: ControllerOptions
@@ -73,8 +72,9 @@ export class Controller {
   #image: MetadataImage
 
   /**
-   * Every registered broker is given a whole session, from `nowMs` on, to be heard of: when it was
-   * last, only the predecessor knew. Of the predecessor itself more is known.
+   * Every registered broker gets a full session starting at `nowMs`, because only the previous
+   * controller knew the time of its last heartbeat. The exception is the previous controller
+   * itself, whose last contact is known.
    */
   constructor(
     image: MetadataImage,
@@ -89,18 +89,19 @@ export class Controller {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.heard(id, epoch, -1, sinceMs)
-      // Decided here at the latest. Whoever waits for the end of the log may wait for ever.
+      // The shutdown was decided no later than this offset. Waiting for the moving log end instead
+      // might never finish.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.lost(id, image.position.offset)
     }
   }
 
-  /** The metadata with everything decided, committed or not. */
+  /** The metadata including all decisions, committed or not. */
   get image(): MetadataImage {
     return this.#image
   }
 
-  /** The records of an outcome have been appended at `position`. */
+  /** Applies the records of an outcome, which were appended at `position`. */
   replay(records: readonly MetadataRecord[], position: LogPosition): void {
     assert(position.offset > this.#image.position.offset, 'decisions are appended in order')
     const before = this.#image
@@ -108,7 +109,7 @@ export class Controller {
     for (const record of records) this.#note(record, before, position.offset)
   }
 
-  /** What brokers have to hear of. */
+  /** Tracks the offsets of changes that brokers must have applied before they proceed. */
   #note(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
     else if (record.kind === 'brokerChange') {
@@ -173,7 +174,7 @@ export class Controller {
     return deleteAcls(this.#state(), filters)
   }
 
-  /** `newDecoyKey` is random; it is used when there is none yet. */
+  /** `newDecoyKey` is a random key, used only if the cluster has none yet. */
   alterScramCredentials(
     alterations: readonly CredentialAlteration[],
     newDecoyKey: string,
@@ -199,7 +200,7 @@ export class Controller {
     nextOffset: number,
     nowMs: number,
   ): Outcome<RegisterBrokerReply> {
-    assert(nextOffset > this.#image.position.offset, 'broker epochs only grow')
+    assert(nextOffset > this.#image.position.offset, 'broker epochs increase monotonically')
     const outcome = registerBroker(this.#state(), request, nextOffset, nowMs)
     const { error, brokerEpoch } = outcome.reply
     if (error === 'NONE') this.#heartbeats.heard(request.brokerId, brokerEpoch, -1, nowMs)
@@ -224,12 +225,12 @@ export class Controller {
     return this.#heartbeats.nextDeadlineMs(this.#image.cluster)
   }
 
-  /** Fences the brokers that were not heard of in time; replies with their ids. */
+  /** Fences brokers whose session has expired; replies with their ids. */
   expireSessions(nowMs: number): Outcome<readonly number[]> {
     return expireSessions(this.#state(), nowMs)
   }
 
-  /** The process of this incarnation has ended: it is fenced now. Replies whether that was news. */
+  /** Fences an incarnation whose process has exited. Replies whether it was still unfenced. */
   brokerEnded(brokerId: number, brokerEpoch: number): Outcome<boolean> {
     return brokerEnded(this.#state(), brokerId, brokerEpoch)
   }
@@ -238,7 +239,7 @@ export class Controller {
     return electLeaders(this.#state(), request)
   }
 
-  /** Gives partitions back to their preferred leaders, `limit` at most; replies how many. */
+  /** Moves up to `limit` partitions back to their preferred leaders; replies with the count. */
   balanceLeaders(limit: number): Outcome<number> {
     return balanceLeaders(this.#state(), limit)
   }
@@ -265,8 +266,8 @@ export class Controller {
 }
 
 /**
- * From when it was last heard of, but a third of a session is left for it to be heard of again. One
- * whose process has ended will not be: its session is over.
+ * The previous controller's session starts at its last contact, but at least a third of the session
+ * remains for it to send a heartbeat. If its process has exited, the session is expired.
  */
 function sessionStartMs(
   { heardMs }: Predecessor,

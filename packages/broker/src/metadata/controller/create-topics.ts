@@ -19,7 +19,7 @@ import {
 import { canCollide, collisionKey, problemWithTopicName } from './topic-names.ts'
 import type { CreatedTopic, CreateTopicsRequest, ItemResult, NewTopic, Outcome } from './types.ts'
 
-/** One result per name; a name that was given twice is refused. */
+/** One result per name. A duplicate name is rejected. */
 export function createTopics(
   state: ControllerState,
   request: CreateTopicsRequest,
@@ -116,7 +116,7 @@ function problemWithCounts(state: ControllerState, topic: NewTopic): ItemResult 
   }
   const { maxPartitionsPerTopic } = state.options
   if (Math.max(partitionCount, assignments.length) > maxPartitionsPerTopic) {
-    const message = `A topic may have ${maxPartitionsPerTopic} partitions at most.`
+    const message = `A topic must have at most ${maxPartitionsPerTopic} partitions.`
     return refused('INVALID_PARTITIONS', message)
   }
   return undefined
@@ -140,7 +140,7 @@ function assignManually(state: ControllerState, topic: NewTopic): Assignment {
   const sorted = [...topic.assignments].sort((a, b) => a.partitionIndex - b.partitionIndex)
   for (const { partitionIndex, brokerIds } of sorted) {
     if (partitionIndex !== replicas.length) {
-      const message = 'Partitions must be numbered from 0 on, each one once.'
+      const message = 'Partitions must be numbered consecutively from 0, without duplicates.'
       return { kind: 'refused', result: refused('INVALID_REPLICA_ASSIGNMENT', message) }
     }
     replicas.push(brokerIds)
@@ -167,13 +167,13 @@ function failed(name: string, { error, message }: ItemResult): CreatedTopic {
   }
 }
 
-/** What is wrong with the names of one request. */
+/** Validates the topic names of one request. */
 class NameCheck {
   readonly #state: ControllerState
   readonly #twice = new Set<string>()
-  /** Topics by the key they collide on; made when the first name can collide at all. */
+  /** Topic names by collision key; built lazily, for the first name that can collide. */
   #colliding: Map<string, string> | undefined
-  /** One of every name, in order. */
+  /** The topics without duplicates, in request order. */
   readonly distinct: readonly NewTopic[]
 
   constructor(state: ControllerState, topics: readonly NewTopic[]) {
@@ -203,7 +203,7 @@ class NameCheck {
     return refused('INVALID_TOPIC_EXCEPTION', message)
   }
 
-  /** The topic is created by this request: the next ones must not collide with it. */
+  /** Records a name created by this request, so that later names cannot collide with it. */
   taken(name: string): void {
     if (canCollide(name)) this.#names().set(collisionKey(name), name)
   }

@@ -1,4 +1,4 @@
-// Elections on demand, and leadership given back to preferred leaders.
+// ElectLeaders, automatic preferred leader election and unclean recovery.
 
 import type { PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
@@ -8,7 +8,7 @@ import { hasRoom } from './relief.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ElectedPartition, ElectLeadersRequest, ItemResult, Outcome } from './types.ts'
 
-/** Without a list of partitions, those that need no election are left out of the reply. */
+/** If the request lists no partitions, the reply omits those that need no election. */
 export function electLeaders(
   state: ControllerState,
   request: ElectLeadersRequest,
@@ -26,7 +26,7 @@ export function electLeaders(
     const reply = request.partitions.map(({ topicName, partitionIndex }) => {
       const key = `${topicName}/${partitionIndex}`
       if (seen.has(key)) {
-        const result = refused('INVALID_REQUEST', 'The partition was named twice.')
+        const result = refused('INVALID_REQUEST', 'Duplicate partition in request.')
         return { topicName, partitionIndex, ...result }
       }
       seen.add(key)
@@ -44,7 +44,7 @@ export function electLeaders(
   return { records, reply }
 }
 
-/** Gives partitions back to their preferred leaders, where those are in the ISR and have room. */
+/** Elects preferred leaders that are in the ISR and have free disk space. */
 export function balanceLeaders(state: ControllerState, limit: number): Outcome<number> {
   const wants = ({ leader, replicas, isr }: PartitionImage) => {
     const preferred = replicas[0] ?? noLeader

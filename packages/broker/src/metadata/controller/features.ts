@@ -1,4 +1,4 @@
-// UpdateFeatures (KIP-584): what the cluster uses of what all of its brokers know.
+// UpdateFeatures (KIP-584): finalizes feature levels that all brokers support.
 
 import { supportedFeatures } from '../records/features.ts'
 import type { FeatureLevelRecord, FeatureRange } from '../records/records.ts'
@@ -32,19 +32,21 @@ function problemWith(
   { name, level, direction }: FeatureUpdate,
 ): string | undefined {
   const own = supportedFeatures.find(feature => feature.name === name)
-  if (own === undefined) return 'There is no such feature.'
-  if (!covers(own, level)) return `The controller knows ${own.minLevel} to ${own.maxLevel}.`
+  if (own === undefined) return 'Unknown feature.'
+  if (!covers(own, level))
+    return `The controller supports levels ${own.minLevel} to ${own.maxLevel}.`
   for (const { id, features } of image.cluster.brokers.values()) {
     const known = features.find(feature => feature.name === name)
-    if (!covers(known ?? unknown, level)) return `Broker ${id} does not know it.`
+    if (!covers(known ?? unknown, level)) return `Broker ${id} does not support this level.`
   }
   const now = image.featureLevel(name)
-  if (level > now && direction !== 'up') return `It is at ${now}, which is no downgrade.`
-  // What the higher level has written stays in the log.
-  return level < now ? `It is at ${now}, and there is no way back.` : undefined
+  if (level > now && direction !== 'up')
+    return `A downgrade must not exceed the current level, ${now}.`
+  // No downgrades: records written at the higher level remain in the log.
+  return level < now ? `Downgrading from level ${now} is not supported.` : undefined
 }
 
-/** Of a broker that has never heard of it. */
+/** The range of a broker that does not support the feature. */
 const unknown = { minLevel: 0, maxLevel: 0 }
 
 function covers({ minLevel, maxLevel }: Omit<FeatureRange, 'name'>, level: number): boolean {

@@ -1,4 +1,4 @@
-// A broker's heartbeat: keeps its session, and asks to be unfenced, fenced or let go (KIP-631).
+// BrokerHeartbeat (KIP-631): renews the session and requests fencing, unfencing or shutdown.
 
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
@@ -8,10 +8,10 @@ import { relief } from './relief.ts'
 import type { ControllerState } from './state.ts'
 import type { HeartbeatReply, HeartbeatRequest, Outcome } from './types.ts'
 
-/** What a heartbeat leads to. */
+/** The broker's state after a heartbeat. */
 type NextState = 'fenced' | 'unfenced' | 'controlledShutdown' | 'shutDown'
 
-/** The broker is registered with the epoch of the request; STALE_BROKER_EPOCH otherwise. */
+/** Fails with STALE_BROKER_EPOCH unless the broker is registered with the request's epoch. */
 export function heartbeat(
   state: ControllerState,
   request: HeartbeatRequest,
@@ -46,7 +46,7 @@ function nextState(
 ): NextState {
   if (broker.fenced) {
     if (request.wantShutDown) return 'shutDown'
-    // Whoever began to stop comes back as another incarnation only.
+    // A broker that began a controlled shutdown can only return as a new incarnation.
     if (request.wantFence || broker.inControlledShutdown) return 'fenced'
     return isCaughtUp(state, broker, request) ? 'unfenced' : 'fenced'
   }
@@ -57,8 +57,8 @@ function nextState(
 }
 
 /**
- * Not before every active broker knows of the new leaders: else requests that the stopping broker
- * could have refused with a better address would meet a closed door.
+ * Shutdown waits until every active broker knows the new leaders. Until then the stopping broker
+ * can redirect requests, which would otherwise fail to connect.
  */
 function nextOfShutdown(state: ControllerState, broker: BrokerImage): NextState {
   if (leads(state, broker.id)) return 'controlledShutdown'
@@ -84,7 +84,7 @@ function recordsFor(
   }
 }
 
-/** The broker is there again: partitions without a leader may find one in it. */
+/** Unfences the broker and elects it for leaderless partitions where possible. */
 function unfencingRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { fenced: false })]
   const moves = { going: new Set<number>(), coming: broker.id }
@@ -92,7 +92,7 @@ function unfencingRecords(state: ControllerState, broker: BrokerImage): Metadata
   return records
 }
 
-/** The broker leaves every ISR, too: whoever waits for it would wait for its session to run out. */
+/** The broker also leaves every ISR; otherwise leaders would wait for its session to expire. */
 function shutdownRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { inControlledShutdown: true })]
   for (const record of partitionChangesFor(state, { going: new Set([broker.id]) })) {
@@ -115,8 +115,8 @@ function change(
 }
 
 /**
- * It knows its registration, whose offset is the epoch of the broker, and who has replaced it: else
- * it would go on, or come back, as the leader of before.
+ * Whether the broker has applied its registration (whose offset is its epoch) and its latest loss
+ * of leadership. Otherwise it could act as a stale leader.
  */
 function isCaughtUp(
   { heartbeats }: ControllerState,

@@ -1,20 +1,22 @@
-// Who is alive: when each unfenced broker was last heard of. Kept in memory only, by the active
-// controller; a new one gives every broker a whole session to find it.
+// Broker sessions: the time of each unfenced broker's last heartbeat. Kept only in the active
+// controller's memory; a new controller gives every broker a full session to find it.
 
 import type { ClusterImage } from '../image/cluster.ts'
 
 interface Session {
   readonly brokerEpoch: number
   contactMs: number
-  /** The last metadata the broker said it has applied; -1 before it said so. */
+  /**
+   * The highest metadata offset that the broker reported as applied; -1 before its first report.
+   */
   metadataOffset: number
-  /** Where its controlled shutdown was decided; undefined: it is not stopping. */
+  /** Offset at which its controlled shutdown began; undefined if it is not shutting down. */
   shutdownOffset: number | undefined
-  /** Where something was taken from it last; -1: nothing was in this session. */
+  /** Offset at which it was last fenced or lost a leadership; -1 if not in this session. */
   lossOffset: number
-  /** Since when it says that it has no room; undefined: it has. */
+  /** Time since which it has reported a full disk; undefined if it has free space. */
   cordonedSinceMs: number | undefined
-  /** Since it has no room, all ISRs that can do without it were told to. */
+  /** Whether it was already removed from the ISRs that can spare it since its disk filled up. */
   isRelieved: boolean
 }
 
@@ -29,7 +31,7 @@ export class BrokerHeartbeats {
     this.#checkedMs = nowMs
   }
 
-  /** The broker with this epoch was heard of. */
+  /** Records a contact from the broker with this epoch. */
   heard(brokerId: number, brokerEpoch: number, metadataOffset: number, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined && session.brokerEpoch === brokerEpoch) {
@@ -48,7 +50,7 @@ export class BrokerHeartbeats {
     })
   }
 
-  /** The broker says whether it has no room for more, see relief.ts. */
+  /** Records whether the broker reports a full disk; see `relief`. */
   cordoned(brokerId: number, isCordoned: boolean, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return
@@ -56,7 +58,7 @@ export class BrokerHeartbeats {
     if (!isCordoned) session.isRelieved = false
   }
 
-  /** True the first time that it is asked of a broker since that has no room. */
+  /** Returns true on the first call after the broker was cordoned. */
   relieved(brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined || session.isRelieved) return false
@@ -64,7 +66,7 @@ export class BrokerHeartbeats {
     return true
   }
 
-  /** Whether the broker has no room, and has had none since this time. */
+  /** Whether the broker has been cordoned since `sinceMs` or earlier. */
   isCordoned(brokerId: number, sinceMs = Number.POSITIVE_INFINITY): boolean {
     const since = this.#sessions.get(brokerId)?.cordonedSinceMs
     return since !== undefined && since <= sinceMs
@@ -76,18 +78,18 @@ export class BrokerHeartbeats {
     if (session !== undefined) session.shutdownOffset ??= offset
   }
 
-  /** Where the controlled shutdown was decided; undefined if unknown. */
+  /** Offset at which the controlled shutdown began; undefined if unknown. */
   shutdownOffset(brokerId: number): number | undefined {
     return this.#sessions.get(brokerId)?.shutdownOffset
   }
 
-  /** At `offset` the broker was fenced, or others were given what it led. */
+  /** Records that the broker was fenced or lost a leadership at `offset`. */
   lost(brokerId: number, offset: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined) session.lossOffset = offset
   }
 
-  /** Where that was last, or later; -1: never in this session. */
+  /** An upper bound of the offset of the latest loss; -1 if there was none in this session. */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1
   }
@@ -96,14 +98,14 @@ export class BrokerHeartbeats {
     this.#sessions.delete(brokerId)
   }
 
-  /** True while the broker with this epoch was heard of within the session time-out. */
+  /** Whether the broker with this epoch has made contact within the session timeout. */
   isAlive(brokerId: number, brokerEpoch: number, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined || session.brokerEpoch !== brokerEpoch) return false
     return nowMs - session.contactMs < this.#sessionTimeoutMs
   }
 
-  /** What every active broker has applied; Infinity without one. */
+  /** The lowest metadata offset applied by any active broker; Infinity if none is active. */
   lowestActiveOffset(cluster: ClusterImage): number {
     let lowest = Number.POSITIVE_INFINITY
     for (const id of cluster.brokers.keys()) {
@@ -113,7 +115,7 @@ export class BrokerHeartbeats {
     return lowest
   }
 
-  /** When `expired` is to be asked next; undefined without unfenced brokers. */
+  /** When to call `expired` next; undefined if no broker is unfenced. */
   nextDeadlineMs(cluster: ClusterImage): number | undefined {
     let earliest: number | undefined
     for (const [id, session] of this.#sessions) {
@@ -126,9 +128,9 @@ export class BrokerHeartbeats {
   }
 
   /**
-   * Unfenced brokers whose session is over, sorted. It is to be asked four times per session (see
-   * `nextDeadlineMs`). When it was not, this controller itself stood still: heartbeats may be
-   * waiting unread, so the time it stood is taken off everybody's silence.
+   * Returns the sorted ids of unfenced brokers whose session has expired. Must be called four times
+   * per session (see `nextDeadlineMs`). A longer gap means that this controller was paused and
+   * heartbeats may be unread, so all sessions are extended by the pause.
    */
   expired(cluster: ClusterImage, nowMs: number): number[] {
     const pauseMs = nowMs - this.#checkedMs

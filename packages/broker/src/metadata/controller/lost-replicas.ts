@@ -1,5 +1,5 @@
-// A broker says that it cannot vouch for its logs of some partitions: they are damaged, or lack
-// what was acknowledged. From here on those replicas hold nothing, until they have caught up anew.
+// A broker reports that its logs of some partitions are corrupt or lack acknowledged records. These
+// replicas count as empty until they have caught up again.
 
 import type { MetadataRecord } from '../records/records.ts'
 import { changePartition } from './partition-change.ts'
@@ -7,9 +7,9 @@ import { type ControllerState, ElectionConfigs } from './state.ts'
 import type { LostReplicasReply, LostReplicasRequest, Outcome } from './types.ts'
 
 /**
- * Takes the replicas out of ISR and ELR and elects others where they led. When nobody else is known
- * to hold everything, the partition stays without a leader: nothing is served rather than less than
- * was acknowledged. STALE_BROKER_EPOCH for another incarnation of the broker.
+ * Removes the replicas from the ISR and ELR and elects new leaders where needed. If no other
+ * replica is known to be complete, the partition stays leaderless rather than lose acknowledged
+ * records. Fails with STALE_BROKER_EPOCH for another incarnation of the broker.
  */
 export function lostReplicas(
   state: ControllerState,

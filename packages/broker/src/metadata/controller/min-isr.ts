@@ -1,12 +1,12 @@
-// What a change of min.insync.replicas does to the eligible leader replicas. With a lower one a
-// leader may commit records at once that the ELR lacks, so the ELR must end with the same entry.
+// Updates eligible leader replicas when min.insync.replicas changes. With a lower value a leader
+// can immediately commit records that the ELR lacks, so the same Raft entry must clear the ELR.
 
 import { imageAfter } from '../image/delta.ts'
 import type { ConfigRecord, PartitionChangeRecord } from '../records/records.ts'
 import { changePartition } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
-/** The changes that go along with `records`, in one raft entry with them. */
+/** The partition changes to append in the same Raft entry as `records`. */
 export function recordsAfterMinIsrChange(
   state: ControllerState,
   records: readonly ConfigRecord[],

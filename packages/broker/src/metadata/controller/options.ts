@@ -1,16 +1,16 @@
-// What the active controller needs to know besides the metadata.
+// Options of the active controller.
 
 export interface ControllerOptions {
   readonly clusterId: string
-  /** A broker not heard of for so long is fenced. Kafka's broker.session.timeout.ms. */
+  /** Kafka's broker.session.timeout.ms: a broker without a heartbeat for this long is fenced. */
   readonly sessionTimeoutMs: number
-  /** The values the brokers were started with, by broker config name, where not the default. */
+  /** Non-default static broker configs, by name. */
   readonly staticConfigs: ReadonlyMap<string, string>
-  /** Producer ids handed out at once. */
+  /** Number of producer ids allocated per block. */
   readonly producerIdBlockSize: number
-  /** Records of one decision at most; keeps a raft entry within what the quorum carries. */
+  /** Maximum records per operation; keeps a Raft entry within the quorum's size limit. */
   readonly maxRecordsPerOperation: number
-  /** Partitions of one topic at most. */
+  /** Maximum partitions per topic. */
   readonly maxPartitionsPerTopic: number
 }
 
@@ -22,9 +22,9 @@ export const defaultControllerOptions = {
   maxPartitionsPerTopic: 10_000,
 } as const satisfies Omit<ControllerOptions, 'clusterId'>
 
-/** Who led the quorum before the new active controller. */
+/** The previous quorum leader. */
 export interface Predecessor {
   readonly brokerId: number
-  /** When it was last heard of, monotonic; -Infinity: its process is known to have ended. */
+  /** Monotonic time of its last contact; -Infinity if its process is known to have exited. */
   readonly heardMs: number
 }

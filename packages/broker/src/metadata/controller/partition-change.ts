@@ -1,5 +1,5 @@
-// Who is in sync, who is eligible and who leads a partition after something happened to it: the one
-// place where elections are decided. KIP-497, KIP-841 and KIP-966; reassignment: KIP-455.
+// Computes the ISR, ELR and leader of a partition after a change. All leader elections are decided
+// here. See KIP-497, KIP-841 and KIP-966; for reassignment, KIP-455.
 
 import type { ElectionConfig } from '../image/effective-config.ts'
 import type { PartitionImage } from '../image/partition.ts'
@@ -10,23 +10,23 @@ import {
   type TopicId,
 } from '../records/records.ts'
 
-/** Whom an election may pick besides keeping the leader there is. */
+/** Which replicas an election may choose, apart from keeping the current leader. */
 export type Election =
-  /** Anybody who surely holds everything committed. */
+  /** Any replica known to hold all committed records. */
   | 'online'
-  /** The same, and the first replica rather than the present leader. */
+  /** Like `online`, but prefers the first replica over the current leader. */
   | 'preferred'
-  /** Anybody who is there, when nobody else is: may lose records. */
+  /** Any active replica if there is no clean candidate. May lose records. */
   | 'unclean'
 
 export interface ElectionContext {
   readonly election: Election
   readonly config: ElectionConfig
-  /** The broker is there (or comes with this very change) and stays. */
+  /** Whether the broker is active (or is unfenced by this change) and remains so. */
   mayLead(brokerId: number): boolean
 }
 
-/** What is to become of a partition; absent members are kept. */
+/** The target state of a partition. Omitted fields keep their value. */
 export interface PartitionTarget {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
@@ -36,14 +36,14 @@ export interface PartitionTarget {
   /** A replica whose log may lack its tail: not in `isr`, and leaves the ELR. */
   readonly lost?: number
   /**
-   * A replica whose log is gone altogether: nor is it in the last known ELR, lest the others cut
-   * their logs to nothing. Of no meaning where it is the only replica.
+   * A replica whose log is lost entirely. It also leaves the last known ELR, or the others could
+   * truncate their logs to nothing. Ignored if it is the only replica.
    */
   readonly emptied?: number
   /**
-   * A replica whose log is known to be damaged: as `emptied`, also where it is the only one. It is
-   * the same incarnation of its broker that may yet be proposed for what it held before, so the
-   * leader epoch rises, which makes the leader forget that.
+   * A replica whose log is corrupt: like `emptied`, but also if it is the only replica. The broker
+   * epoch is unchanged, so the leader could still propose it for the ISR based on its earlier
+   * progress. The leader epoch is bumped to make the leader discard that progress.
    */
   readonly damaged?: number
 }
@@ -68,7 +68,7 @@ export function partitionTowards(
   const elr = eligibleAfter(before, assigned, lost)
   const lastKnownElr = lastKnownAfter(before, assigned, lost).filter(id => id !== emptied)
   const elected = elect({ ...assigned, elr, lastKnownElr }, context)
-  // Whoever leads an ISR that is large enough may commit records that nobody outside of it has.
+  // With a large enough ISR, the leader can commit records that no replica outside it has.
   if (elected.isr.length >= minIsr) return { ...elected, elr: [], lastKnownElr: [] }
   if (elected.leader === noLeader) return elected
   const isUnproven = (id: number) => !elected.isr.includes(id) && !elected.elr.includes(id)
@@ -91,7 +91,7 @@ export function changePartition(
     topicId,
     partitionIndex,
     isr: changed(before.isr, after.isr),
-    // Replicas that leave must notice, though the leader stays: a new leader epoch for everybody.
+    // A removal bumps the leader epoch even if the leader stays, so that removed replicas notice.
     leader: after.leader !== before.leader || isRemoval || isLoss ? after.leader : undefined,
     replicas: changed(before.replicas, after.replicas),
     addingReplicas: changed(before.addingReplicas, after.addingReplicas),
@@ -116,8 +116,8 @@ export function without(ids: readonly number[], id: number | undefined): readonl
 }
 
 /**
- * Old replicas go once every replica that stays is in the ISR, and not before: nobody is removed
- * on a promise (KIP-455).
+ * Completes a reassignment: old replicas are removed only once every target replica is in the ISR
+ * (KIP-455).
  */
 function withCompletedReassignment(partition: PartitionImage): PartitionImage {
   const { addingReplicas, removingReplicas } = partition
@@ -130,8 +130,8 @@ function withCompletedReassignment(partition: PartitionImage): PartitionImage {
 }
 
 /**
- * While the ISR is smaller than min.insync.replicas nothing is committed, so whoever leaves it then
- * holds everything committed for as long as that lasts.
+ * Nothing is committed while the ISR is smaller than min.insync.replicas, so a replica that leaves
+ * the ISR holds all committed records for as long as that lasts.
  */
 function eligibleAfter(
   before: PartitionImage,
@@ -147,8 +147,8 @@ function eligibleAfter(
 }
 
 /**
- * Who would be eligible but for the proof of a clean stop, behind the leader, which had most. Its
- * disk may never come back: then they are all that is left (decision 21).
+ * The last leader, which had the longest log, followed by replicas that would be eligible had they
+ * shut down cleanly. They are the only candidates if the leader's disk never returns (decision 21).
  */
 function lastKnownAfter(
   before: PartitionImage,
@@ -174,13 +174,13 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
     leader: unclean,
     isr: [unclean],
     elr: [],
-    // They cut their logs to that of the leader, whatever it lacks.
+    // The other replicas truncate to the new leader's log, even if it lacks records.
     lastKnownElr: lastKnownElr.includes(unclean) ? lastKnownElr : [],
     leaderRecoveryState: 'recovering',
   }
 }
 
-/** A leader that holds everything committed. */
+/** Chooses a leader that holds all committed records. */
 function cleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, leader } = partition
   const candidates = isr.length > 0 ? isr : elr
@@ -193,9 +193,9 @@ function cleanLeader(partition: PartitionImage, context: ElectionContext): numbe
 }
 
 /**
- * A leader that may lack records. The first of the last known ELR had all of them when it stopped,
- * without a proof that it kept them; better than nobody when nobody else is left (KIP-966's
- * balanced recovery), and needs no opt-in.
+ * Chooses a leader that may lack records. The first replica of the last known ELR had all records
+ * when it stopped, but may have lost some since. It is elected without opt-in if ISR and ELR are
+ * empty (KIP-966's balanced recovery).
  */
 function uncleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, lastKnownElr } = partition
@@ -203,7 +203,7 @@ function uncleanLeader(partition: PartitionImage, context: ElectionContext): num
   const isNobodyElse = isr.length === 0 && elr.length === 0
   if (isNobodyElse && lastKnown !== undefined && context.mayLead(lastKnown)) return lastKnown
   if (context.election !== 'unclean') return undefined
-  // What is only being added may have nothing at all.
+  // A replica that is still being added may be empty, so it comes last.
   const present = [...lastKnownElr, ...replicas].filter(id => context.mayLead(id))
   const isNew = (id: number) => partition.addingReplicas.includes(id) && !lastKnownElr.includes(id)
   return present.find(id => !isNew(id)) ?? present[0]

@@ -1,5 +1,5 @@
-// Blocks of producer ids for brokers (KIP-730). An id is never handed out twice, also by another
-// controller: where the next block starts is in the metadata.
+// Allocates blocks of producer ids to brokers (KIP-730). The start of the next block is stored in
+// the metadata, so no id is allocated twice, even after a controller failover.
 
 import type { ControllerState } from './state.ts'
 import type { AllocateProducerIdsReply, Outcome } from './types.ts'

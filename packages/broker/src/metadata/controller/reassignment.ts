@@ -1,5 +1,5 @@
-// Replicas move from broker to broker (KIP-455): new ones are added first, old ones go when all the
-// new ones are in sync. How it completes: partition-change.ts.
+// Partition reassignment (KIP-455): new replicas are added first, and old ones are removed once all
+// new ones are in sync. See partition-change.ts for completion.
 
 import { isReassigning, type PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
@@ -23,7 +23,7 @@ export function alterPartitionReassignments(
     const { topicName, partitionIndex } = reassignment
     const key = `${topicName}/${partitionIndex}`
     const result = seen.has(key)
-      ? refused('INVALID_REQUEST', 'The partition was named twice.')
+      ? refused('INVALID_REQUEST', 'Duplicate partition in request.')
       : (problemWithCount(state, reassignment, mayChangeReplicaCount) ??
         reassign(state, reassignment, { configs, room }, records))
     seen.add(key)
@@ -32,7 +32,7 @@ export function alterPartitionReassignments(
   return { records, reply }
 }
 
-/** The replicas a partition has or is moving to, against those it is to have (KIP-860). */
+/** Rejects a change of the replication factor unless the request allows it (KIP-860). */
 function problemWithCount(
   { image }: ControllerState,
   { topicName, partitionIndex, replicas }: Reassignment,
@@ -70,9 +70,9 @@ function reassign(
 }
 
 /**
- * The target replicas come first, so that the first of them is the preferred leader already; those
- * to be removed follow. A reassignment under way gives way to the new one: what it had added and
- * the new one does not want is removed like the rest.
+ * The target replicas come first, so the preferred leader changes immediately; replicas to be
+ * removed follow. The new reassignment replaces one in progress: replicas that the old one added
+ * and the new one does not include are dropped.
  */
 function targetFor(partition: PartitionImage, replicas: readonly number[]) {
   const { addingReplicas } = partition
@@ -109,7 +109,7 @@ function cancel(
   return noError
 }
 
-/** Nobody of those that are best known to hold everything would be left. */
+/** Whether `replicas` excludes every replica that is most likely to hold all committed records. */
 function losesAll(partition: PartitionImage, replicas: readonly number[]): boolean {
   if (replicas.length === 0) return true
   const proven = [...partition.isr, ...partition.elr]
@@ -119,7 +119,7 @@ function losesAll(partition: PartitionImage, replicas: readonly number[]): boole
 
 const noSurvivor = refused(
   'INVALID_REPLICA_ASSIGNMENT',
-  'None of the replicas that would stay for now is in sync.',
+  'The change would remove all in-sync replicas of the partition.',
 )
 
 function problemWithReplicas(
@@ -127,8 +127,9 @@ function problemWithReplicas(
   replicas: readonly number[],
 ): ItemResult | undefined {
   const invalid = (message: string) => refused('INVALID_REPLICA_ASSIGNMENT', message)
-  if (replicas.length === 0) return invalid('A partition needs replicas.')
-  if (new Set(replicas).size < replicas.length) return invalid(`A broker twice: ${replicas}.`)
+  if (replicas.length === 0) return invalid('The replica list must not be empty.')
+  if (new Set(replicas).size < replicas.length)
+    return invalid(`Replicas must be distinct, got ${replicas}.`)
   const unknown = replicas.find(id => image.cluster.broker(id) === undefined)
   return unknown === undefined ? undefined : invalid(`Broker ${unknown} is not registered.`)
 }

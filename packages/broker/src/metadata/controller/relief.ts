@@ -1,22 +1,22 @@
-// A broker whose disk is full takes nothing from producers, nor from leaders. It says so by its
-// heartbeats, as Kafka's do of directories that are cordoned (KIP-1066): it gets no new replicas as
-// long as others have room, leads nothing that one of those can lead, and no ISR waits for it that
-// is large enough without it.
+// Moves load off a broker with a full disk, which can neither accept produced records nor
+// replicate. The broker reports cordoned log directories in its heartbeats (KIP-1066). While other
+// brokers have space, it gets no new replicas, hands over its leaderships where possible, and
+// leaves every ISR that is large enough without it.
 
 import type { PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, without } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 /**
- * How long a broker has no room before others do without it, in ms. Brokers that share a disk have
- * all said so by then, and nothing moves.
+ * How long a broker must be cordoned before load is moved, in ms. Brokers that share a disk have
+ * all reported by then, so nothing moves between them.
  */
-const patienceMs = 5_000
+const graceMs = 5_000
 
 /**
- * Moves what the broker leads to those in the ISR that have room, and takes it out of the ISR. Its
- * other ISRs it leaves once: a replica that has everything may come back, and would come and go
- * with every heartbeat.
+ * Moves the broker's leaderships to ISR members with free space and removes it from those ISRs. It
+ * is removed from its other ISRs only once: a caught-up replica may rejoin, and would otherwise
+ * flap with every heartbeat.
  */
 export function relief(
   state: ControllerState,
@@ -24,7 +24,7 @@ export function relief(
   nowMs: number,
 ): PartitionChangeRecord[] {
   const { heartbeats, image } = state
-  if (!heartbeats.isCordoned(brokerId, nowMs - patienceMs)) return []
+  if (!heartbeats.isCordoned(brokerId, nowMs - graceMs)) return []
   const isFirst = heartbeats.relieved(brokerId)
   const mayLead = (id: number) => image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   const configs = new ElectionConfigs(state)
@@ -46,10 +46,10 @@ export function relief(
   return records
 }
 
-/** Whether the broker is to be given something, as far as its disk is concerned. */
+/** Whether the broker's disk space allows it to take replicas or leaderships. */
 export function hasRoom({ heartbeats, image }: ControllerState, brokerId: number): boolean {
   if (!heartbeats.isCordoned(brokerId)) return true
-  // When nobody has room it does not matter.
+  // If all active brokers are cordoned, disk space is ignored.
   return ![...image.cluster.brokers.keys()].some(id => {
     return image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   })

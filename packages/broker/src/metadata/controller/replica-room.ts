@@ -1,5 +1,5 @@
-// How many replicas brokers may be given: max.partitions, which says what a machine of its size
-// holds well. What a broker has already stays there, also when it is more.
+// Enforces max.partitions, the number of replicas that a broker's machine can handle. Existing
+// replicas stay even if they exceed the limit.
 
 import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
@@ -7,24 +7,24 @@ import { brokerLayers } from '../image/effective-config.ts'
 import { type ControllerState, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 
-/** For one request: what it is given adds up. */
+/** Tracks the replicas added by one request. */
 export class ReplicaRoom {
   readonly #state: ControllerState
-  /** Replicas by broker; undefined until somebody has a limit. */
+  /** Replica counts by broker id; computed only once a broker with a limit is involved. */
   #counts: Map<number, number> | undefined
 
   constructor(state: ControllerState) {
     this.#state = state
   }
 
-  /** Takes the room for these replicas; or tells why there is none, and takes nothing. */
+  /** Reserves capacity for all these replicas, or returns an error and reserves nothing. */
   take(partitions: readonly (readonly number[])[]): ItemResult | undefined {
     const added = new Map<number, number>()
     for (const replicas of partitions) {
       for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1)
     }
     for (const [id, count] of added) {
-      const most = this.#mostOf(id)
+      const most = this.#limitOf(id)
       if (most < 0) continue
       const whole = count + (this.#known().get(id) ?? 0)
       if (whole <= most) continue
@@ -35,7 +35,7 @@ export class ReplicaRoom {
     return undefined
   }
 
-  #mostOf(brokerId: number): number {
+  #limitOf(brokerId: number): number {
     const { image, options } = this.#state
     const layers = brokerLayers(image, brokerId, options.staticConfigs)
     return numberOf(brokerValue('max.partitions', layers) ?? '')

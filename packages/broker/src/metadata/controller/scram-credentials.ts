@@ -1,5 +1,4 @@
-// AlterUserScramCredentials (KIP-554): who logs in by SCRAM, and with what. Passwords never come
-// here.
+// AlterUserScramCredentials (KIP-554). The controller never sees passwords.
 
 import { superUsersIn } from '../acls/super-users.ts'
 import { klammVersion, usersLevel } from '../records/features.ts'
@@ -7,23 +6,23 @@ import { type MetadataRecord, scramMechanisms } from '../records/records.ts'
 import { type ControllerState, layersOf, noError, refused } from './state.ts'
 import type { AlteredUser, CredentialAlteration, ItemResult, Outcome } from './types.ts'
 
-/** With the first user ACLs begin to hold, and somebody has to be able to make them. */
-const noRoot = 'Before there are users, super.users has to name one who may do everything.'
+/** ACLs are enforced once the first user exists, so a super user is needed to create them. */
+const noSuperUser = 'super.users must be set before the first user is created.'
 
-/** Else the first user shuts out everybody for good, himself included. */
-const noDoor =
-  'Before there are users, listeners has to have one where they log in: SASL_SSL or SASL_PLAINTEXT.'
+/** Without a SASL listener, creating the first user would lock out all clients permanently. */
+const noSaslListener =
+  'listeners must include a SASL_SSL or SASL_PLAINTEXT listener before the first user is created.'
 
 /** SASL_PLAINTEXT and SASL_SSL, as Kafka numbers them. */
 const saslProtocols: readonly number[] = [2, 3]
 
-/** Kafka's bounds: fewer are guessed too fast, more keep clients busy. */
+/** Kafka's bounds: fewer iterations are too easy to brute-force, more cost clients too much CPU. */
 const minIterations = 4_096
 const maxIterations = 16_384
 
 /**
- * One result per user, in the order in which they are named first. Of one user either everything is
- * changed or nothing. `newDecoyKey` is used once, see `UsersImage`.
+ * One result per user, in order of first appearance. A user's alterations are atomic. `newDecoyKey`
+ * is used only once; see `UsersImage`.
  */
 export function alterScramCredentials(
   state: ControllerState,
@@ -33,7 +32,7 @@ export function alterScramCredentials(
   const { image } = state
   const byUser = Map.groupBy(alterations, ({ user }) => user)
   if (image.featureLevel(klammVersion) < usersLevel) {
-    const message = `Users need ${klammVersion}=${usersLevel}: see klamm cluster upgrade.`
+    const message = `Users require ${klammVersion}=${usersLevel}: run klamm cluster upgrade.`
     const reply = [...byUser.keys()].map(user => ({
       user,
       ...refused('UNSUPPORTED_VERSION', message),
@@ -71,10 +70,10 @@ export function alterScramCredentials(
 }
 
 function problemOfFirst(state: ControllerState): string | undefined {
-  if (superUsersIn(layersOf(state)).length === 0) return noRoot
+  if (superUsersIn(layersOf(state)).length === 0) return noSuperUser
   const endpoints = [...state.image.cluster.brokers.values()].flatMap(broker => broker.endpoints)
-  const isDoor = endpoints.some(({ securityProtocol }) => saslProtocols.includes(securityProtocol))
-  return isDoor ? undefined : noDoor
+  const hasSasl = endpoints.some(({ securityProtocol }) => saslProtocols.includes(securityProtocol))
+  return hasSasl ? undefined : noSaslListener
 }
 
 function problemWith(

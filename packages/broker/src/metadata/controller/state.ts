@@ -1,4 +1,4 @@
-// What the operations of the controller read: the metadata as decided so far, and what goes by it.
+// The state that controller operations read, and helpers that they share.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { BrokerLayers } from '../../config/effective.ts'
@@ -11,7 +11,7 @@ import type { ItemResult } from './types.ts'
 export interface ControllerState {
   readonly image: MetadataImage
   readonly options: ControllerOptions
-  /** Reading it changes nothing; who was heard of when is noted by `heartbeat`. */
+  /** Read-only for operations; `heartbeat` records the contacts. */
   readonly heartbeats: BrokerHeartbeats
 }
 
@@ -22,8 +22,8 @@ export function refused(error: ErrorName, message: string): ItemResult {
 }
 
 /**
- * Whether whoever asks may create or delete so many more partitions now; then they are counted.
- * Asked last: what fails anyway costs nothing.
+ * Whether the client's quota allows creating or deleting this many partitions; if so, charges them.
+ * Call it last, so that an operation that fails anyway is not charged.
  */
 export type Admit = (partitionCount: number) => boolean
 
@@ -31,10 +31,10 @@ export const admitAll: Admit = () => true
 
 export const tooManyChanges = refused(
   'THROTTLING_QUOTA_EXCEEDED',
-  'The client has created and deleted more partitions than its controller_mutation_rate allows.',
+  'The client has exceeded its controller_mutation_rate quota for partition creation and deletion.',
 )
 
-/** Those that appear more than once. A request may have millions: each is looked at once. */
+/** Returns the duplicate names. Runs in linear time, since a request may contain millions. */
 export function repeated(names: Iterable<string>): ReadonlySet<string> {
   const [seen, twice] = [new Set<string>(), new Set<string>()]
   for (const name of names) {
@@ -48,7 +48,7 @@ export function layersOf({ image, options }: ControllerState): BrokerLayers {
   return clusterLayers(image, options.staticConfigs)
 }
 
-/** Looks up the election configs of topics; each topic once. */
+/** Looks up and caches the election configs of topics. */
 export class ElectionConfigs {
   readonly #image: MetadataImage
   readonly #layers: BrokerLayers

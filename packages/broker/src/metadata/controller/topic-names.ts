@@ -1,9 +1,9 @@
-// Which names topics may have, and which of them would share a metric name.
+// Topic name validation, including collisions in metric names.
 
-/** Who has changed what, where ACLs hold. */
+/** The audit log topic, used when ACLs are enforced. */
 export const auditTopic = '__audit_log'
 
-/** The cluster's own topics; clients read them at most. */
+/** Internal topics, which clients can only read. */
 const internalTopics = new Set([
   '__consumer_offsets',
   '__transaction_state',
@@ -13,7 +13,7 @@ const internalTopics = new Set([
 
 const maxTopicNameLength = 249
 
-/** Why this is no name for a topic, for the client to read; undefined when it is one. */
+/** Returns an error message for the client if the name is invalid, otherwise undefined. */
 export function problemWithTopicName(name: string): string | undefined {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
@@ -22,7 +22,7 @@ export function problemWithTopicName(name: string): string | undefined {
     return `Topic name is invalid: the length of '${name}' is ${limit}`
   }
   if (!/^[a-zA-Z0-9._-]+$/.test(name)) {
-    const allowed = "letters and digits of ASCII, '.', '_' and '-'"
+    const allowed = "ASCII alphanumerics, '.', '_' and '-'"
     return `Topic name is invalid: '${name}' contains characters other than ${allowed}`
   }
   return undefined
@@ -32,12 +32,12 @@ export function isInternalTopic(name: string): boolean {
   return internalTopics.has(name)
 }
 
-/** Names that differ only in '.' and '_' collide: metric names know no difference. */
+/** Names that differ only in '.' and '_' collide, because metric names do not distinguish them. */
 export function canCollide(name: string): boolean {
   return name.includes('.') || name.includes('_')
 }
 
-/** The same for names that collide. */
+/** Equal for names that collide. */
 export function collisionKey(name: string): string {
   return name.replaceAll('.', '_')
 }

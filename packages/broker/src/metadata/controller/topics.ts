@@ -28,7 +28,7 @@ import type {
   TopicReference,
 } from './types.ts'
 
-/** One result per reference, in order. What is deleted is named in full. */
+/** One result per reference, in order. Results for deleted topics carry both name and id. */
 export function deleteTopics(
   state: ControllerState,
   references: readonly TopicReference[],
@@ -47,12 +47,15 @@ export function deleteTopics(
   const reply = references.map((reference, index): DeletedTopic => {
     const topic = found[index]
     if ((reference.name === undefined) === (reference.topicId === undefined)) {
-      return { ...reference, ...refused('INVALID_REQUEST', 'Give either a name or an id.') }
+      return {
+        ...reference,
+        ...refused('INVALID_REQUEST', 'Exactly one of topic name and id must be set.'),
+      }
     }
     if (topic === undefined) return { ...reference, ...unknownTopic(reference) }
     const named = { name: topic.name, topicId: topic.id }
     if ((counts.get(topic.id) ?? 0) > 1) {
-      return { ...named, ...refused('INVALID_REQUEST', 'The topic was named twice.') }
+      return { ...named, ...refused('INVALID_REQUEST', 'Duplicate topic in request.') }
     }
     if (!admit(topic.partitions.length)) return { ...named, ...tooManyChanges }
     records.push({ kind: 'removeTopic', topicId: topic.id })
@@ -61,7 +64,7 @@ export function deleteTopics(
   return { records, reply }
 }
 
-/** One result per topic, in order, also for those that are refused. */
+/** One result per topic, in order, including rejected ones. */
 export function createPartitions(
   state: ControllerState,
   request: CreatePartitionsRequest,
@@ -98,7 +101,7 @@ function addPartitions(
   const problem = problemWithCount(state, topic, more.partitionCount)
   if (problem !== undefined) return problem
   if (more.assignments !== undefined && more.assignments.length !== added) {
-    const message = `${added} partitions are to be added, but ${more.assignments.length} assigned.`
+    const message = `Adding ${added} partition(s) requires as many assignments, got ${more.assignments.length}.`
     return refused('INVALID_REPLICA_ASSIGNMENT', message)
   }
   const assignment = assign(state, topic, more, added, random)
@@ -131,15 +134,15 @@ function problemWithCount(
     return refused('INVALID_PARTITIONS', message)
   }
   if (isInternalTopic(topic.name)) {
-    // A group lives in the partition that its id and their number name.
+    // A group's partition is derived from its id and the partition count.
     const message =
       `The number of partitions of the internal topic ${topic.name} cannot be changed: ` +
-      'what is stored in it would not be found again.'
+      'existing keys would map to different partitions.'
     return refused('INVALID_PARTITIONS', message)
   }
   const { maxPartitionsPerTopic } = state.options
   if (partitionCount > maxPartitionsPerTopic) {
-    const message = `A topic may have ${maxPartitionsPerTopic} partitions at most.`
+    const message = `A topic must have at most ${maxPartitionsPerTopic} partitions, got ${partitionCount}.`
     return refused('INVALID_PARTITIONS', message)
   }
   return undefined

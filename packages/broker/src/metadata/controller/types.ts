@@ -1,5 +1,5 @@
-// The questions to the active controller and its answers. Handlers translate Kafka's messages into
-// these and back.
+// Requests to the active controller and its replies. API handlers translate between these and
+// Kafka's messages.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Acl, AclPatternType, AclResourceType } from '../records/acl.ts'
@@ -14,16 +14,16 @@ import type {
 } from '../records/records.ts'
 
 /**
- * What an operation decided. The records are appended as one raft entry and replayed into the
- * controller at once. The reply leaves when everything the controller has decided so far is
- * committed, also when there are no records: it may tell of what is not committed yet.
+ * The result of an operation. The records are appended as one Raft entry and replayed into the
+ * controller immediately. The reply is sent once all earlier decisions are committed, even if there
+ * are no records, because it may reflect uncommitted state.
  */
 export interface Outcome<Reply> {
   readonly records: readonly MetadataRecord[]
   readonly reply: Reply
 }
 
-/** How one item of a request went. `message` is for humans; undefined with `NONE`. */
+/** The result for one item of a request. `message` is human-readable; undefined with `NONE`. */
 export interface ItemResult {
   readonly error: ErrorName
   readonly message: string | undefined
@@ -31,7 +31,7 @@ export interface ItemResult {
 
 export interface NewConfig {
   readonly name: string
-  /** Undefined stands for the wire's null, which is refused. */
+  /** Undefined represents null on the wire, which is rejected. */
   readonly value: string | undefined
 }
 
@@ -61,7 +61,7 @@ export interface CreatedTopic extends ItemResult {
   /** -1 unless created or valid. */
   readonly partitionCount: number
   readonly replicationFactor: number
-  /** What was set for the topic; the rest follows from the broker's configs. */
+  /** The topic's config overrides; other values come from the broker configs. */
   readonly configs: ReadonlyMap<string, string>
 }
 
@@ -75,7 +75,7 @@ export interface DeletedTopic extends ItemResult, TopicReference {}
 
 export interface MorePartitions {
   readonly name: string
-  /** Of the topic afterwards. */
+  /** The new total number of partitions. */
   readonly partitionCount: number
   /** Replicas of each added partition; undefined: the controller places them. */
   readonly assignments: readonly (readonly number[])[] | undefined
@@ -107,14 +107,14 @@ export interface ResourceChange extends ConfigResource {
   readonly changes: readonly ConfigChange[]
 }
 
-/** The older AlterConfigs: what is not named goes back to its default. */
+/** Legacy AlterConfigs: omitted configs revert to their defaults. */
 export interface ResourceReplacement extends ConfigResource {
   readonly configs: readonly NewConfig[]
 }
 
 export interface AlteredResource extends ItemResult, ConfigResource {}
 
-/** An entity as a client names it: its parts in any order, with types there may not be. */
+/** A quota entity as sent by a client: parts in any order, types not yet validated. */
 export interface NamedQuotaEntity {
   readonly entity: readonly { readonly type: string; readonly name: string | undefined }[]
 }
@@ -122,16 +122,16 @@ export interface NamedQuotaEntity {
 export interface QuotaAlteration extends NamedQuotaEntity {
   readonly changes: readonly {
     readonly key: string
-    /** Undefined: no such limit any more. */
+    /** Undefined removes the quota. */
     readonly value: number | undefined
   }[]
 }
 
-/** Which ACLs are meant; what is undefined may be anything. */
+/** Selects ACLs. An undefined field matches any value. */
 export interface AclFilter {
   readonly resourceType: AclResourceType | undefined
   readonly resourceName: string | undefined
-  /** `match`: those that are about the named resource, also by a prefix and by `*`. */
+  /** `match` selects all ACLs that apply to the named resource, including prefixed and `*`. */
   readonly patternType: AclPatternType | 'any' | 'match'
   readonly principal: string | undefined
   readonly host: string | undefined
@@ -145,7 +145,7 @@ export interface DeletedAcls extends ItemResult {
 
 export interface CredentialAlteration {
   readonly user: string
-  /** Perhaps none there is. */
+  /** Not yet validated. */
   readonly mechanism: string
   /** Undefined: to be deleted. */
   readonly credential: ScramCredential | undefined
@@ -157,9 +157,9 @@ export interface AlteredUser extends ItemResult {
 
 export interface FeatureUpdate {
   readonly name: string
-  /** 0: the cluster uses nothing of it. */
+  /** Level 0 disables the feature. */
   readonly level: number
-  /** What is meant: nobody is to lower a level by mistake. */
+  /** The intended direction, which guards against accidental downgrades. */
   readonly direction: 'up' | 'down'
 }
 
@@ -169,7 +169,7 @@ export interface ProposedPartition {
   readonly partitionEpoch: number
   readonly newIsr: readonly {
     readonly brokerId: number
-    /** -1: unknown to the leader; only for those that are in the ISR already. */
+    /** -1 if unknown to the leader; allowed only for current ISR members. */
     readonly brokerEpoch: number
   }[]
   readonly leaderRecoveryState: LeaderRecoveryState
@@ -188,7 +188,7 @@ export interface AlterPartitionRequest {
 export interface AlteredPartition {
   readonly partitionIndex: number
   readonly error: ErrorName
-  /** The state afterwards; only with `NONE`. */
+  /** The resulting state; valid only with `NONE`. */
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly isr: readonly number[]
@@ -197,7 +197,7 @@ export interface AlteredPartition {
 }
 
 export interface AlterPartitionReply {
-  /** For the request as a whole; then there are no topics. */
+  /** Top-level error; if set, `topics` is empty. */
   readonly error: ErrorName
   readonly topics: readonly {
     readonly topicId: TopicId
@@ -205,7 +205,7 @@ export interface AlterPartitionReply {
   }[]
 }
 
-/** A broker cannot vouch for its logs of these partitions any more. */
+/** A broker reports that its logs of these partitions are corrupt or incomplete. */
 export interface LostReplicasRequest {
   readonly brokerId: number
   readonly brokerEpoch: number
@@ -216,7 +216,7 @@ export interface LostReplicasRequest {
 }
 
 export interface LostReplicasReply {
-  /** For the request as a whole; then there are no topics. */
+  /** Top-level error; if set, `topics` is empty. */
   readonly error: ErrorName
   readonly topics: readonly {
     readonly topicId: TopicId
@@ -232,7 +232,7 @@ export interface RegisterBrokerRequest {
   readonly features: readonly FeatureRange[]
   readonly zone: string | undefined
   readonly logDirs: readonly string[]
-  /** The epoch under which the broker last stopped cleanly; -1: it has no proof that it did. */
+  /** The broker's epoch at its last clean shutdown; -1 if it cannot prove a clean shutdown. */
   readonly previousBrokerEpoch: number
 }
 
@@ -244,11 +244,11 @@ export interface RegisterBrokerReply extends ItemResult {
 export interface HeartbeatRequest {
   readonly brokerId: number
   readonly brokerEpoch: number
-  /** Of the last entry of the metadata log the broker has applied. */
+  /** Offset of the last metadata log entry that the broker has applied. */
   readonly currentMetadataOffset: number
   readonly wantFence: boolean
   readonly wantShutDown: boolean
-  /** Directories without room for more. */
+  /** Log directories that are out of disk space. */
   readonly cordonedLogDirs?: readonly string[] | null
 }
 
@@ -274,7 +274,7 @@ export interface ElectedPartition extends ItemResult {
   readonly partitionIndex: number
 }
 
-/** The replicas a partition is to have (KIP-455); undefined: cancel what is under way. */
+/** The target replicas of a partition (KIP-455); undefined cancels a reassignment in progress. */
 export interface Reassignment {
   readonly topicName: string
   readonly partitionIndex: number

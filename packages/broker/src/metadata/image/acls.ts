@@ -1,4 +1,4 @@
-// The ACLs of an image, found by the resource that somebody asks for.
+// The ACLs of an image, indexed by resource pattern.
 
 import { present } from '@klamm/base'
 import {
@@ -11,7 +11,7 @@ import {
 import type { AclRecord, MetadataRecord, RemoveAclRecord } from '../records/records.ts'
 import { PersistentMap } from './persistent-map.ts'
 
-/** All ACLs of one pattern by what tells them apart; never empty. */
+/** The ACLs of one pattern, by `ruleKey`; never empty. */
 type Rules = ReadonlyMap<string, Acl>
 
 const noRules: Rules = new Map()
@@ -21,7 +21,7 @@ export class AclsImage {
 
   readonly #byPattern: PersistentMap<Rules>
   readonly size: number
-  /** Lengths of the prefixes there are, longest first; made when first asked for. */
+  /** Lengths of the existing prefixes, longest first; computed lazily. */
   readonly #prefixLengths = new Map<AclResourceType, readonly number[]>()
 
   constructor(byPattern: PersistentMap<Rules>, size: number) {
@@ -37,7 +37,7 @@ export class AclsImage {
     return this.#byPattern.get(patternKey(pattern)) ?? noRules
   }
 
-  /** Every ACL that is about the resource, whoever and whatever it is for. */
+  /** All ACLs that apply to the resource, for any principal and operation. */
   *about(resourceType: AclResourceType, name: string): Generator<Acl> {
     yield* this.#rules(resourceType, 'literal', name)
     if (name !== anyName) yield* this.#rules(resourceType, 'literal', anyName)
@@ -47,7 +47,7 @@ export class AclsImage {
     }
   }
 
-  /** Sorted by pattern, then by what they say. */
+  /** Sorted by pattern, then by rule. */
   all(): Acl[] {
     return this.#byPattern.sortedKeys().flatMap(key => {
       const rules = present(this.#byPattern.get(key), 'every key has rules')
@@ -118,7 +118,7 @@ function patternKey({ resourceType, patternType, resourceName }: AclPattern): st
   return `${resourceType}/${patternType}/${resourceName}`
 }
 
-/** Tells the ACLs of one pattern apart. */
+/** Identifies an ACL within its pattern. */
 function ruleKey({ principal, host, operation, permission }: Acl): string {
   return JSON.stringify([principal, host, operation, permission])
 }

@@ -1,12 +1,12 @@
-// What differs between two images: what the publishers of a broker react to. Works alike for the
-// next entry of the log and for a snapshot that skips many, and costs as much as the difference.
+// The difference between two images, which a broker's metadata publishers act on. Works for both a
+// single log entry and a snapshot that skips many. The cost is proportional to the difference.
 
 import type { ConfigResourceType, TopicId } from '../records/records.ts'
 import type { BrokerImage } from './cluster.ts'
 import type { MetadataImage } from './image.ts'
 import type { TopicImage } from './topics.ts'
 
-/** Undefined before: created. Undefined after: gone. */
+/** `before` is undefined for a creation, `after` for a deletion. */
 export interface Change<T> {
   readonly before: T | undefined
   readonly after: T | undefined
@@ -15,7 +15,7 @@ export interface Change<T> {
 export interface MetadataChanges {
   readonly before: MetadataImage
   readonly after: MetadataImage
-  /** By topic id: a topic that was deleted and created again is two of them. Sorted by id. */
+  /** Sorted by topic id. A topic that was deleted and recreated appears as two changes. */
   readonly topics: readonly (Change<TopicImage> & { readonly topicId: TopicId })[]
   /** Sorted by id. */
   readonly brokers: readonly (Change<BrokerImage> & { readonly brokerId: number })[]

@@ -10,7 +10,7 @@ import type {
   UnregisterBrokerRecord,
 } from '../records/records.ts'
 
-/** Name of the listener that only brokers use, where they are on several hosts. */
+/** Name of the inter-broker listener in a multi-host cluster. */
 export const peerListener = 'PEERS'
 
 export interface BrokerImage {
@@ -19,7 +19,7 @@ export interface BrokerImage {
   readonly incarnationId: string
   readonly endpoints: readonly Endpoint[]
   readonly features: readonly FeatureRange[]
-  /** What the wire calls rack. */
+  /** Called rack in the Kafka protocol. */
   readonly zone: string | undefined
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
@@ -44,7 +44,7 @@ export class ClusterImage {
     return this.brokers.get(brokerId)?.fenced === false
   }
 
-  /** Neither fenced nor about to stop: may lead and may join an ISR. */
+  /** Neither fenced nor in controlled shutdown, so the broker can lead and join an ISR. */
   isActive(brokerId: number): boolean {
     const broker = this.brokers.get(brokerId)
     return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
@@ -87,7 +87,7 @@ export class ClusterDelta {
     const before = brokers.get(record.brokerId)
     assert(
       before === undefined || record.brokerEpoch >= before.epoch,
-      'the epoch of a broker never falls',
+      'a broker epoch never decreases',
     )
     brokers.set(record.brokerId, {
       id: record.brokerId,
@@ -104,14 +104,14 @@ export class ClusterDelta {
 
   replayUnregister({ brokerId, brokerEpoch }: UnregisterBrokerRecord): void {
     const brokers = this.#own()
-    assert(brokers.get(brokerId)?.epoch === brokerEpoch, 'the broker that leaves is registered')
+    assert(brokers.get(brokerId)?.epoch === brokerEpoch, 'the broker to unregister has this epoch')
     brokers.delete(brokerId)
   }
 
   replayChange(record: BrokerChangeRecord): void {
     const brokers = this.#own()
     const before = present(brokers.get(record.brokerId), 'a changed broker is registered')
-    assert(before.epoch === record.brokerEpoch, 'the change is about this incarnation')
+    assert(before.epoch === record.brokerEpoch, 'a broker change has the current broker epoch')
     brokers.set(record.brokerId, {
       ...before,
       fenced: record.fenced ?? before.fenced,

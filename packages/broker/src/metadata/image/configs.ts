@@ -1,4 +1,4 @@
-// The dynamic configs of an image: what was set at run time for topics, brokers and others.
+// The dynamic configs of an image: values set at run time for topics, brokers and other resources.
 
 import { present } from '@klamm/base'
 import type { ConfigRecord, ConfigResourceType, MetadataRecord } from '../records/records.ts'
@@ -7,7 +7,7 @@ import { type MapDifference, PersistentMap } from './persistent-map.ts'
 /** The values that were set for one resource; never empty. */
 export interface ResourceConfigs {
   readonly type: ConfigResourceType
-  /** A broker's is its id; the empty name is the default of all brokers. */
+  /** For a broker, its id; the empty name is the cluster-wide default. */
   readonly name: string
   readonly values: ReadonlyMap<string, string>
 }
@@ -76,7 +76,7 @@ export class ConfigsDelta {
     else values.set(name, value)
   }
 
-  /** The resource is gone, and with it its configs. */
+  /** Removes all configs of a deleted resource. */
   forget(type: ConfigResourceType, name: string): void {
     if (this.#image.of(type, name).size === 0 && !this.#changed.has(keyOf(type, name))) return
     this.#own(type, name).values.clear()

@@ -139,17 +139,17 @@ test('records that do not fit the image are bugs', () => {
   const image = imageOf(topic('A', 'a'), partition('A', 0), broker(1, 5))
   const unfit: readonly (readonly [MetadataRecord, string])[] = [
     [topic('A', 'b'), 'a topic id is used once'],
-    [topic('B', 'a'), 'a topic name is used once at a time'],
+    [topic('B', 'a'), 'topic names are unique'],
     [{ kind: 'removeTopic', topicId: 'B' }, 'only topics that exist are removed'],
-    [partition('A', 2), 'partitions are added one after the other'],
+    [partition('A', 2), 'partitions are added in index order'],
     [partition('B', 0), 'a changed topic exists'],
     [change('A', { leader: 2, isr: [1] }), 'the leader is in the ISR'],
     [change('A', { isr: [1, 3] }), 'the ISR is among the replicas'],
     [change('A', { isr: [1, 1] }), 'the members of the ISR are distinct'],
-    [change('A', { elr: [2] }), 'nobody is in ISR and ELR'],
+    [change('A', { elr: [2] }), 'ISR and ELR are disjoint'],
     [change('A', { replicas: [1, 1, 2] }), 'replicas are distinct'],
-    [broker(1, 4), 'the epoch of a broker never falls'],
-    [{ kind: 'unregisterBroker', brokerId: 1, brokerEpoch: 4 }, 'the broker that leaves'],
+    [broker(1, 4), 'a broker epoch never decreases'],
+    [{ kind: 'unregisterBroker', brokerId: 1, brokerEpoch: 4 }, 'the broker to unregister'],
     [
       {
         kind: 'brokerChange',
@@ -158,7 +158,7 @@ test('records that do not fit the image are bugs', () => {
         fenced: false,
         inControlledShutdown: undefined,
       },
-      'this incarnation',
+      'the current broker epoch',
     ],
   ]
   for (const [record, invariant] of unfit) {
@@ -170,8 +170,10 @@ test('producer ids and positions never go back', () => {
   const ids = { kind: 'producerIds', brokerId: 1, brokerEpoch: 5 } as const
   const image = imageOf({ ...ids, nextProducerId: 2000 })
   const delta = new MetadataDelta(image)
-  expect(() => delta.replay({ ...ids, nextProducerId: 1000 })).toThrow('never handed out twice')
-  expect(() => imageAfter(image, [], { offset: 0, epoch: 1 })).toThrow('images go forward')
+  expect(() => delta.replay({ ...ids, nextProducerId: 1000 })).toThrow('never allocated twice')
+  expect(() => imageAfter(image, [], { offset: 0, epoch: 1 })).toThrow(
+    'the image offset never decreases',
+  )
 })
 
 const everything: MetadataRecord[] = [

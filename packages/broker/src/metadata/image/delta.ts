@@ -1,5 +1,5 @@
-// Applies records to an image. Cheap to make: costs nothing until something is replayed, and then
-// as much as the change.
+// Applies records to an image. Creating a delta is cheap; the cost of a replay is proportional to
+// the change.
 
 import { assert, unreachable } from '@klamm/base'
 import type { FeatureLevelRecord, MetadataRecord, ProducerIdsRecord } from '../records/records.ts'
@@ -12,8 +12,8 @@ import { TopicsDelta } from './topics.ts'
 import { UsersDelta } from './users.ts'
 
 /**
- * Records on the way into an image. Records come from the controller that decided them, hence what
- * does not fit the image is a broken invariant: InvariantError, and the broker stops.
+ * Pending changes to an image. The controller has validated the records, so one that does not fit
+ * the image is a broken invariant: it throws InvariantError, and the broker stops.
  */
 export class MetadataDelta {
   readonly #image: MetadataImage
@@ -91,7 +91,7 @@ export class MetadataDelta {
 
   /** The image with everything replayed so far; `position` is that of the last record. */
   apply(position: LogPosition): MetadataImage {
-    assert(position.offset >= this.#image.position.offset, 'images go forward')
+    assert(position.offset >= this.#image.position.offset, 'the image offset never decreases')
     return new MetadataImage(position, {
       topics: this.#topics.apply(),
       cluster: this.#cluster.apply(),
@@ -106,7 +106,7 @@ export class MetadataDelta {
 
   #replayProducerIds({ brokerId, brokerEpoch, nextProducerId }: ProducerIdsRecord): void {
     const before = this.#producerIds.nextProducerId
-    assert(nextProducerId >= before, 'producer ids are never handed out twice')
+    assert(nextProducerId >= before, 'producer ids are never allocated twice')
     this.#producerIds = { brokerId, brokerEpoch, nextProducerId }
   }
 
@@ -128,7 +128,7 @@ export function imageAfter(
   return delta.apply(position)
 }
 
-/** The image a snapshot holds; `records` is what `toRecords` gave. */
+/** Builds an image from a snapshot; `records` is the output of `toRecords`. */
 export function imageFromSnapshot(
   records: Iterable<MetadataRecord>,
   position: LogPosition,

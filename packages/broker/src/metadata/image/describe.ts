@@ -1,4 +1,5 @@
-// An image as text, for goldens, logs and tools: one line a broker, topic, partition and config.
+// Formats an image for golden files, logs and tools: one line per broker, topic, partition and
+// config.
 
 import { present } from '@klamm/base'
 import type { Acl } from '../records/acl.ts'

@@ -1,4 +1,4 @@
-// Effective configs as an image has them: where the layers of dynamic configs are found.
+// Resolves effective configs from the dynamic config layers of an image.
 
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { isTrue, numberOf, type TopicConfig, topicConfig } from '../../config/topic-config.ts'
@@ -6,7 +6,7 @@ import type { MetadataImage } from './image.ts'
 
 const nothing: ReadonlyMap<string, string> = new Map()
 
-/** The layers for one broker; `staticConfigs` is what that broker was started with. */
+/** The config layers of one broker; `staticConfigs` is its startup config. */
 export function brokerLayers(
   image: MetadataImage,
   brokerId: number,
@@ -20,8 +20,8 @@ export function brokerLayers(
 }
 
 /**
- * The layers for what all brokers must agree on: nothing that was set for a single one. Right as
- * long as all of them are started with the same values.
+ * The layers for configs that all brokers must agree on, without per-broker overrides. Correct as
+ * long as all brokers have the same static values.
  */
 export function clusterLayers(
   image: MetadataImage,
@@ -38,13 +38,13 @@ export function topicConfigOf(
   return topicConfig(image.configs.of('topic', topicName), layers)
 }
 
-/** What elections in a topic go by. */
+/** The topic configs that affect leader elections. */
 export interface ElectionConfig {
   readonly minInsyncReplicas: number
   readonly uncleanLeaderElection: boolean
 }
 
-/** `values` is what was set for the topic. */
+/** `values` holds the topic's config overrides. */
 export function electionConfig(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,

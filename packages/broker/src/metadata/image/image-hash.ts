@@ -1,10 +1,10 @@
-// A digest of an image: equal for equal content, whatever way it came about. What the checkers
-// compare between brokers at one position of the log. Not for secrets.
+// A digest of an image's content, independent of its history. Checkers compare it between brokers
+// at the same log position. Not a cryptographic hash.
 
 import { batchToPlain } from '../records/registry.ts'
 import type { MetadataImage } from './image.ts'
 
-/** 16 hexadecimal digits; the position is not part of it. Costs as much as the cluster is big. */
+/** Returns 16 hex digits. The position is not hashed. The cost is linear in the image size. */
 export function imageHash(image: MetadataImage): string {
   const text = JSON.stringify(batchToPlain(image.toRecords()))
   return hex(fnv(text, 0x811c9dc5)) + hex(fnv(text, 0x9747b28c))

@@ -1,5 +1,5 @@
-// The metadata of the cluster at one position of the metadata log. Never changes: a later position
-// is another image, which shares everything that stayed the same.
+// The cluster metadata at one position of the metadata log. Immutable: a later position is a new
+// image that shares all unchanged parts.
 
 import type { MetadataRecord } from '../records/records.ts'
 import { AclsImage } from './acls.ts'
@@ -9,15 +9,15 @@ import { QuotasImage } from './quotas.ts'
 import { TopicsImage } from './topics.ts'
 import { UsersImage } from './users.ts'
 
-/** A place in the metadata log. */
+/** A position in the metadata log. */
 export interface LogPosition {
-  /** Of the raft entry; inclusive: the entry at `offset` has been applied. -1 before the first. */
+  /** Index of the last applied Raft entry; -1 before the first. */
   readonly offset: number
   /** The term the entry was written in. */
   readonly epoch: number
 }
 
-/** Who was given the last block of producer ids, and where the next one starts. */
+/** The broker that received the last producer id block, and the start of the next block. */
 export interface ProducerIdsImage {
   readonly brokerId: number
   readonly brokerEpoch: number
@@ -32,7 +32,7 @@ export interface MetadataAspects {
   readonly acls: AclsImage
   readonly users: UsersImage
   readonly producerIds: ProducerIdsImage
-  /** Finalized levels by feature name; what is not in here is at level 0. */
+  /** Finalized levels by feature name; absent features are at level 0. */
   readonly features: ReadonlyMap<string, number>
 }
 
@@ -78,8 +78,8 @@ export class MetadataImage implements MetadataAspects {
   }
 
   /**
-   * Records that make this image when replayed into an empty one, in an order that depends on the
-   * content alone: a snapshot, and what the hash is taken of.
+   * Records that rebuild this image when replayed into an empty one, in an order that depends only
+   * on the content. Used for snapshots and for the image hash.
    */
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []

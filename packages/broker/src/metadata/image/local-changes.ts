@@ -1,5 +1,5 @@
-// What a change of the metadata means for one broker: which partitions it must lead, follow, leave
-// alone or delete from now on.
+// The effect of a metadata change on one broker: the partitions that it must lead, follow, keep
+// idle or delete.
 
 import { noLeader, type TopicId } from '../records/records.ts'
 import type { MetadataChanges } from './changes.ts'
@@ -24,11 +24,11 @@ export interface DeletedReplica {
 
 /** Every changed partition of this broker is in one of the lists, sorted by topic id and index. */
 export interface LocalChanges {
-  /** Replicas to delete. Comes first: a name may be in use again further down. */
+  /** Replicas to delete. Process these first: the other lists may reuse a topic name. */
   readonly deleted: readonly DeletedReplica[]
   /**
-   * This broker leads. `previous` tells whether that is new (another leader epoch) or only the ISR
-   * or the replicas changed.
+   * Partitions that this broker leads. `previous` shows whether the leader epoch changed, or only
+   * the ISR or the replicas.
    */
   readonly leading: readonly LocalPartition[]
   /** This broker follows `partition.leader`. */

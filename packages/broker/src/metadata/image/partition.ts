@@ -1,4 +1,4 @@
-// One partition as the controller knows it, and what the records about it do to it.
+// The metadata of one partition, and how records change it.
 
 import { assert } from '@klamm/base'
 import {
@@ -10,23 +10,23 @@ import {
 } from '../records/records.ts'
 
 /**
- * Always true: the leader is in the ISR or there is none; ISR and ELR are disjoint and among the
- * replicas; replicas are distinct.
+ * Invariants: the leader, if any, is in the ISR; ISR and ELR are disjoint subsets of the replicas;
+ * replicas are distinct.
  */
 export interface PartitionImage {
   /** The first one is the preferred leader. */
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
-  /** Eligible leader replicas: outside the ISR, yet holding everything committed (KIP-966). */
+  /** Eligible leader replicas: outside the ISR, but holding all committed records (KIP-966). */
   readonly elr: readonly number[]
   /**
-   * Had everything committed when they stopped, and may have no proof that they kept it; the last
-   * leader first. They are elected, in this order, when ISR and ELR are empty.
+   * Replicas that had all committed records when they stopped but may have lost some since, the
+   * last leader first. They are elected in this order when ISR and ELR are empty.
    */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]
-  /** -1 without one. */
+  /** -1 if there is no leader. */
   readonly leader: number
   readonly leaderRecoveryState: LeaderRecoveryState
   readonly leaderEpoch: number
@@ -74,7 +74,7 @@ export function partitionToRecord(
   return { kind: 'partition', topicId, partitionIndex, ...partition }
 }
 
-/** True while replicas are being exchanged (KIP-455). */
+/** True while a reassignment is in progress (KIP-455). */
 export function isReassigning(partition: PartitionImage): boolean {
   return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
 }
@@ -87,7 +87,7 @@ function checked(partition: PartitionImage): PartitionImage {
   for (const id of isr) assert(replicas.includes(id), 'the ISR is among the replicas')
   for (const id of elr) {
     assert(replicas.includes(id), 'the ELR is among the replicas')
-    assert(!isr.includes(id), 'nobody is in ISR and ELR')
+    assert(!isr.includes(id), 'ISR and ELR are disjoint')
   }
   assert(leader === noLeader || isr.includes(leader), 'the leader is in the ISR')
   return partition

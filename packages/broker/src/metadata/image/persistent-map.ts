@@ -1,5 +1,5 @@
-// A map that never changes: an update returns another map that shares all but the touched buckets.
-// What makes a new image cost as much as the change and not as much as the cluster.
+// An immutable map: an update returns a new map that shares all untouched buckets. This keeps the
+// cost of a new image proportional to the change rather than to the cluster size.
 
 import { present } from '@klamm/base'
 
@@ -10,14 +10,14 @@ const fewestBuckets = 16
 
 type Bucket<V> = ReadonlyMap<string, V>
 
-/** What differs between two maps at one key; undefined: not there. */
+/** The difference between two maps at one key; undefined means absent. */
 export interface MapDifference<V> {
   readonly key: string
   readonly before: V | undefined
   readonly after: V | undefined
 }
 
-/** Values must not be undefined: that is absence. The order of iteration says nothing. */
+/** Values must not be undefined, which means absent. Iteration order is unspecified. */
 export class PersistentMap<V> {
   readonly #buckets: readonly Bucket<V>[]
   readonly size: number

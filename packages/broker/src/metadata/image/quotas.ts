@@ -1,4 +1,4 @@
-// The client quotas of an image (KIP-546): what users, clients and addresses may use of a broker.
+// The client quotas of an image (KIP-546), for users, client ids and IP addresses.
 
 import { present } from '@klamm/base'
 import type { ClientQuotaRecord, MetadataRecord, QuotaEntityPart } from '../records/records.ts'
@@ -27,12 +27,12 @@ export class QuotasImage {
     return this.#byEntity.size === 0
   }
 
-  /** What was set for just this entity; its parts in the order of `quotaEntityTypes`. */
+  /** The quotas set on exactly this entity, whose parts must be in `quotaEntityTypes` order. */
   of(entity: readonly QuotaEntityPart[]): ReadonlyMap<string, number> {
     return this.#byEntity.get(keyOf(entity))?.limits ?? nothing
   }
 
-  /** Everything that was set, sorted by entity. */
+  /** All quotas, sorted by entity. */
   all(): EntityQuotas[] {
     return this.#byEntity
       .sortedKeys()

@@ -29,7 +29,7 @@ export class TopicsImage {
 
   readonly #byId: PersistentMap<TopicImage>
   readonly #idByName: PersistentMap<TopicId>
-  /** Of all topics together. */
+  /** Total number of partitions across all topics. */
   readonly partitionCount: number
 
   constructor(
@@ -83,7 +83,7 @@ export class TopicsImage {
       partitionCount += (topic?.partitions.length ?? 0) - (before?.partitions.length ?? 0)
       if (before === undefined && topic !== undefined) ids.set(topic.name, topicId)
       if (before === undefined || topic !== undefined) continue
-      // The name may have been taken again in the same delta.
+      // The name may have been reused in the same delta.
       if (!ids.has(before.name)) ids.set(before.name, undefined)
     }
     return new TopicsImage(this.#byId.with(topics), this.#idByName.with(ids), partitionCount)
@@ -103,7 +103,7 @@ export class TopicsImage {
   }
 }
 
-/** A topic being changed; its list of partitions is the delta's own. */
+/** A topic being changed; the delta owns its partition list. */
 interface ChangedTopic {
   readonly id: TopicId
   readonly name: string
@@ -122,7 +122,7 @@ export class TopicsDelta {
 
   replayTopic({ topicId, name }: TopicRecord): void {
     assert(this.#find(topicId) === undefined, 'a topic id is used once', () => topicId)
-    assert(!this.#isNameTaken(name), 'a topic name is used once at a time', () => name)
+    assert(!this.#isNameTaken(name), 'topic names are unique', () => name)
     this.#changed.set(topicId, { id: topicId, name, partitions: [] })
     this.#created.set(name, topicId)
   }
@@ -137,7 +137,7 @@ export class TopicsDelta {
   replayPartition(record: PartitionRecord): void {
     const { partitions } = this.#own(record.topicId)
     const isNext = record.partitionIndex === partitions.length
-    assert(isNext, 'partitions are added one after the other', () => `${record.partitionIndex}`)
+    assert(isNext, 'partitions are added in index order', () => `${record.partitionIndex}`)
     partitions.push(partitionFromRecord(record))
   }
 
@@ -161,7 +161,7 @@ export class TopicsDelta {
     return topicId !== undefined && this.#find(topicId) !== undefined
   }
 
-  /** The topic with a list of partitions that may be written. */
+  /** Returns the topic with a mutable copy of its partition list. */
   #own(topicId: TopicId): ChangedTopic {
     const changed = this.#changed.get(topicId)
     if (changed !== undefined) return changed

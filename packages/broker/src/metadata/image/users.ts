@@ -1,4 +1,4 @@
-// The users of an image who log in by SCRAM (KIP-554), with what their passwords are checked with.
+// The SCRAM users of an image and their credentials (KIP-554).
 
 import { present } from '@klamm/base'
 import {
@@ -16,7 +16,7 @@ export interface UserCredential {
   readonly credential: ScramCredential
 }
 
-/** By which mechanisms somebody can log in, with how many iterations. */
+/** A user's SCRAM mechanisms, each with its iteration count. */
 export type LoginWay = { readonly [M in ScramMechanismName]?: number }
 
 export class UsersImage {
@@ -24,11 +24,11 @@ export class UsersImage {
 
   readonly #credentials: PersistentMap<UserCredential>
   /**
-   * What the salts of users that do not exist are made of: to who tries names, those look like any
-   * other. Empty before there is a user.
+   * Key from which fake salts for unknown users are derived, to prevent user enumeration. Empty
+   * until the first user is created.
    */
   readonly decoyKey: string
-  /** Made when first asked for. */
+  /** Computed lazily. */
   #ways: readonly LoginWay[] | undefined
 
   constructor(credentials: PersistentMap<UserCredential>, decoyKey: string) {
@@ -40,7 +40,7 @@ export class UsersImage {
     return this.#credentials.size === 0
   }
 
-  /** Whether there is a user or was one: a cluster that knew its clients is not open again. */
+  /** Whether a user has ever existed: deleting all users does not make the cluster open again. */
   get haveBeen(): boolean {
     return !this.isEmpty || this.decoyKey !== ''
   }
@@ -49,7 +49,7 @@ export class UsersImage {
     return this.#credentials.get(keyOf(user, mechanism))?.credential
   }
 
-  /** Undefined when he cannot log in at all. */
+  /** Undefined if the user has no credentials. */
   wayOf(user: string): LoginWay | undefined {
     const way: { [M in ScramMechanismName]?: number } = {}
     for (const mechanism of scramMechanisms) {
@@ -59,7 +59,7 @@ export class UsersImage {
     return Object.keys(way).length === 0 ? undefined : way
   }
 
-  /** Those of all users, each once. */
+  /** The distinct combinations of mechanisms and iteration counts among all users. */
   get ways(): readonly LoginWay[] {
     if (this.#ways === undefined) {
       const found = new Map<string, LoginWay>()
@@ -92,7 +92,7 @@ export class UsersImage {
   }
 }
 
-/** The users that a new cluster begins with. */
+/** Records for the initial users of a new cluster. */
 export function firstUserRecords(
   users: readonly UserCredential[],
   decoyKey: string,
@@ -128,7 +128,7 @@ export class UsersDelta {
   }
 }
 
-/** Names of mechanisms have no slash. */
+/** Unambiguous because mechanism names contain no slash. */
 function keyOf(user: string, mechanism: ScramMechanismName): string {
   return `${mechanism}/${user}`
 }

@@ -1,16 +1,18 @@
-// Which brokers hold the replicas of new partitions. Zones first, then brokers: a partition loses
-// as little as can be when a zone is lost, and leadership is spread evenly.
+// Rack-aware replica placement for new partitions. Spreads replicas across zones first, then across
+// brokers, to minimize the impact of a zone outage and to balance leadership.
 
 import { assert, present, type Random } from '@klamm/base'
 
 export interface PlacementBroker {
   readonly id: number
   readonly zone: string | undefined
-  /** Gets replicas only when there are not enough others, and never the first one. */
+  /**
+   * A fenced broker gets replicas only if there are too few others, and never the first replica.
+   */
   readonly fenced: boolean
 }
 
-/** Replica lists of the partitions there are already: new ones balance them. */
+/** Replica lists of existing partitions, which the new ones are balanced against. */
 export type ExistingReplicas = readonly (readonly number[])[]
 
 export interface PlacementRequest {
@@ -20,7 +22,7 @@ export interface PlacementRequest {
   readonly existing: ExistingReplicas
 }
 
-/** Replica lists, one per partition, the preferred leader first; or why there are none. */
+/** One replica list per partition, preferred leader first, or the reason why placement failed. */
 export type Placement =
   | { readonly kind: 'placed'; readonly replicas: readonly (readonly number[])[] }
   | { readonly kind: 'impossible'; readonly reason: string }
@@ -30,20 +32,20 @@ interface Candidate {
   readonly id: number
   readonly zone: number
   readonly fenced: boolean
-  /** How many partitions have it at each place in their lists; the first one is the leader's. */
+  /** Number of partitions with this broker at each replica position; 0 is the preferred leader. */
   readonly atPlace: number[]
   replicas: number
-  /** Settles ties; another one for every partition. */
+  /** Random tie-breaker, drawn again for every partition. */
   ticket: number
 }
 
 /**
- * Greedy: every replica goes where there is least, see `isBetter`. Brokers without a zone are one
- * zone together. Deterministic for equal `random`.
+ * Greedy: each replica goes to the least loaded candidate; see `isBetter`. Brokers without a zone
+ * count as one zone. Deterministic for a given `random`.
  */
 export function placeReplicas(request: PlacementRequest, random: Random): Placement {
   const { partitionCount, replicationFactor, brokers } = request
-  assert(partitionCount > 0 && replicationFactor > 0, 'there is something to place')
+  assert(partitionCount > 0 && replicationFactor > 0, 'partition and replica counts are positive')
   if (brokers.every(broker => broker.fenced)) {
     return { kind: 'impossible', reason: 'All brokers are fenced or in controlled shutdown.' }
   }
@@ -103,7 +105,7 @@ function placePartition(
   return ids
 }
 
-/** Somebody who is there; a zone with fewer replicas of the partition; a broker with less to do. */
+/** Prefers unfenced brokers, then zones with fewer replicas of this partition, then lower load. */
 function isBetter(
   a: Candidate,
   b: Candidate,

@@ -1,5 +1,5 @@
-// What an ACL says (KIP-11, KIP-290): one principal may, or must not, do one thing to the resources
-// that a pattern names. The order of each list is Kafka's, whose codes follow from it: never
+// The ACL model (KIP-11, KIP-290): an ACL allows or denies a principal one operation on the
+// resources that match a pattern. Kafka's codes are derived from the order of each list: never
 // reorder, only append.
 
 export const aclResourceTypes = [
@@ -13,7 +13,7 @@ export const aclResourceTypes = [
 
 export type AclResourceType = (typeof aclResourceTypes)[number]
 
-/** `prefixed`: every resource whose name begins like this. */
+/** `prefixed` matches every resource whose name starts with the pattern. */
 export const aclPatternTypes = ['literal', 'prefixed'] as const
 
 export type AclPatternType = (typeof aclPatternTypes)[number]
@@ -35,30 +35,30 @@ export const aclOperations = [
   'twoPhaseCommit',
 ] as const
 
-/** What somebody does; `all` is for rules. */
+/** An operation that a client performs; `all` appears only in ACLs. */
 export type AclOperation = Exclude<(typeof aclOperations)[number], 'all'>
 
 export const aclPermissions = ['deny', 'allow'] as const
 
-/** Which resources a rule is about. */
+/** The resources that an ACL applies to. */
 export interface AclPattern {
   readonly resourceType: AclResourceType
   readonly patternType: AclPatternType
-  /** Literally `*`: all of this type. */
+  /** A literal `*` matches all resources of the type. */
   readonly resourceName: string
 }
 
 export interface Acl extends AclPattern {
-  /** `User:alice`; `User:*` is everybody. */
+  /** For example `User:alice`; `User:*` matches all users. */
   readonly principal: string
-  /** An address, a block of them as CIDR, or `*`. */
+  /** An IP address, a CIDR block or `*`. */
   readonly host: string
   readonly operation: AclOperation | 'all'
   readonly permission: (typeof aclPermissions)[number]
 }
 
-/** The name that stands for all resources of a type, and the host that stands for all. */
+/** The wildcard for resource names and hosts. */
 export const anyName = '*'
 
-/** The cluster as a resource has no other name. */
+/** The only valid name of the cluster resource. */
 export const clusterResource = 'kafka-cluster'

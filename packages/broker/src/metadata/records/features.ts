@@ -1,20 +1,20 @@
-// What a cluster may use only once all of its brokers know it (KIP-584): its features, by level.
+// Feature levels (KIP-584): functionality that a cluster can use only once all brokers support it.
 
 import type { FeatureRange } from './records.ts'
 
 /**
- * What is in the metadata log. Who meets a record that it does not know must stop, so whatever a
- * release adds waits until no broker of an earlier one is left, and somebody raises the level.
+ * Versions the metadata log format. A broker must stop on an unknown record, so new record types
+ * are written only after all brokers are upgraded and an operator raises the level.
  */
 export const klammVersion = 'klamm.version'
 
-/** From which level of `klammVersion` on there are such records. */
+/** The minimum `klammVersion` level for each record type. */
 export const clientQuotasLevel = 1
 
 export const aclsLevel = 2
 export const usersLevel = 2
 
-/** What this release can work with. New clusters begin at the highest level. */
+/** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
   { name: klammVersion, minLevel: 0, maxLevel: 2 },
 ]

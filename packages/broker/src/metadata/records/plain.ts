@@ -1,14 +1,14 @@
-// Plain values (what msgpack and JSON can carry) for the fields of metadata records, with checks in
-// both directions.
+// Converts metadata record fields to and from plain values (those that msgpack and JSON can
+// represent), with validation in both directions.
 
 import { assert } from '@klamm/base'
 
-/** What records are made of in plain form: survives msgpack and JSON unchanged. */
+/** A value that round-trips through msgpack and JSON unchanged. */
 export type Plain = null | boolean | number | string | readonly Plain[]
 
-const invariant = 'metadata records hold what their tables say'
+const invariant = 'metadata records match their schema'
 
-/** One field. `where` names it in the InvariantError that a wrong value is. */
+/** The codec of one field. An invalid value throws an InvariantError that names `where`. */
 export interface PlainCodec<T> {
   write(value: unknown, where: string): Plain
   read(plain: unknown, where: string): T
@@ -20,34 +20,38 @@ function scalar<T extends Plain>(
   isOne: (value: unknown) => value is T,
 ): PlainCodec<T> {
   const check = (value: unknown, where: string): T => {
-    assert(isOne(value), invariant, () => `${where} is no ${name}: ${String(value)}`)
+    assert(isOne(value), invariant, () => `${where} must be of type ${name}, got ${String(value)}`)
     return value
   }
   return { write: check, read: check }
 }
 
-/** Exact in a number. */
+/** A safe integer. */
 export const integer = scalar('integer', (value): value is number => Number.isSafeInteger(value))
 
-/** Finite: JSON knows no other. */
+/** A finite number, since JSON has no NaN or Infinity. */
 export const real = scalar('number', (value): value is number => Number.isFinite(value))
 
 export const text = scalar('string', (value): value is string => typeof value === 'string')
 
 export const flag = scalar('boolean', (value): value is boolean => typeof value === 'boolean')
 
-/** One of a few strings; plain, its index: never reorder, only append. */
+/** A string enum, encoded as its index: never reorder, only append. */
 export function oneOf<T extends string>(values: readonly T[]): PlainCodec<T> {
   const texts: readonly string[] = values
   return {
     write(value, where) {
       const index = typeof value === 'string' ? texts.indexOf(value) : -1
-      assert(index >= 0, invariant, () => `${where} is none of ${values}: ${String(value)}`)
+      assert(index >= 0, invariant, () => `${where} must be one of ${values}, got ${String(value)}`)
       return index
     },
     read(plain, where) {
       const value = typeof plain === 'number' ? values[plain] : undefined
-      assert(value !== undefined, invariant, () => `${where} is none of ${values}: ${plain}`)
+      assert(
+        value !== undefined,
+        invariant,
+        () => `${where} must be one of ${values}, got ${plain}`,
+      )
       return value
     },
   }
@@ -63,7 +67,7 @@ export function optional<T>(codec: PlainCodec<T>): PlainCodec<T | undefined> {
 
 export function listOf<T>(codec: PlainCodec<T>): PlainCodec<readonly T[]> {
   const check = (value: unknown, where: string): readonly unknown[] => {
-    assert(Array.isArray(value), invariant, () => `${where} is no list`)
+    assert(Array.isArray(value), invariant, () => `${where} must be a list`)
     return value
   }
   return {
@@ -72,7 +76,7 @@ export function listOf<T>(codec: PlainCodec<T>): PlainCodec<readonly T[]> {
   }
 }
 
-/** An object with fixed fields; plain, the list of their values. */
+/** An object with fixed fields, encoded as the list of their values. */
 export function rowOf<T extends object>(
   fields: {
     readonly [F in keyof T]: PlainCodec<T[F]>
@@ -85,8 +89,12 @@ export function rowOf<T extends object>(
       return codecs.map(([name, codec]) => codec.write(values.get(name), `${where}.${name}`))
     },
     read(plain, where) {
-      assert(Array.isArray(plain), invariant, () => `${where} is no list`)
-      assert(plain.length === codecs.length, invariant, () => `${where} has other fields`)
+      assert(Array.isArray(plain), invariant, () => `${where} must be a list`)
+      assert(
+        plain.length === codecs.length,
+        invariant,
+        () => `${where} has the wrong number of fields`,
+      )
       const entries = codecs.map(([name, codec], index): readonly [string, unknown] => [
         name,
         codec.read(plain[index], `${where}.${name}`),

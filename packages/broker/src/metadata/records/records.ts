@@ -1,12 +1,12 @@
-// The metadata records: everything the controller decides is one or more of these. The records of
-// one raft entry are applied together or not at all. How they look in plain form: registry.ts.
+// Metadata records: every controller decision is one or more of these. The records of one Raft
+// entry are applied atomically. See registry.ts for their serialized form.
 
 import type { Acl } from './acl.ts'
 
 /** A topic id in Kafka's text form: 16 bytes, base64url without padding, 22 characters. */
 export type TopicId = string
 
-/** Where a broker can be reached under the name of one of its listeners. */
+/** The advertised address of one of a broker's listeners. */
 export interface Endpoint {
   readonly listener: string
   readonly host: string
@@ -15,24 +15,24 @@ export interface Endpoint {
   readonly securityProtocol: number
 }
 
-/** The levels of one feature that a broker can work with; both inclusive. */
+/** The range of feature levels that a broker supports, inclusive. */
 export interface FeatureRange {
   readonly name: string
   readonly minLevel: number
   readonly maxLevel: number
 }
 
-/** A broker has started, or (same incarnation) tells anew what it told before. */
+/** Registers a new broker incarnation, or amends the registration of the current one. */
 export interface RegisterBrokerRecord {
   readonly kind: 'registerBroker'
   readonly brokerId: number
   /** Greater than every broker epoch before it. */
   readonly brokerEpoch: number
-  /** Made anew by every start of the process; text form as for topic ids. */
+  /** Generated on every process start; same text form as topic ids. */
   readonly incarnationId: string
   readonly endpoints: readonly Endpoint[]
   readonly features: readonly FeatureRange[]
-  /** What the wire calls rack. */
+  /** Called rack in the Kafka protocol. */
   readonly zone: string | undefined
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
@@ -67,7 +67,7 @@ export interface RemoveTopicRecord {
   readonly topicId: TopicId
 }
 
-/** Recovering: elected without proof of having everything; see KIP-704. */
+/** `recovering`: the leader was elected uncleanly and may lack records (KIP-704). */
 export type LeaderRecoveryState = 'recovered' | 'recovering'
 
 /** The whole state of a partition: at its creation, and in snapshots. */
@@ -81,7 +81,7 @@ export interface PartitionRecord {
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]
-  /** -1 without one. */
+  /** -1 if there is no leader. */
   readonly leader: number
   readonly leaderRecoveryState: LeaderRecoveryState
   readonly leaderEpoch: number
@@ -89,15 +89,15 @@ export interface PartitionRecord {
 }
 
 /**
- * A change of one partition; undefined members keep their value. Replaying it adds one to the
- * partition epoch, and one to the leader epoch when `leader` is given, be it the same one.
+ * A change to one partition; undefined fields keep their value. Replaying it bumps the partition
+ * epoch, and also the leader epoch if `leader` is set, even to the current leader.
  */
 export interface PartitionChangeRecord {
   readonly kind: 'partitionChange'
   readonly topicId: TopicId
   readonly partitionIndex: number
   readonly isr: readonly number[] | undefined
-  /** -1: from now on without a leader. */
+  /** -1 makes the partition leaderless. */
   readonly leader: number | undefined
   readonly replicas: readonly number[] | undefined
   readonly addingReplicas: readonly number[] | undefined
@@ -112,22 +112,22 @@ export type ConfigResourceType = 'topic' | 'broker' | 'group' | 'clientMetrics'
 export interface ConfigRecord {
   readonly kind: 'config'
   readonly resourceType: ConfigResourceType
-  /** A broker's is its id; the empty name is the default of all brokers. */
+  /** For a broker, its id; the empty name is the cluster-wide default. */
   readonly resourceName: string
   readonly name: string
   /** Undefined: the key goes back to its default. */
   readonly value: string | undefined
 }
 
-/** What quotas can be for, in the order in which an entity names them. */
+/** Quota entity types, in the canonical order of an entity's parts. */
 export const quotaEntityTypes = ['user', 'client-id', 'ip'] as const
 
 export type QuotaEntityType = (typeof quotaEntityTypes)[number]
 
-/** A user, a client or an address; an entity is one of them, or a user and a client together. */
+/** A user, client id or IP. An entity is one part, or a user combined with a client id. */
 export interface QuotaEntityPart {
   readonly type: QuotaEntityType
-  /** Undefined: whoever has no quota of its own. */
+  /** Undefined is the default entity, which applies to those without their own quota. */
   readonly name: string | undefined
 }
 
@@ -137,26 +137,26 @@ export interface ClientQuotaRecord {
   /** In the order of `quotaEntityTypes`. */
   readonly entity: readonly QuotaEntityPart[]
   readonly key: string
-  /** Undefined: there is no such limit any more. */
+  /** Undefined removes the quota. */
   readonly value: number | undefined
 }
 
-/** From now on this holds; nothing new when it did already. */
+/** Adds an ACL; a no-op if it already exists. */
 export interface AclRecord extends Acl {
   readonly kind: 'acl'
 }
 
-/** The ACL that says just this does not hold any more. */
+/** Removes the ACL with exactly these fields. */
 export interface RemoveAclRecord extends Acl {
   readonly kind: 'removeAcl'
 }
 
-/** How users prove who they are without showing their passwords. Never reorder, only append. */
+/** The supported SCRAM mechanisms. Never reorder, only append. */
 export const scramMechanisms = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 
 export type ScramMechanismName = (typeof scramMechanisms)[number]
 
-/** What a password is checked with; the bytes in base64. See RFC 5802. */
+/** A stored SCRAM credential (RFC 5802), with binary fields in base64. */
 export interface ScramCredential {
   readonly iterations: number
   readonly salt: string
@@ -168,7 +168,7 @@ export interface ScramCredentialRecord {
   readonly kind: 'scramCredential'
   readonly user: string
   readonly mechanism: ScramMechanismName
-  /** Undefined: the user cannot log in by this mechanism any more. */
+  /** Undefined deletes the user's credential for this mechanism. */
   readonly credential: ScramCredential | undefined
 }
 
@@ -178,7 +178,7 @@ export interface DecoyKeyRecord {
   readonly key: string
 }
 
-/** Producer ids below `nextProducerId` have been handed out. */
+/** Producer ids below `nextProducerId` have been allocated. */
 export interface ProducerIdsRecord {
   readonly kind: 'producerIds'
   readonly brokerId: number

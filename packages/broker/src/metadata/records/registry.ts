@@ -1,5 +1,5 @@
-// Metadata records as plain values (arrays of numbers, strings, booleans, null) and back. Turning
-// plain values into bytes is the business of the raft driver.
+// Converts metadata records to and from plain values (arrays of numbers, strings, booleans and
+// null). The Raft driver serializes the plain values to bytes.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -36,9 +36,9 @@ export type { Plain } from './plain.ts'
 type Kind = MetadataRecord['kind']
 type RecordOf<K extends Kind> = Extract<MetadataRecord, { readonly kind: K }>
 
-/** How one type of record looks: `[code, version, ...fields]`, fields in the order of the table. */
+/** The layout of one record type: `[code, version, ...fields]`, with fields in table order. */
 interface RecordTable<R> {
-  /** The number of Kafka's record of the same purpose, where there is one. */
+  /** The type id of the equivalent Kafka record, if there is one. */
   readonly code: number
   readonly version: number
   readonly fields: { readonly [F in Exclude<keyof R, 'kind'>]: PlainCodec<R[F]> }
@@ -174,7 +174,7 @@ const tables: { readonly [K in Kind]: RecordTable<RecordOf<K>> } = {
       logDirs: listOf(text),
     },
   },
-  // Kafka has no such record; its own numbers are far from here.
+  // Kafka has no such record; the code is far outside Kafka's range.
   decoyKey: { code: 10_000, version: 0, fields: { key: text } },
 }
 
@@ -185,7 +185,7 @@ interface AnyField {
   readonly codec: PlainCodec<unknown>
 }
 
-/** One type of record, without its own type: what reads and writes any of them. */
+/** A type-erased record table, used to read and write any record. */
 interface AnyTable {
   readonly kind: Kind
   readonly code: number
@@ -218,8 +218,8 @@ export function toPlain(record: MetadataRecord): Plain {
 }
 
 /**
- * The record. Throws InvariantError when the value is not one; also when this broker does not know
- * its type or version: it must stop rather than go on without a decision of its controller.
+ * Decodes a record. Throws InvariantError if the value is malformed or its type or version is
+ * unknown: the broker must stop rather than skip a controller decision.
  */
 export function fromPlain(value: unknown): MetadataRecord {
   assert(Array.isArray(value), 'a metadata record is a list')
