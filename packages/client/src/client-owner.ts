@@ -4,13 +4,15 @@
 import type { ClientCore } from './core.ts'
 import { KafkaError } from './errors.ts'
 
-/** A producer, consumer or admin as its owner sees it. */
+/** The owner's handle on a producer, consumer or admin client. */
 export interface OwnedClient {
   /** Consumers are closed first, because their handlers may use the other clients. */
   readonly isConsumer: boolean
   /** Aborts when the client has been closed, by its owner or by the program. */
   readonly closed: AbortSignal
-  /** Closes it gracefully. May be called again, also by one of its handlers. */
+  /**
+   * Closes the client gracefully. Idempotent, and safe to call from one of the client's handlers.
+   */
   close(timeoutMs: number): Promise<void>
   /** Closes its connections immediately. */
   destroy(): Promise<void>
@@ -21,7 +23,7 @@ export interface ClientOwner {
   adopt(client: OwnedClient): void
 }
 
-/** Throws ERR_CLOSED. */
+/** Throws ERR_CLOSED if the owner is closed. */
 export function demandOpenOwner(owner: ClientOwner | undefined): void {
   if (owner?.isClosed !== true) return
   const message = 'cannot create a client: its cluster was closed; start a new cluster'

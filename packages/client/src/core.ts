@@ -1,5 +1,5 @@
-// What a producer, a consumer or an admin is made of. Each has a core of its own, so that closing
-// one closes its connections and nothing else.
+// The parts common to producers, consumers and admin clients. Each client has its own core, so
+// closing it closes only its own connections.
 
 import { once, TaskScope } from '@klamm/base/env'
 import { environmentOf } from './default-env.ts'
@@ -20,20 +20,20 @@ export interface ClientCore extends AsyncDisposable {
   readonly coordinators: Coordinators
   readonly diagnostics: Diagnostics
   /**
-   * Owns everything that runs in the background. Its signal aborts when the core is disposed of or
-   * `KafkaOptions.signal` fires; whoever is built on the core closes itself then.
+   * Owns all background tasks. Its signal aborts when the core is disposed of or
+   * `KafkaOptions.signal` fires; the client built on the core then closes itself.
    */
   readonly scope: TaskScope
-  /** Closes every connection and ends what runs in the background. Waits for no broker. */
+  /** Closes all connections and stops background tasks, without waiting for brokers. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Connects to nothing yet. Throws ERR_INVALID_ARGUMENT when an option makes no sense. */
+/** Does not connect. Throws ERR_INVALID_ARGUMENT if an option is invalid. */
 export function openCore(given: KafkaOptions, observer?: RequestObserver): ClientCore {
   const options = resolveOptions(given)
   const env = environmentOf(given, options.connectionTimeoutMs)
   const { clientId, requestTimeoutMs, retry, metadataMaxAgeMs, signal } = options
-  const scope = new TaskScope((task, error) => env.log.error('a task failed', { task, error }))
+  const scope = new TaskScope((task, error) => env.log.error('background task failed', { task, error }))
   const onDoubt = (): void => metadata.invalidate()
   const onSilent = (): void => metadata.look()
   const brokers = new Brokers({ env, ...options, onDoubt, onSilent, observer })
@@ -52,7 +52,7 @@ export function openCore(given: KafkaOptions, observer?: RequestObserver): Clien
     await Promise.all([brokers[Symbol.asyncDispose](), scope[Symbol.asyncDispose]()])
   })
   const onAbort = (): void => {
-    close().catch((error: unknown) => env.log.error('the client did not close', { error }))
+    close().catch((error: unknown) => env.log.error('failed to close the client', { error }))
   }
   if (signal?.aborted === true) onAbort()
   else signal?.addEventListener('abort', onAbort)

@@ -1,4 +1,5 @@
-// The world as Node has it: sockets, TLS, real time. The only file here that imports it.
+// The default `ClientEnv`: Node's sockets, TLS and real clock. No other file of the client imports
+// them.
 
 import { type Network, silentLogger } from '@klamm/base/env'
 import {
@@ -17,7 +18,7 @@ import type { KafkaOptions } from './options.ts'
 
 export { nodeClock, systemRandom, type TrackedTask, trackedTask }
 
-/** Node's own, but for what the options bring themselves. */
+/** Node's implementations, except where `options.env` overrides them. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {
   const { env = {}, logger = 'silent' } = options
   return {
@@ -38,7 +39,7 @@ function sockets({ ssl = false }: KafkaOptions, connectTimeoutMs: number): Netwo
   return new SocketNetwork({ connectTimeoutMs, tlsConnect: ssl === true ? {} : ssl })
 }
 
-/** A network on sockets that somebody else makes. */
+/** A network whose sockets come from a custom socket factory. */
 export function socketsBy(openSocket: OpenSocket, connectTimeoutMs: number): Network {
   return new SocketNetwork({ connectTimeoutMs, openSocket })
 }

@@ -1,5 +1,5 @@
-// What this client tells `node:diagnostics_channel`: named channels that cost nothing while nobody
-// listens. Ask `hasSubscribers` before an event is made.
+// The client's `node:diagnostics_channel` channels. They cost nothing without subscribers, provided
+// that publishers check `hasSubscribers` before building an event.
 
 import {
   type Channel,
@@ -13,26 +13,29 @@ import type { Message } from './consumer/message.ts'
 export interface SendEvent {
   readonly clientId: string
   readonly topic: string
-  /** How many. */
+  /** Number of messages in the send. */
   readonly messages: number
   /**
-   * Empty. What is set here by who hears of the start is added to every record that has no header
-   * of that name: the context of a trace, for example.
+   * Initially empty. Headers that a subscriber of the `start` event sets here, such as a trace
+   * context, are added to every record that has no header of the same name.
    */
   readonly headers: Record<string, string>
 }
 
-/** A handler at work. */
+/** One invocation of a consumer's handler. */
 export interface ProcessEvent {
   readonly clientId: string
   /** Undefined without a group. */
   readonly groupId: string | undefined
   readonly topic: string
   readonly partition: number
-  /** Of the first message. */
+  /** Offset of the first message. */
   readonly offset: number
   readonly messages: readonly Message<unknown, unknown>[]
-  /** Calls the handler. Who hears of the start may replace it, to call it in some context. */
+  /**
+   * Calls the handler. A subscriber of the `start` event may replace it to run the handler in a
+   * context.
+   */
   around: <T>(handler: () => T) => T
 }
 
@@ -42,35 +45,35 @@ const tracing = <E extends object>(name: string): TracingChannel<unknown, E> =>
   tracingChannel<unknown, E>(`${prefix}${name}`)
 const plain = (name: string): Channel => channel(`${prefix}${name}`)
 
-/** The channels; each is named `klamm:client:` and its path here. */
+/** All channels. Their names start with `klamm:client:`. */
 export const diagnostics = {
-  /** One request until its answer: see `RequestTrace`. */
+  /** Traces one request until its response: see `RequestTrace`. */
   request: tracing('request'),
-  /** A connection is up, its versions known: { clientId, brokerId, address, lane }. */
+  /** A connection is ready for requests: { clientId, brokerId, address, lane }. */
   connect: plain('connect'),
-  /** A connection is gone, whoever ended it: { clientId, brokerId, address, lane, error }. */
+  /** Either side closed a connection: { clientId, brokerId, address, lane, error }. */
   disconnect: plain('disconnect'),
-  /** A broker wants less (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
+  /** The client was throttled (KIP-219): { clientId, brokerId, address, lane, throttleTimeMs }. */
   throttle: plain('throttle'),
   /** One `send` until all its records are acknowledged: { clientId, topic, messages, headers }. */
   producerSend: tracing<SendEvent>('producer.send'),
-  /** A batch was answered: { clientId, topic, partition, records, bytes, attempts, error }. */
+  /** A batch got a response: { clientId, topic, partition, records, bytes, attempts, error }. */
   producerBatch: plain('producer.batch'),
-  /** The group was joined: { clientId, groupId, memberId, generationId, isLeader }. */
+  /** The consumer joined its group: { clientId, groupId, memberId, generationId, isLeader }. */
   consumerJoin: plain('consumer.join'),
-  /** Partitions changed hands: { clientId, groupId, assigned, revoked, lost }. */
+  /** The assignment changed: { clientId, groupId, assigned, revoked, lost }. */
   consumerRebalance: plain('consumer.rebalance'),
-  /** A fetch was answered: { clientId, groupId, brokerId, records, bytes, durationMs }. */
+  /** A fetch completed: { clientId, groupId, brokerId, records, bytes, durationMs }. */
   consumerFetch: plain('consumer.fetch'),
-  /** A handler at work: { clientId, groupId, topic, partition, offset, messages, around }. */
+  /** Traces one handler call: { clientId, groupId, topic, partition, offset, messages, around }. */
   consumerProcess: tracing<ProcessEvent>('consumer.process'),
-  /** Offsets were committed, or not: { clientId, groupId, offsets, error }. */
+  /** An offset commit succeeded or failed: { clientId, groupId, offsets, error }. */
   consumerCommit: plain('consumer.commit'),
-  /** The coordinator knows that the member lives: { clientId, groupId, generationId }. */
+  /** The coordinator acknowledged a heartbeat: { clientId, groupId, generationId }. */
   heartbeat: plain('heartbeat'),
   /** Heartbeats are late: { clientId, groupId, lateMs }. */
   heartbeatStalled: plain('heartbeat.stalled'),
-  /** A run loop ended by an error: { clientId, groupId, error, restarts }. */
+  /** A run loop failed: { clientId, groupId, error, restarts }. */
   crash: plain('crash'),
 }
 

@@ -1,5 +1,5 @@
-// What the client reaches of the world. The default is Node's own; the simulator brings another, so
-// that the same client runs in virtual time.
+// The client's interface to time, randomness, the network and logging. Defaults to Node's; the
+// simulator supplies its own so that the same client runs in virtual time.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Network, Secrets } from '@klamm/base/env'
@@ -7,7 +7,7 @@ import type { Clock, Logger, Network, Secrets } from '@klamm/base/env'
 export interface ClientEnv {
   readonly clock: Clock
   readonly random: Random
-  /** For logins. */
+  /** Cryptographic functions for SASL authentication. */
   readonly secrets: Secrets
   readonly network: Network
   readonly log: Logger

@@ -1,46 +1,46 @@
-// The one error that callers of this package see. `code` tells what happened, `retriable` whether
-// trying again can help, `fatal` whether the object that threw is of no use any more.
+// The only error class that this package exposes. `code` identifies the failure, `retriable` is
+// true if a retry may succeed, and `fatal` is true if the client that threw is no longer usable.
 
 import { type ErrorName, errorCodes, isRetriable } from '@klamm/protocol/errors'
 
-/** What goes wrong on this side of the wire; everything else is one of Kafka's error names. */
+/** Codes of client-side errors. All other codes are Kafka's error names. */
 export type ClientErrorCode =
-  /** No broker could be reached, or the connection was lost before the answer came. */
+  /** No broker could be reached, or the connection was lost before the response arrived. */
   | 'ERR_CONNECTION'
-  /** An answer did not come within the request's time. */
+  /** No response arrived within the request timeout. */
   | 'ERR_REQUEST_TIMEOUT'
   /** A record was not acknowledged within `deliveryTimeoutMs`. It may have been stored. */
   | 'ERR_DELIVERY_TIMEOUT'
-  /** There is no room for the record and the producer was told not to wait. */
+  /** The producer's buffer is full and the producer is configured not to wait. */
   | 'ERR_BUFFER_FULL'
   /** The producer, consumer or admin was closed. */
   | 'ERR_CLOSED'
   /** The caller's AbortSignal fired; `cause` is its reason. */
   | 'ERR_ABORTED'
-  /** An option or argument makes no sense; the message names it. */
+  /** An option or argument is invalid; the message names it. */
   | 'ERR_INVALID_ARGUMENT'
-  /** A key or value could not be turned into bytes or back; `cause` says why. */
+  /** A key or value could not be serialized or deserialized; see `cause`. */
   | 'ERR_SERIALIZATION'
-  /** The broker speaks no version of an API that this client needs. */
+  /** The broker supports no version of an API that this client needs. */
   | 'ERR_UNSUPPORTED_VERSION'
-  /** What the broker sent cannot be read. */
+  /** The broker's response is malformed. */
   | 'ERR_PROTOCOL'
-  /** The caller's own handler threw; `cause` is what it threw. */
+  /** The application's handler threw; `cause` is the thrown value. */
   | 'ERR_HANDLER'
-  /** There is no committed offset and `fromBeginning` does not say where to start. */
+  /** There is no committed offset, and `fromBeginning` specifies no start position. */
   | 'ERR_NO_OFFSET'
 
 export type KafkaErrorCode = ErrorName | ClientErrorCode
 
 export interface KafkaErrorOptions extends ErrorOptions {
-  /** Whether the same call may succeed later; by default what Kafka's table says of the code. */
+  /** Whether the same call may succeed later. Defaults to Kafka's classification of the code. */
   readonly retriable?: boolean
-  /** Whether whoever threw cannot go on; false by default. */
+  /** Whether the client that threw is no longer usable. Default: false. */
   readonly fatal?: boolean
   readonly brokerId?: number
   readonly topic?: string
   readonly partition?: number
-  /** What failed one by one, when a call did many things at once. */
+  /** The individual failures of a call that operates on several items. */
   readonly errors?: readonly KafkaError[]
   readonly mayBeStored?: boolean
 }
@@ -56,18 +56,23 @@ const retriableHere: ReadonlySet<string> = new Set([
 
 export class KafkaError extends Error {
   override readonly name = 'KafkaError'
-  /** `NOT_LEADER_OR_FOLLOWER`, `ERR_REQUEST_TIMEOUT`. */
+  /** A Kafka error name (`NOT_LEADER_OR_FOLLOWER`) or a client code (`ERR_REQUEST_TIMEOUT`). */
   readonly code: KafkaErrorCode
-  /** Kafka's number of the code; undefined for what happened on this side. */
+  /** Kafka's numeric error code; undefined for client-side errors. */
   readonly errno: number | undefined
   readonly retriable: boolean
   readonly fatal: boolean
   readonly brokerId: number | undefined
   readonly topic: string | undefined
   readonly partition: number | undefined
-  /** What failed one by one, when a call did many things at once; the others succeeded. */
+  /**
+   * The individual failures of a call that operates on several items; the other items succeeded.
+   */
   readonly errors: readonly KafkaError[]
-  /** Of a failed send: it was aborted midway, or an attempt got no definite response. */
+  /**
+   * True if a failed send may have been written anyway: it was aborted midway, or an attempt got no
+   * definite response.
+   */
   readonly mayBeStored: boolean
 
   constructor(code: KafkaErrorCode, message: string, options: KafkaErrorOptions = {}) {

@@ -1,4 +1,4 @@
-// The entry point: one `Kafka` per cluster, producers, consumers and admins made from it.
+// The entry point: one `Kafka` per cluster, which creates producers, consumers and admin clients.
 
 import type { Buffer } from 'node:buffer'
 import { Admin } from './admin/admin.ts'
@@ -16,8 +16,8 @@ export class Kafka {
   readonly #owner: ClientOwner | undefined
 
   /**
-   * Connects to nothing. Throws ERR_INVALID_ARGUMENT when an option makes no sense. `owner` closes
-   * the clients that are left open; after that, creating a client throws ERR_CLOSED.
+   * Does not connect. Throws ERR_INVALID_ARGUMENT if an option is invalid. `owner` closes the
+   * clients that are left open; after that, creating a client throws ERR_CLOSED.
    */
   constructor(options: KafkaOptions, owner?: ClientOwner) {
     resolveOptions(options)
@@ -25,7 +25,10 @@ export class Kafka {
     this.#owner = owner
   }
 
-  /** Connects to nothing before the first `send`. Throws ERR_INVALID_ARGUMENT. */
+  /**
+   * Creates a producer, which connects on the first `send`. Throws ERR_INVALID_ARGUMENT if an
+   * option is invalid.
+   */
   producer<K = RawData, V = RawData>(options: ProducerOptions<K, V> = {}): Producer<K, V> {
     const core = this.#openCore()
     const producer = new Producer(core, options)
@@ -33,7 +36,10 @@ export class Kafka {
     return producer
   }
 
-  /** Connects to nothing before it is run. Throws ERR_INVALID_ARGUMENT. */
+  /**
+   * Creates a consumer, which connects when it starts consuming. Throws ERR_INVALID_ARGUMENT if an
+   * option is invalid.
+   */
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V>): Consumer<K, V> {
     const core = this.#openCore()
     const consumer = new Consumer(core, options)
@@ -42,12 +48,14 @@ export class Kafka {
     return consumer
   }
 
-  /** Connects to nothing before the first call. */
+  /** Creates an admin client, which connects on the first call. */
   admin(): Admin {
     return new Admin(this.core())
   }
 
-  /** A core for something built on this client that is none of its own classes. */
+  /**
+   * Creates the low-level parts (connections, metadata cache) on which to build a custom client.
+   */
   core(): ClientCore {
     const core = this.#openCore()
     this.#owner?.adopt(ownedClient(core))

@@ -1,40 +1,45 @@
-// Bounds on what the core of the client holds and waits for, each with its reason.
+// Size and time limits of the client core, each with its reason.
 
-/** Requests of one connection that wait to be written. Producers and consumers need a handful. */
+/** Maximum unsent requests per connection. Producers and consumers need only a few. */
 export const maxQueuedRequests = 10_000
 
 /**
- * How long one candidate is waited for before the next is tried beside it, in ms: a bootstrap
- * address that swallows packets must not cost the whole connection time-out.
+ * Delay before connecting to the next candidate in parallel, in ms: a bootstrap address that drops
+ * packets must not cost the whole connection timeout.
  */
 export const nextCandidateMs = 1_000
 
 /**
- * Of the time that a question may take, what one broker gets when any other can be asked as well:
- * one that hangs leaves time for two more.
+ * Fraction of the timeout given to one broker when any broker can serve the request, so that a hung
+ * broker leaves time to try two more.
  */
 export const shareForOneBroker = 1 / 3
 
 /**
- * Without any answer for so long, beyond what it was asked to wait, a broker is silent, in ms:
- * whether the cluster goes on without it is asked then, not when the request has timed out.
+ * A broker counts as silent after this many ms without a response, beyond any long-poll wait. The
+ * client then refreshes metadata to detect a failover, instead of waiting for the request timeout.
  */
 export const silentMs = 2_000
 
-/** How often that is asked while it stays silent, in ms: every look may tell of a successor. */
+/**
+ * Interval of metadata refreshes while a broker stays silent, in ms: each may reveal a new leader.
+ */
 export const lookMs = 500
 
-/** Longest answer, without its length prefix: a Fetch may bring 50 MiB and one batch beyond it. */
+/** Maximum response size, without the length prefix: a Fetch may return 50 MiB plus one batch. */
 export const maxResponseBytes = 256 * 1024 * 1024
 
-/** How long a topic that nobody may create is waited for: brokers learn of a new one one by one. */
+/**
+ * How long to wait for an unknown topic without auto-creation, in ms: a new topic takes time to
+ * propagate to all brokers.
+ */
 export const unknownTopicMs = 2_000
 
 /**
- * How long one is waited for that the brokers may create, in ms: enough for a controller to be
- * replaced meanwhile. Brokers do not say whether they create topics at all.
+ * How long to wait for a topic that may be auto-created, in ms: enough for a controller failover.
+ * Brokers do not report whether auto-creation is enabled.
  */
 export const createdTopicMs = 10_000
 
-/** Partitions that are gone of which a reader knows how far it was; most never come back. */
+/** Maximum number of removed partitions whose position a consumer remembers; most never return. */
 export const maxBookmarks = 100_000

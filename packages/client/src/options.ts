@@ -1,4 +1,4 @@
-// What a `Kafka` is made with, and what is true when something is left out.
+// Options of the `Kafka` constructor, with their defaults and validation.
 
 import type { BackoffOptions } from '@klamm/base'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
@@ -9,34 +9,40 @@ import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
 
 export interface KafkaOptions {
-  /** Names this program in the brokers' logs and quotas; `klamm` when left out. */
+  /** Identifies the application in the brokers' logs and quotas. Default: `klamm`. */
   readonly clientId?: string
   /**
-   * Where to begin: `host:port` (9092 without port), `[::1]:9092`, `unix:/path`, as a list or
-   * separated by commas. The other brokers are found through these; they are tried in any order.
+   * Bootstrap servers, as an array or a comma-separated string: `host:port` (default port 9092),
+   * `[::1]:9092` or `unix:/path`. They are tried in random order and used to discover the cluster.
    */
   readonly brokers: string | readonly string[]
-  /** TLS: true for Node's own trust, or what `tls.connect` takes (ca, cert, key, servername). */
+  /**
+   * Enables TLS: `true` to trust Node's default CAs, or options for `tls.connect` (`ca`, `cert`,
+   * `key`, `servername`).
+   */
   readonly ssl?: boolean | TlsConnectOptions
-  /** Who logs in, and how; nobody has to when left out. */
+  /** SASL mechanism and credentials. Default: no SASL authentication. */
   readonly sasl?: SaslOptions
-  /** How long one attempt to connect may take, in ms; 10 s when left out. */
+  /** Timeout of one connection attempt, in ms. Default: 10 s. */
   readonly connectionTimeoutMs?: number
-  /** How long to wait for an answer, in ms; 30 s when left out. */
+  /** How long to wait for a response, in ms. Default: 30 s. */
   readonly requestTimeoutMs?: number
-  /** Waits between attempts, in ms; 100 growing to 1,000 when left out. */
+  /** Backoff between retries, in ms. Default: 100, growing to 1,000. */
   readonly retry?: { readonly initialMs?: number; readonly maxMs?: number }
-  /** How long what is known of the cluster counts as fresh, in ms; 5 min when left out. */
+  /** How long cached metadata is used before it is refreshed, in ms. Default: 5 min. */
   readonly metadataMaxAgeMs?: number
-  /** Where to log, or the least that is written to standard output; nothing when left out. */
+  /** A logger, or the minimum level to log to standard output. Default: no logging. */
   readonly logger?: Logger | LogLevel
-  /** Parts of the world to replace: in-process networks, virtual time. `ssl` needs our own. */
+  /**
+   * Overrides parts of the environment, for in-process networks or virtual time. `env.network`
+   * cannot be combined with `ssl`.
+   */
   readonly env?: Partial<ClientEnv>
-  /** Closes every producer, consumer and admin of this `Kafka`. */
+  /** Aborting it closes every producer, consumer and admin client of this `Kafka`. */
   readonly signal?: AbortSignal
 }
 
-/** The same with nothing left out and everything checked. */
+/** `KafkaOptions` after validation, with defaults applied. */
 export interface ResolvedOptions {
   readonly clientId: string
   readonly bootstrap: readonly Address[]
@@ -51,8 +57,8 @@ export interface ResolvedOptions {
 const defaultPort = 9092
 
 /**
- * The longest time that requests can tell a broker (an int32), in ms: 24 days. More than that would
- * arrive as a time in the past.
+ * The largest timeout that fits a request's int32 field, in ms (24 days). A larger value would
+ * overflow to a negative one.
  */
 export const maxRequestTimeoutMs = 2 ** 31 - 1
 
@@ -62,15 +68,15 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   const texts = entriesOf(brokers)
     .map(text => `${text}`.trim())
     .filter(text => text !== '')
-  if (texts.length === 0) throw invalid('brokers: at least one `host:port` is needed')
+  if (texts.length === 0) throw invalid('brokers must list at least one `host:port`')
   if (options.env?.network !== undefined && options.ssl !== undefined && options.ssl !== false) {
-    throw invalid('ssl: the network that was given has to bring TLS itself')
+    throw invalid('ssl must not be combined with env.network, which has to handle TLS itself')
   }
-  if (typeof clientId !== 'string') throw invalid('clientId: a string is needed')
+  if (typeof clientId !== 'string') throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
   const initialMs = positive('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
   const maxMs = positive('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
-  if (maxMs < initialMs) throw invalid('retry.maxMs: less than retry.initialMs')
+  if (maxMs < initialMs) throw invalid(`retry.maxMs must be at least retry.initialMs (${initialMs}), got ${maxMs}`)
   const requestTimeoutMs = positive('requestTimeoutMs', options.requestTimeoutMs, 30_000)
   return {
     clientId,
@@ -95,7 +101,7 @@ function entriesOf(brokers: unknown): readonly unknown[] {
 export function parseAddress(text: string): Address {
   if (text.startsWith('unix:')) {
     const path = text.slice('unix:'.length)
-    if (path === '') throw invalid('brokers: `unix:` without a path')
+    if (path === '') throw invalid('brokers: `unix:` must be followed by a socket path')
     return { kind: 'unix', path }
   }
   const shown = text.replace(/^([a-z_]+:\/\/)?.*@/i, '$1***@')
@@ -108,17 +114,17 @@ export function parseAddress(text: string): Address {
   const host = match?.[1] ?? match?.[2]
   if (host === undefined) throw invalid(`brokers: ${shown} is not host:port`)
   const port = match?.[3] === undefined ? undefined : Number(match[3])
-  if (port === 0 || (port ?? 0) > 65_535) throw invalid(`brokers: ${shown}: ports are 1 to 65535`)
+  if (port === 0 || (port ?? 0) > 65_535) throw invalid(`brokers: ${shown}: the port must be between 1 and 65535`)
   const problem = hostProblem(host, port)
   if (problem !== undefined) throw invalid(`brokers: invalid address '${shown}': ${problem}`)
   return { kind: 'tcp', host, port: port ?? defaultPort }
 }
 
-/** A positive number that was given, or the default. */
+/** Returns the value, or the default if it is undefined. Throws unless it is a positive number. */
 export function positive(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise
   if (typeof value === 'number' && value > 0 && value <= Number.MAX_SAFE_INTEGER) return value
-  throw invalid(`${name}: a positive number of ms is needed, not ${value}`)
+  throw invalid(`${name} must be a positive number of ms, got ${value}`)
 }
 
 function invalid(message: string): KafkaError {

@@ -1,4 +1,4 @@
-// Who may do what with topics, groups and the cluster (KIP-140, KIP-290).
+// Describes, creates and deletes ACLs (KIP-140, KIP-290).
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -42,38 +42,40 @@ const operations = {
 
 const permissions = { deny: 2, allow: 3 } as const
 
-/** In filters, in place of any of them. */
+/** Filter code ANY: matches every value of the field. */
 const any = 1
-/** In filters: patterns that cover the name. */
+/** Filter code MATCH: matches every pattern that applies to the resource name. */
 const match = 2
 
 export type AclResourceType = keyof typeof resourceTypes
 export type AclOperation = keyof typeof operations
 
-/** All there are. */
+/** All ACL operations. */
 export const aclOperations = Object.keys(operations) as readonly AclOperation[]
 
 export interface Acl {
   readonly resourceType: AclResourceType
   readonly resourceName: string
-  /** `prefixed`: of all names that begin so; `literal` when left out. */
+  /** `prefixed` applies to all names that start with `resourceName`. Default: `literal`. */
   readonly patternType?: keyof typeof patternTypes | undefined
-  /** `User:alice`. */
+  /** For example `User:alice`. */
   readonly principal: string
-  /** An address; from anywhere when left out. */
+  /** The client's IP address. Default: `*`, any host. */
   readonly host?: string | undefined
   readonly operation: AclOperation
-  /** `allow` when left out; what is denied is denied, whatever else is allowed. */
+  /** Default: `allow`. A `deny` takes precedence over any `allow`. */
   readonly permission?: keyof typeof permissions | undefined
 }
 
-/** What is left out may be anything. */
+/** Selects ACLs. An omitted field matches any value. */
 export interface AclFilter extends Partial<Omit<Acl, 'patternType'>> {
-  /** `covering`: also patterns that are not the name but apply to it. */
+  /**
+   * `covering` (Kafka's MATCH) also selects wildcard and prefixed patterns that apply to the name.
+   */
   readonly patternType?: keyof typeof patternTypes | 'covering' | undefined
 }
 
-/** As a broker tells it: nothing is left out. */
+/** An ACL as returned by the broker, with all fields set. */
 export type AclDescription = Required<Acl>
 
 const anywhere = '*'
@@ -114,7 +116,7 @@ export function createAcls<O extends ManyOptions>(
     }))
     const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     const { results } = await core.brokers.request('any', CreateAcls, { creations }, sent)
-    // Answers are in the order of the request, and say nothing else.
+    // Results carry no key; they are in request order.
     return new Map(
       pending.flatMap((acl, index): [Acl, Acl | KafkaError][] => {
         const answer = results[index]
@@ -125,7 +127,7 @@ export function createAcls<O extends ManyOptions>(
   })
 }
 
-/** Resolves with what each filter took away. */
+/** Resolves with the ACLs that each filter deleted. */
 export function deleteAcls<O extends ManyOptions>(
   core: ClientCore,
   filters: readonly AclFilter[],
@@ -184,10 +186,10 @@ function aclOf(acl: AclInNumbers): AclDescription {
   }
 }
 
-/** The name of a number in such a table. */
+/** Looks up the name of a protocol code in one of the tables above. */
 function named<T extends object>(table: T, code: number, what: string): keyof T {
   const names = Object.keys(table) as (keyof T)[]
   const name = names.find(each => table[each] === code)
   if (name !== undefined) return name
-  throw new KafkaError('ERR_PROTOCOL', `nobody knows the ${what} ${code} of an ACL`)
+  throw new KafkaError('ERR_PROTOCOL', `the broker returned an ACL with unknown ${what} ${code}`)
 }

@@ -1,5 +1,4 @@
-// The admin client: what can be asked and changed of a cluster. Each method is a line; what it does
-// is in the file of its area.
+// The public admin client. Each method delegates to the module for its subject.
 
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
@@ -58,35 +57,35 @@ import {
 import { addVoter, type QuorumVoter, removeVoter } from './voters.ts'
 
 export interface CloseOptions {
-  /** Taken for the same shape everywhere: an admin client has nothing to wait for. */
+  /** Accepted for symmetry with producers and consumers; the admin client closes immediately. */
   readonly timeoutMs?: number | undefined
 }
 
 /**
- * Everything takes `signal` and `timeoutMs`. Calls that do many things take `failures` as well: by
- * default one failure rejects the call (`errors` of the error has them all), with `return` each
- * thing has an outcome of its own.
+ * Manages topics, groups, configs, ACLs and the cluster. Every call accepts `signal` and
+ * `timeoutMs`. Calls on several items also accept `failures`: by default any failure rejects the
+ * call (`error.errors` lists them all); with `'return'` it resolves with an outcome per item.
  */
 export class Admin implements AsyncDisposable {
   readonly #core: ClientCore
   readonly #close: () => Promise<void>
 
-  /** Connects to nothing before the first call. */
+  /** Does not connect until the first call. */
   constructor(core: ClientCore) {
     this.#core = core
     this.#close = once(async () => core[Symbol.asyncDispose]())
   }
 
   /**
-   * Connects now rather than with the first call, to find out whether it can be done. Retries until
-   * the timeout; with `failFast` it tries each bootstrap server once.
+   * Connects now rather than on the first call, to verify that the cluster is reachable. Retries
+   * until the timeout; with `failFast` it tries each bootstrap server once.
    */
   async connect(options: AdminCallOptions & { readonly failFast?: boolean } = {}): Promise<void> {
     if (options.failFast === true) await cluster.describeClusterOnce(this.#core, options)
     else await this.describeCluster(options)
   }
 
-  /** Ends what is under way with ERR_CLOSED. Waits for no broker. */
+  /** Closes all connections immediately. Calls in progress reject with ERR_CLOSED. */
   async close(_options: CloseOptions = {}): Promise<void> {
     await this.#close()
   }
@@ -97,12 +96,12 @@ export class Admin implements AsyncDisposable {
 
   // Topics
 
-  /** Names, sorted. For clusters with very many topics see `topics`. */
+  /** Lists topic names, sorted. For clusters with very many topics, use `topics`. */
   listTopics(options?: ListTopicsOptions): Promise<string[]> {
     return listTopics(this.#core, options)
   }
 
-  /** Every topic with its partitions, by name, asked for page by page. */
+  /** Iterates over all topics and their partitions in name order, fetching one page at a time. */
   topics(options?: PagesOptions): AsyncIterable<TopicDescription> {
     return { [Symbol.asyncIterator]: () => eachTopic(this.#core, options) }
   }
@@ -114,7 +113,9 @@ export class Admin implements AsyncDisposable {
     return describeTopics(this.#core, topics, options)
   }
 
-  /** Resolves when every partition has a leader, unless told not to wait. */
+  /**
+   * Creates topics. Resolves once every partition has a leader, unless `waitForLeaders` is false.
+   */
   createTopics<O extends ManyOptions = ManyOptions>(
     request: CreateTopicsRequest,
     options?: O,
@@ -150,9 +151,9 @@ export class Admin implements AsyncDisposable {
     return describeProducers(this.#core, partitions, options)
   }
 
-  // Offsets of topics
+  // Topic offsets
 
-  /** Begin and end of every partition. */
+  /** Returns the start and end offset of every partition of a topic. */
   fetchTopicOffsets(
     topic: string,
     options?: AdminCallOptions & topicOffsets.OffsetOptions,
@@ -160,7 +161,10 @@ export class Admin implements AsyncDisposable {
     return topicOffsets.fetchTopicOffsets(this.#core, topic, options)
   }
 
-  /** Where every partition has its first record at or after a time, in ms since 1970. */
+  /**
+   * Returns, for every partition, the offset of the first record at or after `timestamp` (ms since
+   * the epoch).
+   */
   fetchTopicOffsetsByTimestamp(
     topic: string,
     timestamp: number,
@@ -169,7 +173,7 @@ export class Admin implements AsyncDisposable {
     return topicOffsets.fetchTopicOffsetsByTimestamp(this.#core, topic, timestamp, options)
   }
 
-  /** Offsets of any partitions, each at what it is asked for. */
+  /** Looks up an offset per query: earliest, latest, or by timestamp. */
   listOffsets<O extends ManyOptions & topicOffsets.OffsetOptions = ManyOptions>(
     queries: readonly topicOffsets.OffsetQuery[],
     options?: O,
@@ -183,7 +187,7 @@ export class Admin implements AsyncDisposable {
     return listGroups(this.#core, options)
   }
 
-  /** The groups that each broker coordinates, by broker id. */
+  /** Lists the groups that each broker coordinates, ordered by broker id. */
   listGroupsByBroker<O extends ListGroupsOptions = ListGroupsOptions>(
     options?: O,
   ): Promise<Results<O, number, readonly GroupOverview[]>> {
@@ -197,7 +201,7 @@ export class Admin implements AsyncDisposable {
     return describeGroups(this.#core, groupIds, options)
   }
 
-  /** Static members that will not come back, before their session ends. */
+  /** Removes members, typically static ones, from a group before their session times out. */
   removeMembers<O extends ManyOptions = ManyOptions>(
     request: RemoveMembersRequest,
     options?: O,
@@ -205,7 +209,7 @@ export class Admin implements AsyncDisposable {
     return removeMembers(this.#core, request, options)
   }
 
-  /** Only groups without members can be deleted. */
+  /** Deletes groups. A group must have no members. */
   deleteGroups<O extends ManyOptions = ManyOptions>(
     groupIds: readonly string[],
     options?: O,
@@ -213,7 +217,7 @@ export class Admin implements AsyncDisposable {
     return deleteGroups(this.#core, groupIds, options)
   }
 
-  /** What a group has committed; an offset is always the next one to read. */
+  /** Returns a group's committed offsets. Each is the offset of the next record to read. */
   fetchOffsets(
     query: groupOffsets.FetchOffsetsQuery,
     options?: AdminCallOptions,
@@ -221,7 +225,7 @@ export class Admin implements AsyncDisposable {
     return groupOffsets.fetchOffsets(this.#core, query, options)
   }
 
-  /** Only of groups without members. */
+  /** Sets a group's committed offsets. The group must have no members. */
   setOffsets<O extends ManyOptions = ManyOptions>(
     request: groupOffsets.SetOffsetsRequest,
     options?: O,
@@ -229,7 +233,10 @@ export class Admin implements AsyncDisposable {
     return groupOffsets.setOffsets(this.#core, request, options)
   }
 
-  /** Only of groups without members. Resolves with the new offsets. */
+  /**
+   * Resets a group's offsets to the earliest, the latest or a timestamp, and resolves with the new
+   * offsets. The group must have no members.
+   */
   resetOffsets(
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
@@ -237,7 +244,7 @@ export class Admin implements AsyncDisposable {
     return groupOffsets.resetOffsets(this.#core, request, options)
   }
 
-  /** Only of topics that no member of the group subscribes to. */
+  /** Deletes a group's committed offsets. No member may be subscribed to the topics. */
   deleteOffsets<O extends ManyOptions = ManyOptions>(
     request: groupOffsets.DeleteOffsetsRequest,
     options?: O,
@@ -254,7 +261,7 @@ export class Admin implements AsyncDisposable {
     return configs.describeConfigs(this.#core, query, options)
   }
 
-  /** Changes what is named and nothing else (unlike KafkaJS, which took everything else away). */
+  /** Changes only the given configs (unlike KafkaJS, which resets all others). */
   alterConfigs<O extends ManyOptions = ManyOptions>(
     request: configs.AlterConfigsRequest,
     options?: O,
@@ -269,7 +276,7 @@ export class Admin implements AsyncDisposable {
     return configs.listConfigResources(this.#core, types, options)
   }
 
-  // The cluster
+  // Cluster
 
   describeCluster(options?: cluster.DescribeClusterOptions): Promise<cluster.ClusterDescription> {
     return cluster.describeCluster(this.#core, options)
@@ -305,7 +312,7 @@ export class Admin implements AsyncDisposable {
     return alterPartitionReassignments(this.#core, partitions, options)
   }
 
-  /** Of these partitions, or of all. */
+  /** Lists reassignments in progress, for the given partitions or for all. */
   listPartitionReassignments(
     partitions?: readonly TopicPartition[],
     options?: AdminCallOptions,
@@ -338,7 +345,7 @@ export class Admin implements AsyncDisposable {
     return features.updateFeatures(this.#core, request, options)
   }
 
-  // Who may do what, and how much
+  // ACLs, quotas and SCRAM users
 
   describeAcls(
     filter?: acls.AclFilter,

@@ -1,10 +1,9 @@
-// What admin calls have in common: errors of single items as KafkaErrors, and requests that go to
-// several brokers at once.
+// Helpers for admin calls: per-item errors, and requests sent to several brokers in parallel.
 
 import { type ErrorName, errorNameOf } from '@klamm/protocol'
 import { KafkaError, type KafkaErrorOptions } from '../errors.ts'
 
-/** The error of one item; undefined when there is none. The broker's own words when it has some. */
+/** Converts an item's error code and the broker's message to a KafkaError; undefined on success. */
 export function errorOf(
   errorCode: number,
   message: string | null,
@@ -17,14 +16,14 @@ export function errorOf(
   return new KafkaError(code, `${name}: ${text}`, options)
 }
 
-/** False for a bug, and when the caller or the client ended the call: no outcome of one item. */
+/** Whether the error can be an item's outcome. Bugs, aborts and closing fail the whole call. */
 export function isOfItem(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code !== 'ERR_ABORTED' && error.code !== 'ERR_CLOSED'
 }
 
 /**
- * Asks each broker for its share, all at the same time. A broker that fails fails its share and
- * nothing else; `onFailure` hears of it, to forget what led there.
+ * Sends each broker its share of the items, in parallel. A failed request fails only that share;
+ * `onFailure` is called with it so that the caller can invalidate cached routing.
  */
 export async function askEach<K, T>(
   shares: ReadonlyMap<number, readonly K[]>,
@@ -45,7 +44,7 @@ export async function askEach<K, T>(
   return results
 }
 
-/** Lists by what `of` says of each. */
+/** Groups items by the key that `of` returns. */
 export function groupedBy<K, G>(items: Iterable<K>, of: (item: K) => G): Map<G, K[]> {
   const groups = new Map<G, K[]>()
   for (const item of items) {
@@ -57,7 +56,7 @@ export function groupedBy<K, G>(items: Iterable<K>, of: (item: K) => G): Map<G, 
   return groups
 }
 
-/** Each value once, in order. */
+/** Removes duplicates, preserving order. */
 export function unique<T>(values: Iterable<T>): T[] {
   return [...new Set(values)]
 }

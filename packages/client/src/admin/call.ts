@@ -1,5 +1,5 @@
-// How calls of the admin client that do many things at once go on: what can be tried again is, each
-// thing for itself, until the time is over; failures are thrown together, or given one by one.
+// Retry loop of admin calls. Items with retriable errors are retried individually until the
+// timeout; failures are then thrown as one error or returned per item.
 
 import { Backoff } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
@@ -11,20 +11,22 @@ import { isOfItem } from './answers.ts'
 
 export interface AdminCallOptions {
   readonly signal?: AbortSignal | undefined
-  /** How long the call may take in all, in ms; the client's `requestTimeoutMs` when left out. */
+  /**
+   * Timeout of the whole call, retries included, in ms. Default: the client's `requestTimeoutMs`.
+   */
   readonly timeoutMs?: number | undefined
 }
 
-/** Options of calls that do many things at once. */
+/** Options of calls that operate on several items. */
 export interface ManyOptions extends AdminCallOptions {
   /**
-   * `throw`, when left out: one that fails rejects the call, after all others were done; `errors`
-   * of the error has them one by one. `return`: the call resolves with an outcome for each.
+   * `throw` (default): if any item fails, the call rejects after all items have finished, and
+   * `error.errors` lists the failures. `return`: the call resolves with an outcome per item.
    */
   readonly failures?: 'throw' | 'return' | undefined
 }
 
-/** What became of one of many things. */
+/** The result of one item: a value or an error. */
 export type Outcome<K, T> =
   | { readonly key: K; readonly value: T; readonly error?: undefined }
   | { readonly key: K; readonly value?: undefined; readonly error: KafkaError }
@@ -34,7 +36,7 @@ export type Results<O, K, T> = O extends { readonly failures: 'return' }
   ? readonly Outcome<K, T>[]
   : readonly T[]
 
-/** How much time a call has left. */
+/** The abort signal and remaining time of a call. */
 export interface Deadline {
   readonly signal: AbortSignal | undefined
   /** At least 1 ms. */
@@ -42,22 +44,24 @@ export interface Deadline {
 }
 
 export interface ManySettings<K> {
-  /** What the errors of one are about. */
+  /** Describes an item in error messages. */
   readonly name: (key: K) => string
   /**
-   * Whether trying again can help with this error. By default what it says, except that an unknown
-   * topic is waited for only briefly: one that was just created is not known everywhere yet.
+   * Whether to retry after this error. Defaults to `error.retriable`, except that an unknown topic
+   * is retried only briefly, long enough for a new topic to propagate to all brokers.
    */
   readonly isRetriable?: (error: KafkaError, elapsedMs: number) => boolean
 }
 
-/** One attempt at some of them: a value or an error for each. A rejection is for all. */
+/** One attempt for the pending keys: a value or an error for each. A rejection fails them all. */
 export type Attempt<K, T> = (
   keys: readonly K[],
   deadline: Deadline,
 ) => Promise<ReadonlyMap<K, T | KafkaError>>
 
-/** Outcomes in the order of the keys; each key is an identity, so equal ones must be one. */
+/**
+ * Returns results in key order. Keys are compared by identity; the caller must deduplicate them.
+ */
 export async function settleMany<K, T, O extends ManyOptions>(
   core: ClientCore,
   keys: readonly K[],
@@ -71,10 +75,10 @@ export async function settleMany<K, T, O extends ManyOptions>(
     const value = done.get(key) ?? missing(settings.name(key))
     return KafkaError.is(value) ? { key, error: value } : { key, value: value as T }
   })
-  // Which of the two it is, `failures` decides.
+  // The result type depends on `failures`.
   if (options?.failures === 'return') return asResults(outcomes)
   const errors = outcomes.flatMap(({ error }) => (error === undefined ? [] : [error]))
-  if (errors.length > 0) throw together(errors, keys.length)
+  if (errors.length > 0) throw combineErrors(errors, keys.length)
   return asResults(outcomes.map(({ value }) => value))
 }
 
@@ -82,7 +86,7 @@ function asResults<R>(results: unknown): R {
   return results as R
 }
 
-/** One thing, tried again until it succeeds or the time is over. */
+/** Retries a single operation until it succeeds, fails permanently or times out. */
 export async function settleOne<T>(
   core: ClientCore,
   name: string,
@@ -109,8 +113,8 @@ async function run<K, T>(
   done: Map<K, T | KafkaError>,
 ): Promise<void> {
   const { clock, random } = core.env
-  const beganMs = clock.monotonicMs()
-  const endMs = beganMs + Math.min(timeoutMs, maxRequestTimeoutMs)
+  const startMs = clock.monotonicMs()
+  const endMs = startMs + Math.min(timeoutMs, maxRequestTimeoutMs)
   const backoff = new Backoff(core.options.retry, random)
   const deadline: Deadline = {
     signal,
@@ -121,7 +125,7 @@ async function run<K, T>(
     if (signal?.aborted === true) throw abortedError(signal)
     const results = await attemptAll(pending, deadline, attempt)
     for (const [key, value] of results) done.set(key, value)
-    const elapsedMs = clock.monotonicMs() - beganMs
+    const elapsedMs = clock.monotonicMs() - startMs
     const again = (value: T | KafkaError | undefined): boolean =>
       KafkaError.is(value) && isRetriable(value, elapsedMs)
     pending = pending.filter(key => again(results.get(key)))
@@ -149,11 +153,11 @@ async function attemptAll<K, T>(
 }
 
 function missing(name: string): KafkaError {
-  return new KafkaError('ERR_PROTOCOL', `${name}: the broker's answer does not mention it`)
+  return new KafkaError('ERR_PROTOCOL', `${name}: missing from the broker's response`)
 }
 
-/** One error that says everything. */
-function together(errors: readonly KafkaError[], count: number): KafkaError {
+/** Combines the failures into one error. */
+function combineErrors(errors: readonly KafkaError[], count: number): KafkaError {
   const [first] = errors
   if (first === undefined || count === 1) return first ?? missing('nothing')
   const shown = errors.slice(0, 5).map(({ message }) => message)

@@ -1,4 +1,4 @@
-// The cluster itself: its brokers, its controller quorum, who leads.
+// Cluster operations: brokers, the controller quorum and leader elections.
 
 import type { Uuid } from '@klamm/base'
 import {
@@ -26,22 +26,22 @@ export interface BrokerDescription {
   readonly brokerId: number
   readonly host: string
   readonly port: number
-  /** Its zone; undefined when it has none. */
+  /** The broker's rack; undefined if not configured. */
   readonly rack: string | undefined
-  /** It is registered and does not serve. */
+  /** True if the broker is registered but fenced, so it leads no partitions. */
   readonly isFenced: boolean
 }
 
 export interface ClusterDescription {
   readonly clusterId: string
-  /** Some broker: any forwards to the controller. Undefined when there is none. */
+  /** May be any broker, since all forward to the controller. Undefined if there is none. */
   readonly controllerId: number | undefined
-  /** By id. */
+  /** Sorted by id. */
   readonly brokers: readonly BrokerDescription[]
 }
 
 export interface DescribeClusterOptions extends AdminCallOptions {
-  /** Whether brokers that do not serve are listed; false when left out, and before Kafka 4.0. */
+  /** Also lists fenced brokers. Default: false. Has no effect before Kafka 4.0. */
   readonly includeFenced?: boolean | undefined
 }
 
@@ -78,12 +78,14 @@ export async function describeClusterOnce(
 
 export interface QuorumReplica {
   readonly replicaId: number
-  /** Which of its directories; another one after its disk was lost. `zeroUuid` when unknown. */
+  /**
+   * Id of the replica's log directory; changes when its disk is replaced. `zeroUuid` if unknown.
+   */
   readonly replicaDirectoryId: Uuid
   readonly logEndOffset: number
-  /** In ms since 1970; -1 when unknown. */
+  /** In ms since the epoch; -1 if unknown. */
   readonly lastFetchTimestamp: number
-  /** In ms since 1970; -1 when unknown. */
+  /** In ms since the epoch; -1 if unknown. */
   readonly lastCaughtUpTimestamp: number
 }
 
@@ -97,7 +99,9 @@ export interface QuorumDescription {
 
 type QuorumPartition = ItemOf<ItemOf<DescribeQuorumResponse['topics']>['partitions']>
 
-/** The controller quorum. Rejects with ERR_UNSUPPORTED_VERSION where it is not served. */
+/**
+ * Describes the controller quorum. Rejects with ERR_UNSUPPORTED_VERSION if the API is unsupported.
+ */
 export function describeQuorum(
   core: ClientCore,
   options?: AdminCallOptions,
@@ -125,11 +129,11 @@ export function describeQuorum(
 
 export interface ElectLeadersRequest {
   readonly partitions: readonly TopicPartition[]
-  /** `unclean` may lose records; `preferred` when left out. */
+  /** Default: `preferred`. An `unclean` election may lose records. */
   readonly electionType?: 'preferred' | 'unclean' | undefined
 }
 
-/** Resolves with the partitions; one that was led by the right broker already counts as elected. */
+/** Resolves with the partitions. ELECTION_NOT_NEEDED counts as success. */
 export function electLeaders<O extends ManyOptions>(
   core: ClientCore,
   { partitions, electionType = 'preferred' }: ElectLeadersRequest,
@@ -165,7 +169,7 @@ export function electLeaders<O extends ManyOptions>(
   })
 }
 
-/** Kafka calls it retriable; but a broker that is away may be so for hours. */
+/** Kafka marks these errors retriable, but an offline broker may stay down for hours. */
 function isWorthAnotherElection(error: KafkaError, elapsedMs: number): boolean {
   const { code } = error
   if (code === 'PREFERRED_LEADER_NOT_AVAILABLE' || code === 'ELIGIBLE_LEADERS_NOT_AVAILABLE')
@@ -173,7 +177,7 @@ function isWorthAnotherElection(error: KafkaError, elapsedMs: number): boolean {
   return isWorthAnotherTry(error, elapsedMs)
 }
 
-/** Forgets a broker that will not come back. */
+/** Removes the registration of a decommissioned broker. */
 export async function unregisterBroker(
   core: ClientCore,
   brokerId: number,

@@ -1,4 +1,4 @@
-// Values of configs as Kafka takes them: text.
+// Config values, which Kafka expects as strings.
 
 export type ConfigValue = string | number | boolean
 

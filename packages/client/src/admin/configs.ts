@@ -1,4 +1,4 @@
-// Configs of topics, brokers and groups: read with where each value comes from, changed one by one.
+// Describes and incrementally alters the configs of topics, brokers and groups.
 
 import {
   DescribeConfigs,
@@ -46,7 +46,7 @@ const sources = [
   'group',
 ] as const
 
-/** Where a value was set; `default` when nowhere. */
+/** Where a value was set; `default` if it was never set. */
 export type ConfigSource = (typeof sources)[number]
 
 const valueTypes = [
@@ -66,40 +66,40 @@ export type ConfigValueType = (typeof valueTypes)[number]
 
 export interface ConfigResource {
   readonly type: ConfigResourceType
-  /** A topic, a group, or a broker's id as text; empty for the defaults of all brokers. */
+  /** Topic name, group id or broker id; empty for the cluster-wide broker defaults. */
   readonly name: string
 }
 
 export interface ConfigSynonym {
   readonly name: string
-  /** Undefined when it is not set, or secret. */
+  /** Undefined if unset or sensitive. */
   readonly value: string | undefined
   readonly source: ConfigSource
 }
 
 export interface ConfigEntry {
   readonly name: string
-  /** Undefined when it is not set, or secret. */
+  /** Undefined if unset or sensitive. */
   readonly value: string | undefined
   readonly source: ConfigSource
   readonly isDefault: boolean
   readonly isReadOnly: boolean
-  /** Its value is secret. */
+  /** True for secrets, whose values the broker does not return. */
   readonly isSensitive: boolean
   readonly type: ConfigValueType
-  /** Where else it is set, the strongest first; empty unless `includeSynonyms`. */
+  /** The sources of this config in order of precedence; empty unless `includeSynonyms` is set. */
   readonly synonyms: readonly ConfigSynonym[]
   /** Undefined unless `includeDocumentation`. */
   readonly documentation: string | undefined
 }
 
 export interface ResourceConfigs extends ConfigResource {
-  /** By name of the config. */
+  /** Keyed by config name. */
   readonly configs: ReadonlyMap<string, ConfigEntry>
 }
 
 export interface ConfigsToDescribe extends ConfigResource {
-  /** All when left out. */
+  /** Default: all configs. */
   readonly configNames?: readonly string[] | undefined
 }
 
@@ -179,7 +179,7 @@ function entryOf(config: ItemOf<Described['configs']>): ConfigEntry {
   }
 }
 
-/** A new value; null takes the value away; lists can be added to and taken from. */
+/** A new value, null to remove the override, or an item to append to or subtract from a list. */
 export type ConfigChange =
   | ConfigValue
   | null
@@ -187,13 +187,13 @@ export type ConfigChange =
   | { readonly subtract: ConfigValue }
 
 export interface ConfigsToAlter extends ConfigResource {
-  /** What is not named stays as it is. */
+  /** Configs not listed here are unchanged. */
   readonly configs: Readonly<Record<string, ConfigChange>>
 }
 
 export interface AlterConfigsRequest {
   readonly resources: readonly ConfigsToAlter[]
-  /** Checks everything and changes nothing. */
+  /** Validates the request without applying it. */
   readonly validateOnly?: boolean | undefined
 }
 
@@ -239,7 +239,7 @@ function changeOf(name: string, change: ConfigChange) {
   return { name, configOperation: 3, value: textOf(change.subtract) }
 }
 
-/** What has configs of its own, of these types or of all. */
+/** Lists the resources that have configs, of the given types or of all. */
 export function listConfigResources(
   core: ClientCore,
   types: readonly ConfigResourceType[] = [],
@@ -259,7 +259,7 @@ export function listConfigResources(
   })
 }
 
-/** Each broker answers for itself alone; for the rest any will do, which is -1. */
+/** A broker's configs must be requested from that broker. Returns -1 if any broker will do. */
 function brokerOf({ type, name }: ConfigResource): number {
   const isOfBroker = type === 'broker' || type === 'broker-logger'
   return isOfBroker && /^\d+$/.test(name) ? Number(name) : -1
@@ -269,7 +269,7 @@ function targetOf(brokerId: number): Target {
   return brokerId === -1 ? 'any' : brokerId
 }
 
-/** Where the brokers are, when one of them is to be asked and is not known. */
+/** Refreshes metadata if the address of a target broker is unknown. */
 async function learnBrokers(
   core: ClientCore,
   resources: readonly ConfigResource[],

@@ -1,5 +1,4 @@
-// Requests about groups go to the broker that coordinates each: found, asked, and found again when
-// it turned out to be another.
+// Routes group requests to each group's coordinator, and rediscovers it when it has moved.
 
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -7,7 +6,7 @@ import { KafkaError } from '../errors.ts'
 import { askEach, groupedBy, isOfItem } from './answers.ts'
 import type { Deadline } from './call.ts'
 
-/** Asks the coordinators of groups, each for its share. */
+/** Sends each coordinator one request for its groups. */
 export async function askCoordinators<T>(
   core: ClientCore,
   groupIds: readonly string[],
@@ -38,7 +37,7 @@ export async function askCoordinators<T>(
   return results
 }
 
-/** Asks the coordinator of one group. `errorOf` finds the error that is about the whole group. */
+/** Sends a request to one group's coordinator. `errorOf` extracts the group-level error. */
 export async function askCoordinator<S extends ApiSchema>(
   core: ClientCore,
   groupId: string,

@@ -1,4 +1,4 @@
-// What topics are like, page by page: a cluster may have more partitions than fit into one answer.
+// Describes topics with pagination: a cluster may have more partitions than fit in one response.
 
 import type { Uuid } from '@klamm/base'
 import {
@@ -22,7 +22,7 @@ import {
 } from './call.ts'
 
 export interface PartitionDescription extends PartitionInfo {
-  /** May lead though not in sync (KIP-966); undefined when the broker does not say. */
+  /** Replicas outside the ISR that may become leader (KIP-966); undefined if not reported. */
   readonly eligibleLeaders: readonly number[] | undefined
   readonly lastKnownEligibleLeaders: readonly number[] | undefined
 }
@@ -36,12 +36,12 @@ export interface TopicDescription {
 }
 
 export interface ListTopicsOptions extends AdminCallOptions {
-  /** Whether `__consumer_offsets` and the like are listed; false when left out. */
+  /** Includes internal topics such as `__consumer_offsets`. Default: false. */
   readonly includeInternal?: boolean | undefined
 }
 
 export interface PagesOptions extends ListTopicsOptions {
-  /** Partitions per page; 2,000 when left out, which is also the most that brokers give. */
+  /** Partitions per page. Default: 2,000, which is also the brokers' limit. */
   readonly pageSize?: number | undefined
 }
 
@@ -55,7 +55,7 @@ interface Page {
 
 const defaultPageSize = 2_000
 
-/** Names, sorted. */
+/** Lists topic names, sorted. */
 export async function listTopics(
   core: ClientCore,
   options: ListTopicsOptions = {},
@@ -98,14 +98,14 @@ export function describeTopics<O extends ManyOptions>(
   })
 }
 
-/** Topics, put together from their pages. An empty list of names means all. */
+/** Yields topics assembled from their pages. An empty list of names means all topics. */
 async function* described(
   core: ClientCore,
   names: readonly string[],
   pageSize: number,
   options: AdminCallOptions,
 ): AsyncGenerator<TopicDescription | KafkaError, void, undefined> {
-  const hasPages = await speaksPages(core, options)
+  const hasPages = await supportsPagination(core, options)
   if (!hasPages) {
     yield* fromMetadata(core, names, options)
     return
@@ -114,10 +114,10 @@ async function* described(
   let open: { topic: TopicResponse; partitions: PartitionDescription[] } | undefined
   do {
     const page: Page = await settleOne(core, 'describing topics', options, deadline =>
-      askPage(core, names, pageSize, cursor, deadline),
+      requestPage(core, names, pageSize, cursor, deadline),
     )
     for (const topic of page.topics) {
-      // A topic goes on where the page before ended.
+      // A topic may continue from the previous page.
       if (open?.topic.name !== topic.name) {
         if (open !== undefined) yield finished(open)
         open = { topic, partitions: [] }
@@ -129,7 +129,7 @@ async function* described(
   if (open !== undefined) yield finished(open)
 }
 
-async function speaksPages(core: ClientCore, options: AdminCallOptions): Promise<boolean> {
+async function supportsPagination(core: ClientCore, options: AdminCallOptions): Promise<boolean> {
   try {
     await settleOne(core, 'versions', options, ({ signal, remainingMs }) =>
       core.brokers.versionFor('any', DescribeTopicPartitions, { signal, timeoutMs: remainingMs() }),
@@ -141,7 +141,7 @@ async function speaksPages(core: ClientCore, options: AdminCallOptions): Promise
   }
 }
 
-function askPage(
+function requestPage(
   core: ClientCore,
   names: readonly string[],
   pageSize: number,
@@ -162,7 +162,7 @@ function finished({
   readonly partitions: readonly PartitionDescription[]
 }): TopicDescription | KafkaError {
   const name = topic.name ?? ''
-  if (topic.errorCode !== 0) return refused(name, errorNameOf(topic.errorCode))
+  if (topic.errorCode !== 0) return topicError(name, errorNameOf(topic.errorCode))
   const { topicId, isInternal } = topic
   return { topic: name, topicId, isInternal, partitions }
 }
@@ -180,7 +180,7 @@ function partitionOf(response: ItemOf<TopicResponse['partitions']>): PartitionDe
   }
 }
 
-/** For brokers older than pages (before Kafka 3.8). */
+/** Fallback for brokers without DescribeTopicPartitions (before Kafka 3.8). */
 async function* fromMetadata(
   core: ClientCore,
   names: readonly string[],
@@ -190,7 +190,7 @@ async function* fromMetadata(
   const found = new Map(topics.map(topic => [topic.name, topic]))
   for (const name of names.length === 0 ? [...found.keys()].sort() : names) {
     const topic = found.get(name)
-    yield topic === undefined ? refused(name, unknownTopic) : descriptionOf(topic)
+    yield topic === undefined ? topicError(name, unknownTopic) : descriptionOf(topic)
   }
 }
 
@@ -206,7 +206,7 @@ function descriptionOf({ name, topicId, isInternal, partitions }: TopicInfo): To
 
 const unknownTopic = 'UNKNOWN_TOPIC_OR_PARTITION'
 
-function refused(name: string, code: ErrorName): KafkaError {
-  const what = code === unknownTopic ? `there is no topic ${name}` : `describing ${name}: ${code}`
+function topicError(name: string, code: ErrorName): KafkaError {
+  const what = code === unknownTopic ? `topic ${name} does not exist` : `describing ${name}: ${code}`
   return new KafkaError(code, what, { topic: name })
 }

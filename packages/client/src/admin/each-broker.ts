@@ -1,4 +1,4 @@
-// Requests that each broker answers for itself.
+// Requests that must be sent to every broker individually.
 
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
@@ -6,14 +6,14 @@ import { askEach } from './answers.ts'
 import { type Deadline, type ManyOptions, type Results, settleMany, settleOne } from './call.ts'
 
 interface EachBroker<T> {
-  /** What is asked, for messages. */
+  /** Describes the request in error messages. */
   readonly name: string
-  /** All that are up when left out. */
+  /** Default: all live brokers. */
   readonly brokerIds?: readonly number[] | undefined
   readonly ask: (brokerId: number, deadline: Deadline) => Promise<T | KafkaError>
 }
 
-/** An outcome by broker id. */
+/** Returns one result per broker. */
 export async function askBrokers<T, O extends ManyOptions>(
   core: ClientCore,
   options: O | undefined,

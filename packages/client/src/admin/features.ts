@@ -1,4 +1,4 @@
-// Features of the cluster: what it may use by now, which all brokers have to know (KIP-584).
+// Describes and updates the cluster's feature levels (KIP-584).
 
 import { ApiVersions, UpdateFeatures } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -15,13 +15,13 @@ import {
 export interface FeatureDescription {
   /** `metadata.version`, `group.version` and so on. */
   readonly name: string
-  /** What the cluster uses; 0: nothing of it. */
+  /** The finalized level; 0 if the feature is disabled. */
   readonly level: number
-  /** What the broker that answered could use. */
+  /** The range of levels that the responding broker supports. */
   readonly supported: { readonly min: number; readonly max: number } | undefined
 }
 
-/** By name. */
+/** Returns the features sorted by name. */
 export function describeFeatures(
   core: ClientCore,
   options?: AdminCallOptions,
@@ -53,15 +53,15 @@ const upgradeTypes = { upgrade: 1, 'safe-downgrade': 2, 'unsafe-downgrade': 3 } 
 
 export interface FeatureUpdate {
   readonly name: string
-  /** 0: the cluster uses nothing of it any more. */
+  /** The new level; 0 disables the feature. */
   readonly level: number
-  /** An unsafe downgrade may lose what only the higher level knows; `upgrade` when left out. */
+  /** Default: `upgrade`. An unsafe downgrade may lose metadata that needs the higher level. */
   readonly kind?: keyof typeof upgradeTypes | undefined
 }
 
 export interface UpdateFeaturesRequest {
   readonly updates: readonly FeatureUpdate[]
-  /** Checks everything and changes nothing. */
+  /** Validates the request without applying it. */
   readonly validateOnly?: boolean | undefined
 }
 
@@ -85,7 +85,7 @@ export function updateFeatures<O extends ManyOptions>(
     const { errorCode, errorMessage, results } = response
     return new Map<FeatureUpdate, FeatureUpdate | KafkaError>(
       pending.map(update => {
-        // Since v2 there is one error for all.
+        // Since v2 there is only a top-level error.
         const own = results.find(({ feature }) => feature === update.name)
         const told = errorCode !== 0 || own === undefined ? { errorCode, errorMessage } : own
         return [update, errorOf(told.errorCode, told.errorMessage, nameOf(update)) ?? update]

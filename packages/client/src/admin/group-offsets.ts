@@ -1,5 +1,5 @@
-// What groups have committed: read, set, reset and deleted. Groups with members own their offsets:
-// they can be read then, and nothing else.
+// Reads, sets, resets and deletes committed offsets. Offsets in use by a group's members can only
+// be read.
 
 import {
   type ItemOf,
@@ -22,23 +22,23 @@ import { askCoordinator } from './coordinated.ts'
 import type { TopicPartition } from './leaders.ts'
 import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 
-/** Versions after it name topics by id, which a group may have outlived. */
+/** Later versions identify topics by id, but a group's offsets may outlive a topic id. */
 const lastVersionByName = 9
 
-/** No member: offsets by hand. */
-const byHand = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
+/** Member fields of a commit made from outside the group. */
+const nonMember = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
 
 export interface GroupTopic {
   readonly topic: string
-  /** All partitions when left out. */
+  /** Default: all partitions. */
   readonly partitions?: readonly number[] | undefined
 }
 
 export interface FetchOffsetsQuery {
   readonly groupId: string
-  /** Names, or names with partitions; everything the group has committed when left out. */
+  /** Topic names, or topics with partitions. Default: all of the group's committed offsets. */
   readonly topics?: readonly (string | GroupTopic)[] | undefined
-  /** Waits out offsets of transactions that are still open; false when left out. */
+  /** Waits for pending transactional offset commits to complete. Default: false. */
   readonly requireStable?: boolean | undefined
 }
 
@@ -117,7 +117,7 @@ export interface SetOffsetsRequest {
   readonly partitions: readonly OffsetToSet[]
 }
 
-/** Resolves with what was set. Rejects with UNKNOWN_MEMBER_ID while the group has members. */
+/** Resolves with the offsets set. Rejects with UNKNOWN_MEMBER_ID while the group has members. */
 export async function setOffsets<O extends ManyOptions>(
   core: ClientCore,
   { groupId, topic, partitions }: SetOffsetsRequest,
@@ -127,7 +127,7 @@ export async function setOffsets<O extends ManyOptions>(
     `offset of group ${groupId} in ${topic}-${partition}`
   for (const { partition, offset } of partitions) {
     if (Number.isSafeInteger(offset) && offset >= 0) continue
-    const message = `${nameOf(partition)}: ${offset} is no offset`
+    const message = `${nameOf(partition)} must be a non-negative integer, got ${offset}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
   const settings = { name: ({ partition }: OffsetToSet) => nameOf(partition) }
@@ -136,7 +136,7 @@ export async function setOffsets<O extends ManyOptions>(
       schema: OffsetCommit,
       body: {
         groupId,
-        ...byHand,
+        ...nonMember,
         retentionTimeMs: -1,
         topics: [
           {
@@ -152,7 +152,7 @@ export async function setOffsets<O extends ManyOptions>(
         ],
       },
       maxVersion: lastVersionByName,
-      // The error is told of each partition, and is the same when it is about the group.
+      // A group-level error is repeated in every partition.
       errorOf: answer =>
         movedError(
           answer.topics.flatMap(each => each.partitions),
@@ -175,7 +175,7 @@ export async function setOffsets<O extends ManyOptions>(
   })
 }
 
-/** The first partition's error, if it says that another broker coordinates the group. */
+/** Returns the first partition's error if it means that the coordinator has moved. */
 function movedError(
   partitions: readonly { readonly errorCode: number }[],
   groupId: string,
@@ -185,21 +185,21 @@ function movedError(
   return isMoved ? error : undefined
 }
 
-/** The protocol's words for "this group has members" do not say so. */
+/** Explains the error codes that the protocol uses for "this group has members". */
 function hintFor(errorCode: number): string | null {
   const code = errorOf(errorCode, null, '')?.code
   const isOwned = code === 'UNKNOWN_MEMBER_ID' || code === 'ILLEGAL_GENERATION'
-  return isOwned ? 'the group has members; its offsets can be set when they have left' : null
+  return isOwned ? 'the group has members; stop its consumers before setting offsets' : null
 }
 
 export interface ResetOffsetsRequest {
   readonly groupId: string
   readonly topic: string
-  /** All when left out. */
+  /** Default: all partitions. */
   readonly partitions?: readonly number[] | undefined
-  /** Where to: the first record at or after a time in ms, or an end of the log. */
+  /** The start or end of the log, or the first record at or after a time in ms since the epoch. */
   readonly to: 'earliest' | 'latest' | number
-  /** Finds the offsets and sets nothing; false when left out. */
+  /** Returns the new offsets without committing them. Default: false. */
   readonly dryRun?: boolean | undefined
 }
 
@@ -230,7 +230,7 @@ export interface DeleteOffsetsRequest {
   readonly topics: readonly (string | GroupTopic)[]
 }
 
-/** Resolves with the partitions whose offsets are gone. */
+/** Resolves with the partitions whose offsets were deleted. */
 export async function deleteOffsets<O extends ManyOptions>(
   core: ClientCore,
   { groupId, topics }: DeleteOffsetsRequest,

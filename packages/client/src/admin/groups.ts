@@ -1,4 +1,4 @@
-// Groups: which there are, who is in them, and gone.
+// Lists, describes and deletes groups.
 
 import {
   DecodeError,
@@ -19,11 +19,11 @@ import { askBrokers } from './each-broker.ts'
 
 export interface GroupOverview {
   readonly groupId: string
-  /** `consumer` for consumers; other clients name their own. */
+  /** `consumer` for consumer groups; other clients define their own types. */
   readonly protocolType: string
-  /** `Stable`, `Empty` and so on; empty from brokers that do not tell. */
+  /** `Stable`, `Empty` and so on; an empty string if the broker does not report it. */
   readonly state: string
-  /** `classic`, `consumer` and so on, as the broker spells it; empty when it does not tell. */
+  /** `classic`, `consumer` and so on, as the broker spells it; empty if not reported. */
   readonly groupType: string
 }
 
@@ -34,7 +34,9 @@ export interface ListGroupsOptions extends ManyOptions {
   readonly types?: readonly string[] | undefined
 }
 
-/** What each broker coordinates; `failures: 'return'` tells which brokers did not answer. */
+/**
+ * Lists each broker's groups. With `failures: 'return'`, failed brokers are reported individually.
+ */
 export async function listGroupsByBroker<O extends ListGroupsOptions>(
   core: ClientCore,
   options?: O,
@@ -56,7 +58,7 @@ export async function listGroupsByBroker<O extends ListGroupsOptions>(
   })
 }
 
-/** All groups of the cluster, by id. Rejects when a broker did not answer. */
+/** Lists all groups, sorted by id. Rejects if any broker fails. */
 export async function listGroups(
   core: ClientCore,
   options: Omit<ListGroupsOptions, 'failures'> = {},
@@ -72,13 +74,13 @@ export interface MemberDescription {
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Topics it subscribes to; undefined when it is no consumer, or between assignments. */
+  /** Subscribed topics; undefined for non-consumer members and during a rebalance. */
   readonly topics: readonly string[] | undefined
-  /** Undefined when it is no consumer, or between assignments. */
+  /** Undefined for non-consumer members and during a rebalance. */
   readonly assignment:
     | readonly { readonly topic: string; readonly partitions: readonly number[] }[]
     | undefined
-  /** As the member sent it. */
+  /** The raw protocol metadata that the member sent. */
   readonly metadataBytes: Uint8Array
   readonly assignmentBytes: Uint8Array
 }
@@ -149,7 +151,7 @@ function memberOf(
   }
 }
 
-/** What members send is their own affair: it may be anything. */
+/** Brokers do not validate these bytes, so they may be malformed; returns undefined if so. */
 function decoded<T>(decode: (bytes: Uint8Array) => T, bytes: Uint8Array): T | undefined {
   if (bytes.byteLength === 0) return undefined
   try {

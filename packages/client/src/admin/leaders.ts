@@ -1,4 +1,4 @@
-// Requests about partitions go to the broker that leads each, as far as it is known.
+// Routes partition requests to the leaders in the metadata cache.
 
 import { errorNameOf, isInvalidMetadata } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -12,7 +12,7 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-/** Asks the leaders of partitions, each for its share. What turned out to be wrong is forgotten. */
+/** Sends each leader one request for its partitions, and invalidates metadata that proves stale. */
 export async function askLeaders<K extends TopicPartition, T>(
   core: ClientCore,
   partitions: readonly K[],
@@ -68,7 +68,7 @@ async function leadersOf<K extends TopicPartition>(
   return leaders
 }
 
-/** Whether what we know of the partition was wrong, or may have been. */
+/** Whether the error suggests that the partition's cached metadata is stale. */
 function isAboutLeader({ errno }: KafkaError): boolean {
   if (errno === undefined) return false
   const name = errorNameOf(errno)

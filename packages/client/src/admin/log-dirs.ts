@@ -1,5 +1,4 @@
-// The data directories of brokers: what is in them, how much room there is, and which replica goes
-// where (KIP-113).
+// Describes brokers' log directories and moves replicas between them (KIP-113).
 
 import { AlterReplicaLogDirs, DescribeLogDirs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -11,7 +10,7 @@ import type { TopicPartition } from './leaders.ts'
 
 export interface ReplicaInLogDir extends TopicPartition {
   readonly sizeBytes: number
-  /** Records behind the high watermark; of one that moves here, behind what it replaces. */
+  /** Lag behind the high watermark or, for a future replica, behind the current replica. */
   readonly offsetLag: number
   /** It is being copied from another directory of the broker. */
   readonly isFuture: boolean
@@ -22,7 +21,7 @@ export interface LogDirDescription {
   /** Set when the directory cannot be used. */
   readonly error: KafkaError | undefined
   readonly replicas: readonly ReplicaInLogDir[]
-  /** Of the volume; -1 when the broker does not say. */
+  /** Size of the volume; -1 if the broker does not report it. */
   readonly totalBytes: number
   readonly usableBytes: number
   /** It gets no new replicas (KIP-1066), for example because its disk is full. */
@@ -35,9 +34,9 @@ export interface BrokerLogDirs {
 }
 
 export interface DescribeLogDirsQuery {
-  /** All when left out. */
+  /** Default: all brokers. */
   readonly brokerIds?: readonly number[] | undefined
-  /** Whose replicas are told; of all when left out. */
+  /** The partitions whose replicas to report. Default: all. */
   readonly partitions?: readonly TopicPartition[] | undefined
 }
 
@@ -79,13 +78,13 @@ function numbered(topic: string, partitions: readonly TopicPartition[]) {
   return { topic, partitions: partitions.map(({ partition }) => partition) }
 }
 
-/** A replica, and the directory of its broker that it is to be in. */
+/** A replica and its target log directory on the same broker. */
 export interface ReplicaToMove extends TopicPartition {
   readonly brokerId: number
   readonly path: string
 }
 
-/** Resolves when the brokers have begun: see `describeLogDirs` for how far they are. */
+/** Resolves once the moves have started; `describeLogDirs` shows their progress. */
 export async function alterReplicaLogDirs<O extends ManyOptions>(
   core: ClientCore,
   replicas: readonly ReplicaToMove[],

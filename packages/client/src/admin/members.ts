@@ -1,5 +1,5 @@
-// Members that are taken out of their group: static ones stay for a whole session after they have
-// gone (KIP-345).
+// Removes members from a group. A stopped static member otherwise stays until its session times out
+// (KIP-345).
 
 import { LeaveGroup } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -8,17 +8,17 @@ import { errorOf } from './answers.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
 import { askCoordinator } from './coordinated.ts'
 
-/** By the id that the group gave it, or by its own `groupInstanceId`. */
+/** Identifies a member by its `memberId` or, if static, by its `groupInstanceId`. */
 export type MemberToRemove = { readonly memberId: string } | { readonly groupInstanceId: string }
 
 export interface RemoveMembersRequest {
   readonly groupId: string
   readonly members: readonly MemberToRemove[]
-  /** For the broker's log. */
+  /** Written to the broker's log. */
   readonly reason?: string | undefined
 }
 
-/** Resolves with those that were removed; the group shares out what they had. */
+/** Resolves with the removed members. The group rebalances their partitions. */
 export function removeMembers<O extends ManyOptions>(
   core: ClientCore,
   { groupId, members, reason = 'removed by an administrator' }: RemoveMembersRequest,

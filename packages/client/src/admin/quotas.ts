@@ -1,4 +1,4 @@
-// How much users, clients and addresses may use of the brokers (KIP-546).
+// Describes and alters client quotas (KIP-546).
 
 import { AlterClientQuotas, DescribeClientQuotas } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -18,7 +18,7 @@ type EntityType = keyof typeof entityTypes
 
 const allTypes = Object.keys(entityTypes) as EntityType[]
 
-/** Whom a quota is for: a user, a client, both together, or an address. Null: whoever has none. */
+/** A user, a client id, both together, or an IP address. Null selects the default quota. */
 export interface QuotaEntity {
   readonly user?: string | null | undefined
   readonly clientId?: string | null | undefined
@@ -27,27 +27,27 @@ export interface QuotaEntity {
 
 export interface ClientQuota {
   readonly entity: QuotaEntity
-  /** By Kafka's names: `producer_byte_rate`, `consumer_byte_rate`, `request_percentage`, … */
+  /** Keyed by quota name: `producer_byte_rate`, `consumer_byte_rate`, `request_percentage`, … */
   readonly limits: Readonly<Record<string, number>>
 }
 
 export interface QuotaToAlter {
   readonly entity: QuotaEntity
-  /** Undefined takes the limit away; what is not named stays. */
+  /** An undefined value removes the limit; limits not listed are unchanged. */
   readonly limits: Readonly<Record<string, number | undefined>>
 }
 
 export interface AlterQuotasRequest {
   readonly quotas: readonly QuotaToAlter[]
-  /** Checks everything and changes nothing. */
+  /** Validates the request without applying it. */
   readonly validateOnly?: boolean | undefined
 }
 
 const matchTypes = { exact: 0, default: 1, any: 2 } as const
 
 /**
- * All quotas for entities of the kinds that are named, and of no others: `{ user: 'any' }`. All
- * there are when left out.
+ * Returns the quotas whose entity has exactly the types in the filter, such as `{ user: 'any' }`.
+ * Without a filter, returns all quotas.
  */
 export function describeQuotas(
   core: ClientCore,
@@ -120,7 +120,7 @@ function partsOf(entity: QuotaEntity): EntityPart[] {
   })
 }
 
-/** The broker may tell the parts in another order. */
+/** An order-independent key: the broker may return the parts in a different order. */
 function keyOf(parts: readonly EntityPart[]): string {
   return JSON.stringify(parts.map(part => [part.entityType, part.entityName]).sort())
 }

@@ -1,4 +1,4 @@
-// Replicas on their way from some brokers to others.
+// Starts, cancels and lists partition reassignments.
 
 import { AlterPartitionReassignments, ListPartitionReassignments } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -14,11 +14,13 @@ import {
 import type { TopicPartition } from './leaders.ts'
 
 export interface ReassignmentToMake extends TopicPartition {
-  /** Where it is to be; the first is the preferred leader. Null ends a move under way. */
+  /**
+   * Target replicas; the first is the preferred leader. Null cancels a reassignment in progress.
+   */
   readonly replicas: readonly number[] | null
 }
 
-/** Resolves when the moves have begun, not when they are done. */
+/** Resolves when the reassignments have started, not when they complete. */
 export function alterPartitionReassignments<O extends ManyOptions>(
   core: ClientCore,
   partitions: readonly ReassignmentToMake[],
@@ -63,7 +65,7 @@ export interface OngoingReassignment extends TopicPartition {
   readonly removingReplicas: readonly number[]
 }
 
-/** Moves that are not done, of these partitions or of all. */
+/** Lists reassignments in progress, for the given partitions or for all. */
 export function listPartitionReassignments(
   core: ClientCore,
   partitions?: readonly TopicPartition[],

@@ -1,4 +1,4 @@
-// Records of partitions: deleted up to an offset. And who produces into them.
+// Deletes records up to an offset, and describes the active producers of partitions.
 
 import { DeleteRecords, DescribeProducers } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -9,7 +9,7 @@ import { askLeaders, type TopicPartition } from './leaders.ts'
 
 export interface RecordsToDelete {
   readonly partition: number
-  /** First offset to keep; -1 for the end: nothing is kept. */
+  /** First offset to keep; -1 deletes all records up to the high watermark. */
   readonly offset: number
 }
 
@@ -68,9 +68,9 @@ export interface ActiveProducer {
   readonly producerEpoch: number
   /** -1 when none was seen. */
   readonly lastSequence: number
-  /** In ms since 1970; -1 when none was seen. */
+  /** In ms since the epoch; -1 if unknown. */
   readonly lastTimestamp: number
-  /** Where its open transaction begins; -1 when none is open. */
+  /** First offset of the producer's open transaction; -1 if there is none. */
   readonly currentTxnStartOffset: number
 }
 

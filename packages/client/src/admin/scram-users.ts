@@ -1,4 +1,4 @@
-// Users with passwords for SASL/SCRAM (KIP-554). Passwords are salted here: brokers never see them.
+// Manages SASL/SCRAM credentials (KIP-554). Passwords are salted and hashed here and never sent.
 
 import { Buffer } from 'node:buffer'
 import { AlterUserScramCredentials, DescribeUserScramCredentials } from '@klamm/protocol'
@@ -16,7 +16,7 @@ export type ScramMechanism = keyof typeof mechanisms
 
 const names = Object.keys(mechanisms) as ScramMechanism[]
 
-/** The least that Kafka takes. */
+/** The minimum that Kafka accepts. */
 const minIterations = 4_096
 const saltBytes = 16
 
@@ -28,7 +28,7 @@ export interface ScramUser {
   }[]
 }
 
-/** Of these users, or of all when there are none in the list. */
+/** Describes the given users, or all users if the list is empty. */
 export async function describeScramUsers<O extends ManyOptions>(
   core: ClientCore,
   users: readonly string[] = [],
@@ -63,17 +63,17 @@ export async function describeScramUsers<O extends ManyOptions>(
   })
 }
 
-/** A password to set, or to take away. */
+/** A password to set or delete. */
 export interface ScramPassword {
   readonly user: string
   readonly mechanism: ScramMechanism
-  /** Null: the user cannot log in by this mechanism any more. */
+  /** Null deletes the user's credential for this mechanism. */
   readonly password: string | null
-  /** More make guessing slower, and logging in; 4,096 when left out, which is the least. */
+  /** More iterations slow down both guessing and authentication. Default and minimum: 4,096. */
   readonly iterations?: number | undefined
 }
 
-/** Resolves with the users. */
+/** Resolves with the user names. */
 export async function alterScramUsers<O extends ManyOptions>(
   core: ClientCore,
   passwords: readonly ScramPassword[],
@@ -110,7 +110,7 @@ export async function alterScramUsers<O extends ManyOptions>(
 async function credentialOf({ env }: ClientCore, given: ScramPassword) {
   const { user, mechanism, password, iterations = minIterations } = given
   if (!Number.isSafeInteger(iterations) || iterations < minIterations) {
-    const message = `the password of ${user}: iterations are ${minIterations} or more`
+    const message = `the password of ${user}: iterations must be an integer of at least ${minIterations}, got ${iterations}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
   const { code, hash, bits } = mechanisms[mechanism]

@@ -1,4 +1,4 @@
-// Where partitions begin and end, and which offset a time has: asked of the leaders.
+// Looks up start offsets, end offsets and offsets by timestamp on the partition leaders.
 
 import { ListOffsets, type ListOffsetsRequest } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
@@ -14,9 +14,9 @@ import {
 import { askLeaders, type TopicPartition } from './leaders.ts'
 
 /**
- * `latest`: the end, exclusive, or the last stable offset for `readCommitted`. `maxTimestamp`: the
- * record with the greatest time. A number: the first record at or after that time, in ms since
- * 1970.
+ * `earliest`: the log start offset. `latest`: the high watermark, or the last stable offset with
+ * `readCommitted`. `maxTimestamp`: the record with the largest timestamp. A number: the first
+ * record at or after that time, in ms since the epoch.
  */
 export type OffsetSpec = 'earliest' | 'latest' | 'maxTimestamp' | number
 
@@ -25,9 +25,12 @@ export interface OffsetQuery extends TopicPartition {
 }
 
 export interface FoundOffset extends TopicPartition {
-  /** -1 when no record is there. */
+  /** -1 if no record matches. */
   readonly offset: number
-  /** Of the record found, in ms since 1970; -1 when there is none or it was not asked for. */
+  /**
+   * The record's timestamp in ms since the epoch; -1 if none matches, or for `earliest` and
+   * `latest`.
+   */
   readonly timestamp: number
   /** -1 when unknown. */
   readonly leaderEpoch: number
@@ -46,7 +49,7 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
 ): Promise<Results<O, OffsetQuery, FoundOffset>> {
   for (const { at, topic, partition } of queries) {
     if (typeof at !== 'number' || (Number.isSafeInteger(at) && at >= 0)) continue
-    const message = `offsets of ${topic}-${partition}: ${at} is no time in ms since 1970`
+    const message = `offsets of ${topic}-${partition}: the timestamp must be a non-negative integer (ms since the epoch), got ${at}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
   const isolationLevel = options?.isolationLevel === 'readCommitted' ? 1 : 0
@@ -54,7 +57,7 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
   return settleMany(core, queries, options, { name: nameOf }, (pending, deadline) =>
     askLeaders(core, pending, deadline, async (brokerId, share) => {
       const results = new Map<OffsetQuery, FoundOffset | KafkaError>()
-      // Brokers refuse a partition that is named twice in one request.
+      // Brokers reject a partition that appears twice in one request.
       const asking = [...groupedBy(share, ({ at }) => at).values()].map(async same => {
         const body = requestFor(same, isolationLevel, deadline)
         const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
@@ -99,15 +102,15 @@ function requestFor(
 
 export interface PartitionOffsets {
   readonly partition: number
-  /** The first offset there is. */
+  /** The log start offset. */
   readonly low: number
-  /** The end, exclusive: the offset of the next record. */
+  /** The end offset (exclusive): the offset of the next record. */
   readonly high: number
-  /** The same as `high`, as KafkaJS has it. */
+  /** Same as `high`, for compatibility with KafkaJS. */
   readonly offset: number
 }
 
-/** Begin and end of every partition of a topic. */
+/** Returns the start and end offset of every partition of a topic. */
 export async function fetchTopicOffsets(
   core: ClientCore,
   topic: string,
@@ -128,13 +131,13 @@ export async function fetchTopicOffsets(
 
 export interface PartitionOffsetAtTime {
   readonly partition: number
-  /** Of the first record at or after the time; the end when there is none. */
+  /** Offset of the first record at or after the time; the end offset if there is none. */
   readonly offset: number
-  /** Of that record, in ms since 1970; -1 when there is none. */
+  /** That record's timestamp in ms since the epoch; -1 if there is none. */
   readonly timestamp: number
 }
 
-/** For every partition of a topic, where to begin to read everything since a time. */
+/** Returns, for every partition of a topic, the offset of the first record at or after a time. */
 export async function fetchTopicOffsetsByTimestamp(
   core: ClientCore,
   topic: string,

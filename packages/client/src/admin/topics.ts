@@ -1,4 +1,4 @@
-// Topics: created, deleted, given more partitions.
+// Creates and deletes topics, and adds partitions.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { CreatePartitions, CreateTopics, DeleteTopics } from '@klamm/protocol'
@@ -11,43 +11,46 @@ import { type ConfigValue, textOf } from './config-value.ts'
 
 export interface NewTopic {
   readonly topic: string
-  /** The cluster's `num.partitions` when left out. */
+  /** Default: the cluster's `num.partitions`. */
   readonly numPartitions?: number | undefined
-  /** The cluster's `default.replication.factor` when left out. */
+  /** Default: the cluster's `default.replication.factor`. */
   readonly replicationFactor?: number | undefined
-  /** Placement by hand, in place of the two numbers; the first replica is the preferred leader. */
+  /**
+   * Manual replica placement, which overrides `numPartitions` and `replicationFactor`. The first
+   * replica is the preferred leader.
+   */
   readonly replicaAssignment?:
     | readonly { readonly partition: number; readonly replicas: readonly number[] }[]
     | undefined
-  /** By Kafka's names: `{ 'retention.ms': 60_000 }`. */
+  /** Topic configs, such as `{ 'retention.ms': 60_000 }`. */
   readonly configs?: Readonly<Record<string, ConfigValue>> | undefined
 }
 
 export interface CreatedTopic {
   readonly topic: string
-  /** `zeroUuid` when it was only validated, and from brokers older than topic ids. */
+  /** `zeroUuid` with `validateOnly`, and from brokers that predate topic ids. */
   readonly topicId: Uuid
-  /** -1 from brokers that do not tell. */
+  /** -1 if the broker does not report it. */
   readonly numPartitions: number
-  /** -1 from brokers that do not tell. */
+  /** -1 if the broker does not report it. */
   readonly replicationFactor: number
 }
 
 export interface CreateTopicsRequest {
   readonly topics: readonly NewTopic[]
   /**
-   * A topic that is there already is no failure: it stays as it is, and the result says how that
-   * is. False when left out.
+   * Treats an existing topic as success: it is left unchanged, and the result describes it.
+   * Default: false.
    */
   readonly ifNotExists?: boolean | undefined
-  /** Checks everything and creates nothing. */
+  /** Validates the request without creating anything. */
   readonly validateOnly?: boolean | undefined
-  /** Resolves only when every partition has a leader; true when left out. */
+  /** Waits until every partition has a leader. Default: true. */
   readonly waitForLeaders?: boolean | undefined
 }
 
-/** What the controller says is final, except that there is no controller at the moment. */
-const byController = ({ code, retriable }: KafkaError): boolean =>
+/** The controller's response is final; only errors such as a missing controller are retried. */
+const isRetriableByController = ({ code, retriable }: KafkaError): boolean =>
   retriable && code !== 'UNKNOWN_TOPIC_OR_PARTITION' && code !== 'REQUEST_TIMED_OUT'
 
 export async function createTopics<O extends ManyOptions>(
@@ -58,13 +61,13 @@ export async function createTopics<O extends ManyOptions>(
   const { topics, ifNotExists = false, validateOnly = false, waitForLeaders = true } = request
   const byName = new Map(topics.map(topic => [topic.topic, topic]))
   if (byName.size < topics.length) {
-    throw new KafkaError('ERR_INVALID_ARGUMENT', 'createTopics: a topic is given twice')
+    throw new KafkaError('ERR_INVALID_ARGUMENT', 'createTopics: topic names must be unique')
   }
-  // Answered by the controller and without an error, whatever happens afterwards.
+  // Topics that the controller has confirmed. Retries do not create them again.
   const created = new Map<string, CreatedTopic>()
   const settings = {
     name: (name: string) => `creating ${name}`,
-    isRetriable: byController,
+    isRetriable: isRetriableByController,
   }
   const names = [...byName.keys()]
   return settleMany(core, names, options, settings, async (pending, deadline) => {
@@ -73,8 +76,8 @@ export async function createTopics<O extends ManyOptions>(
     if (toCreate.length > 0) {
       const wanted = toCreate.flatMap(name => byName.get(name) ?? [])
       for (const [name, answer] of await create(core, wanted, validateOnly, deadline)) {
-        const isThere = KafkaError.is(answer) && answer.code === 'TOPIC_ALREADY_EXISTS'
-        const result = ifNotExists && isThere ? await existing(core, name, deadline) : answer
+        const exists = KafkaError.is(answer) && answer.code === 'TOPIC_ALREADY_EXISTS'
+        const result = ifNotExists && exists ? await existing(core, name, deadline) : answer
         if (!KafkaError.is(result)) created.set(name, result)
         results.set(name, result)
       }
@@ -122,11 +125,11 @@ async function existing(
 
 function topicRequest(topic: NewTopic) {
   const { replicaAssignment = [], configs = {} } = topic
-  const isByHand = replicaAssignment.length > 0
+  const isManual = replicaAssignment.length > 0
   return {
     name: topic.topic,
-    numPartitions: isByHand ? -1 : (topic.numPartitions ?? -1),
-    replicationFactor: isByHand ? -1 : (topic.replicationFactor ?? -1),
+    numPartitions: isManual ? -1 : (topic.numPartitions ?? -1),
+    replicationFactor: isManual ? -1 : (topic.replicationFactor ?? -1),
     assignments: replicaAssignment.map(({ partition, replicas }) => {
       return { partitionIndex: partition, brokerIds: replicas }
     }),
@@ -134,7 +137,7 @@ function topicRequest(topic: NewTopic) {
   }
 }
 
-/** Of those that were created, the ones that brokers do not know with all leaders yet. */
+/** Returns an error for each created topic whose metadata does not yet show all leaders. */
 async function leaderless(
   core: ClientCore,
   names: readonly string[],
@@ -154,7 +157,7 @@ async function leaderless(
   )
   for (const name of waiting) {
     if (ready.has(name)) continue
-    const message = `creating ${name}: it was created and has no leaders yet`
+    const message = `creating ${name}: the topic was created, but not all partitions have a leader yet`
     errors.set(name, new KafkaError('LEADER_NOT_AVAILABLE', message, { topic: name }))
   }
   return errors
@@ -164,13 +167,13 @@ export interface DeleteTopicsRequest {
   readonly topics: readonly string[]
 }
 
-/** Resolves with the names of what was deleted. */
+/** Resolves with the names of the deleted topics. */
 export function deleteTopics<O extends ManyOptions>(
   core: ClientCore,
   { topics }: DeleteTopicsRequest,
   options?: O,
 ): Promise<Results<O, string, string>> {
-  const settings = { name: (name: string) => `deleting ${name}`, isRetriable: byController }
+  const settings = { name: (name: string) => `deleting ${name}`, isRetriable: isRetriableByController }
   const names = [...new Set(topics)]
   return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
     const timeoutMs = remainingMs()
@@ -193,15 +196,15 @@ export function deleteTopics<O extends ManyOptions>(
 
 export interface NewPartitions {
   readonly topic: string
-  /** How many there are to be in all. */
+  /** The new total number of partitions. */
   readonly count: number
-  /** Replicas of each new partition; placed by the cluster when left out. */
+  /** Replicas of each new partition. Default: chosen by the cluster. */
   readonly assignments?: readonly (readonly number[])[] | undefined
 }
 
 export interface CreatePartitionsRequest {
   readonly topicPartitions: readonly NewPartitions[]
-  /** Checks everything and creates nothing. */
+  /** Validates the request without creating anything. */
   readonly validateOnly?: boolean | undefined
 }
 
@@ -212,7 +215,7 @@ export function createPartitions<O extends ManyOptions>(
   options?: O,
 ): Promise<Results<O, string, string>> {
   const byName = new Map(topicPartitions.map(each => [each.topic, each]))
-  const settings = { name: (name: string) => `partitions of ${name}`, isRetriable: byController }
+  const settings = { name: (name: string) => `partitions of ${name}`, isRetriable: isRetriableByController }
   const names = [...byName.keys()]
   return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
     const timeoutMs = remainingMs()

@@ -1,4 +1,4 @@
-// Who votes on the metadata of the cluster (KIP-853).
+// Adds and removes voters of the metadata quorum (KIP-853).
 
 import type { Uuid } from '@klamm/base'
 import { AddRaftVoter, RemoveRaftVoter } from '@klamm/protocol'
@@ -6,19 +6,21 @@ import type { ClientCore } from '../core.ts'
 import { errorOf } from './answers.ts'
 import { type AdminCallOptions, settleOne } from './call.ts'
 
-/** A replica of the metadata, as `describeQuorum` tells it. */
+/** A replica of the metadata log, as reported by `describeQuorum`. */
 export interface QuorumVoter {
   readonly brokerId: number
   readonly directoryId: Uuid
 }
 
-/** Resolves when the replica votes. Klamm's quorum completes itself; Kafka's does not. */
+/**
+ * Resolves once the replica is a voter. Klamm adds missing voters automatically; Kafka does not.
+ */
 export function addVoter(
   core: ClientCore,
   { brokerId, directoryId }: QuorumVoter,
   options?: AdminCallOptions,
 ): Promise<void> {
-  const name = `giving broker ${brokerId} a vote`
+  const name = `adding broker ${brokerId} as a voter`
   return settleOne(core, name, options, async ({ signal, remainingMs }) => {
     const timeoutMs = remainingMs()
     const body = {
@@ -35,13 +37,13 @@ export function addVoter(
   })
 }
 
-/** Resolves when the replica votes no more. */
+/** Resolves once the replica is no longer a voter. */
 export function removeVoter(
   core: ClientCore,
   { brokerId, directoryId }: QuorumVoter,
   options?: AdminCallOptions,
 ): Promise<void> {
-  const name = `taking the vote of broker ${brokerId}`
+  const name = `removing broker ${brokerId} as a voter`
   return settleOne(core, name, options, async ({ signal, remainingMs }) => {
     const timeoutMs = remainingMs()
     const body = { clusterId: null, voterId: brokerId, voterDirectoryId: directoryId }

@@ -1,20 +1,20 @@
-// What an assignor is: given who is in the group and what partitions there are, it says who gets
-// what. Run by the leader of the group only; all members must have one of the same name.
+// The assignor interface, which distributes partitions among a group's members. Only the group
+// leader runs it; all members must have an assignor of the same name.
 
 import { compareText, type Partitions } from './partitions.ts'
 
-/** A member as its subscription tells it. */
+/** A group member and its subscription. */
 export interface GroupMember {
   readonly memberId: string
   /** Set by a static member. */
   readonly groupInstanceId: string | undefined
   readonly topics: readonly string[]
-  /** What it has and wants to keep; empty from members that give up everything first. */
+  /** The member's current partitions; empty for eager members, which revoke all before joining. */
   readonly owned: Partitions
-  /** In which it got them; -1 when it does not say. */
+  /** The generation in which `owned` was assigned; -1 if unknown. */
   readonly generationId: number
   readonly rackId: string | undefined
-  /** Whatever the assignor of the member put there; perhaps another program's. */
+  /** Opaque data from the member's assignor, which may belong to another client library. */
   readonly userData: Uint8Array | undefined
 }
 
@@ -22,27 +22,27 @@ export interface AssignorInput {
   readonly members: readonly GroupMember[]
   /** Topic → number of its partitions; a topic that does not exist is missing. */
   readonly partitionCounts: ReadonlyMap<string, number>
-  /** Topic → by partition, in which racks its replicas are; missing where nobody knows. */
+  /** Topic → racks of each partition's replicas; missing if unknown. */
   readonly partitionRacks?: ReadonlyMap<string, readonly (readonly string[])[]> | undefined
 }
 
-/** Member id → its partitions. Every member is in it, if only with nothing. */
+/** Member id → its partitions. Includes every member, even those without partitions. */
 export type GroupAssignment = ReadonlyMap<string, Partitions>
 
 export interface Assignor {
-  /** What the members of a group agree on: `range`. */
+  /** The protocol name that the members agree on, such as `range`. */
   readonly name: string
   /**
-   * Whether members may keep what they own while they join again (KIP-429): then a partition must
-   * never be given to somebody while another one still says that it owns it.
+   * Whether members keep their partitions while rejoining (KIP-429). If so, `assign` must never
+   * give a partition to one member while another still reports owning it.
    */
   readonly isCooperative: boolean
   assign(input: AssignorInput): GroupAssignment
-  /** What a member tells the leader besides its topics. */
+  /** Returns the user data to send to the leader with the member's subscription. */
   userData?(owned: Partitions, generationId: number, topics: readonly string[]): Uint8Array
 }
 
-/** In the order that assignors hand out in: static members by instance, then by member id. */
+/** Sorts static members first, by instance id, and then the others by member id. */
 export function sortedMembers(members: readonly GroupMember[]): GroupMember[] {
   return [...members].sort((a, b) => {
     const [left, right] = [a.groupInstanceId, b.groupInstanceId]
@@ -53,7 +53,7 @@ export function sortedMembers(members: readonly GroupMember[]): GroupMember[] {
   })
 }
 
-/** Topics that somebody subscribes to and that exist, in ascending order. */
+/** The existing topics with at least one subscriber, sorted. */
 export function assignableTopics({ members, partitionCounts }: AssignorInput): string[] {
   const topics = new Set<string>()
   for (const { topics: subscribed } of members) {

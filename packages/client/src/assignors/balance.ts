@@ -1,5 +1,5 @@
-// The heart of both sticky assignors: as even as the subscriptions allow, and every partition stays
-// where it is unless evenness needs it elsewhere.
+// The algorithm of both sticky assignors: balances as evenly as the subscriptions allow, and moves
+// a partition only if balance requires it.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -12,10 +12,10 @@ import {
 import { exchange, nearness } from './nearness.ts'
 import { listOf, partitionsOf, type TopicPartition } from './partitions.ts'
 
-/** A member while partitions move. */
-interface Hand {
+/** A member's working assignment. */
+interface MemberLoad {
   readonly member: GroupMember
-  /** Its place in the order of members: the last word when loads are equal. */
+  /** Position in the sorted member list; breaks ties between equal loads. */
   readonly index: number
   /** Topic → partitions held. */
   readonly held: Map<string, number[]>
@@ -23,90 +23,88 @@ interface Hand {
 }
 
 /**
- * Balanced: nobody has two partitions more than somebody else who could take one of them over.
- * Who owns a partition keeps it as far as that allows, and as nobody else is nearer to it.
+ * In the result, no member has two or more partitions more than another that could take one of
+ * them. Owners keep their partitions unless balance or rack locality requires a move.
  */
 export function balance(input: AssignorInput): GroupAssignment {
-  const hands = sortedMembers(input.members).map((member, index): Hand => {
+  const loads = sortedMembers(input.members).map((member, index): MemberLoad => {
     return { member, index, held: new Map(), count: 0 }
   })
   const topics = assignableTopics(input)
-  const subscribers = new Map<string, readonly Hand[]>()
+  const subscribers = new Map<string, readonly MemberLoad[]>()
   for (const topic of topics) {
     subscribers.set(
       topic,
-      hands.filter(({ member }) => member.topics.includes(topic)),
+      loads.filter(({ member }) => member.topics.includes(topic)),
     )
   }
-  const owners = ownersOf(hands, subscribers, input.partitionCounts)
-  const homeless: TopicPartition[] = []
+  const owners = ownersOf(loads, subscribers, input.partitionCounts)
+  const unassigned: TopicPartition[] = []
   for (const topic of topics) {
     for (let partition = 0; partition < (input.partitionCounts.get(topic) ?? 0); partition++) {
       const owner = owners.get(topic)?.get(partition)
-      if (owner === undefined) homeless.push({ topic, partition })
+      if (owner === undefined) unassigned.push({ topic, partition })
       else give(owner, topic, partition)
     }
   }
-  // Those that few can take go first: the others can be put where room is left.
+  // Assign the partitions with the fewest candidates first; the others can fill the gaps.
   const choices = ({ topic }: TopicPartition) => subscribers.get(topic)?.length ?? 0
-  homeless.sort((a, b) => choices(a) - choices(b))
-  for (const { topic, partition } of homeless) {
+  unassigned.sort((a, b) => choices(a) - choices(b))
+  for (const { topic, partition } of unassigned) {
     give(leastLoaded(subscribers.get(topic) ?? []), topic, partition)
   }
-  while (moveOne(hands, subscribers)) {}
-  const lots = hands.map(({ member, held }) => ({ member, partitions: entries(held) }))
+  while (moveOne(loads, subscribers)) {}
+  const lots = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
   const isNear = nearness(input)
   if (isNear !== undefined) exchange(lots, isNear)
   return new Map(lots.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]))
 }
 
 /**
- * Who owns what, as far as it is true: of two that say they own the same, the one of the later
- * generation does; of the same generation, neither. A partition that is gone or that its owner
- * does not subscribe to any more has no owner.
+ * Resolves ownership claims. If two members claim a partition, the later generation wins; with
+ * equal generations, neither does. Claims to deleted partitions or unsubscribed topics are ignored.
  */
 function ownersOf(
-  hands: readonly Hand[],
-  subscribers: ReadonlyMap<string, readonly Hand[]>,
+  loads: readonly MemberLoad[],
+  subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
   partitionCounts: ReadonlyMap<string, number>,
-): Map<string, Map<number, Hand>> {
-  const claims = new Map<string, Map<number, { hand: Hand | undefined; generationId: number }>>()
-  for (const hand of hands) {
-    const { owned, generationId } = hand.member
+): Map<string, Map<number, MemberLoad>> {
+  const claims = new Map<string, Map<number, { load: MemberLoad | undefined; generationId: number }>>()
+  for (const load of loads) {
+    const { owned, generationId } = load.member
     for (const { topic, partition } of listOf(owned)) {
       const exists = partition < (partitionCounts.get(topic) ?? 0)
-      if (!exists || subscribers.get(topic)?.includes(hand) !== true) continue
+      if (!exists || subscribers.get(topic)?.includes(load) !== true) continue
       const ofTopic = claims.get(topic) ?? new Map()
       claims.set(topic, ofTopic)
       const other = ofTopic.get(partition)
       if (other === undefined || other.generationId < generationId) {
-        ofTopic.set(partition, { hand, generationId })
+        ofTopic.set(partition, { load, generationId })
       } else if (other.generationId === generationId) {
-        ofTopic.set(partition, { hand: undefined, generationId })
+        ofTopic.set(partition, { load: undefined, generationId })
       }
     }
   }
-  const owners = new Map<string, Map<number, Hand>>()
+  const owners = new Map<string, Map<number, MemberLoad>>()
   for (const [topic, ofTopic] of claims) {
-    const known = new Map<number, Hand>()
-    for (const [partition, { hand }] of ofTopic) if (hand !== undefined) known.set(partition, hand)
+    const known = new Map<number, MemberLoad>()
+    for (const [partition, { load }] of ofTopic) if (load !== undefined) known.set(partition, load)
     owners.set(topic, known)
   }
   return owners
 }
 
 /**
- * Moves one partition from a member to one that has at least two less, the most loaded member
- * first. Returns false when there is no such move; each one brings the loads closer, so there is
- * an end.
+ * Moves one partition to a member that has at least two fewer, trying the most loaded member first.
+ * Returns false if there is no such move. Each move reduces the imbalance, so the loop terminates.
  */
 function moveOne(
-  hands: readonly Hand[],
-  subscribers: ReadonlyMap<string, readonly Hand[]>,
+  loads: readonly MemberLoad[],
+  subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
 ): boolean {
-  const byLoad = [...hands].sort((a, b) => b.count - a.count || b.index - a.index)
+  const byLoad = [...loads].sort((a, b) => b.count - a.count || b.index - a.index)
   for (const from of byLoad) {
-    let best: { readonly topic: string; readonly to: Hand } | undefined
+    let best: { readonly topic: string; readonly to: MemberLoad } | undefined
     for (const topic of from.held.keys()) {
       const to = leastLoaded(subscribers.get(topic) ?? [])
       if (from.count - to.count < 2) continue
@@ -119,26 +117,26 @@ function moveOne(
   return false
 }
 
-function leastLoaded(hands: readonly Hand[]): Hand {
-  let least: Hand | undefined
-  for (const hand of hands) if (least === undefined || hand.count < least.count) least = hand
-  return present(least, 'a topic that is assigned has subscribers')
+function leastLoaded(loads: readonly MemberLoad[]): MemberLoad {
+  let least: MemberLoad | undefined
+  for (const load of loads) if (least === undefined || load.count < least.count) least = load
+  return present(least, 'an assigned topic must have subscribers')
 }
 
-function give(hand: Hand, topic: string, partition: number): void {
-  const held = hand.held.get(topic)
-  if (held === undefined) hand.held.set(topic, [partition])
+function give(load: MemberLoad, topic: string, partition: number): void {
+  const held = load.held.get(topic)
+  if (held === undefined) load.held.set(topic, [partition])
   else held.push(partition)
-  hand.count += 1
+  load.count += 1
 }
 
-/** The last partition of the topic: what was given last moves first. */
-function take(hand: Hand, topic: string): number {
-  const held = hand.held.get(topic)
+/** Removes the member's most recently added partition of the topic. */
+function take(load: MemberLoad, topic: string): number {
+  const held = load.held.get(topic)
   const partition = held?.pop()
-  assert(held !== undefined && partition !== undefined, 'only what is held can be taken')
-  if (held.length === 0) hand.held.delete(topic)
-  hand.count -= 1
+  assert(held !== undefined && partition !== undefined, 'the member must hold a partition of the topic')
+  if (held.length === 0) load.held.delete(topic)
+  load.count -= 1
   return partition
 }
 

@@ -1,12 +1,12 @@
-// Who can read a partition without leaving its own rack (KIP-881): where there is a replica, a
-// consumer that says where it is reads from that one (KIP-392).
+// Rack-aware assignment (KIP-881): a consumer can fetch a partition within its own rack if a
+// replica is there (KIP-392).
 
 import type { AssignorInput, GroupMember } from './assignor.ts'
 import { compareText, type TopicPartition } from './partitions.ts'
 
 export type IsNear = (member: GroupMember, topic: string, partition: number) => boolean
 
-/** Undefined when it makes no difference who gets what. */
+/** Returns undefined if racks make no difference to the assignment. */
 export function nearness({ members, partitionRacks }: AssignorInput): IsNear | undefined {
   const places = new Set(members.flatMap(({ rackId }) => rackId ?? []))
   if (partitionRacks === undefined || places.size === 0) return undefined
@@ -21,15 +21,15 @@ export function nearness({ members, partitionRacks }: AssignorInput): IsNear | u
   }
 }
 
-/** A member and what it is to get. */
+/** A member and its proposed partitions. */
 export interface Lot {
   readonly member: GroupMember
   readonly partitions: TopicPartition[]
 }
 
 /**
- * Exchanges partitions so that more of them are read within a rack. Everybody has as many as
- * before, and each exchange makes one more near and none less: who has near ones keeps them.
+ * Swaps partitions between members to improve rack locality. Counts per member are unchanged, and
+ * each swap increases the number of rack-local partitions and lowers it for neither member.
  */
 export function exchange(lots: readonly Lot[], isNear: IsNear): void {
   const isFor = ({ member }: Lot, { topic, partition }: TopicPartition): boolean =>

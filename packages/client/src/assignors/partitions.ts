@@ -1,5 +1,5 @@
-// Sets of partitions by topic, as assignments are told. Never changed once made; topics and
-// partitions are in ascending order, so that equal sets look equal.
+// Immutable sets of partitions, grouped by topic. Topics and partitions are sorted, so equal sets
+// have the same representation.
 
 export interface TopicPartition {
   readonly topic: string
@@ -11,7 +11,7 @@ export type Partitions = ReadonlyMap<string, readonly number[]>
 
 export const noPartitions: Partitions = new Map()
 
-/** From a list in any order; a partition that is there twice counts once. */
+/** Builds a set from an unordered list, removing duplicates. */
 export function partitionsOf(list: Iterable<TopicPartition>): Partitions {
   const byTopic = new Map<string, Set<number>>()
   for (const { topic, partition } of list) {
@@ -25,7 +25,7 @@ export function partitionsOf(list: Iterable<TopicPartition>): Partitions {
   )
 }
 
-/** Topic by topic, each partition in ascending order. */
+/** Flattens the set, sorted by topic and partition. */
 export function listOf(partitions: Partitions): TopicPartition[] {
   const list: TopicPartition[] = []
   for (const [topic, numbers] of partitions) {
@@ -44,7 +44,7 @@ export function hasPartition(partitions: Partitions, topic: string, partition: n
   return partitions.get(topic)?.includes(partition) ?? false
 }
 
-/** What is in `a` and not in `b`. */
+/** The partitions in `a` but not in `b`. */
 export function difference(a: Partitions, b: Partitions): Partitions {
   return partitionsOf(
     listOf(a).filter(({ topic, partition }) => !hasPartition(b, topic, partition)),

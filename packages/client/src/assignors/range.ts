@@ -1,6 +1,5 @@
-// Range: topic by topic, each member gets a run of neighbouring partitions. Topics with as many
-// partitions and the same subscribers are split alike, so that records with the same key of two
-// topics meet in one member.
+// The range assignor: per topic, each member gets a contiguous range of partitions. Topics with the
+// same partition count and subscribers are co-partitioned, so equal keys reach the same member.
 
 import {
   type Assignor,
@@ -14,8 +13,8 @@ import { type IsNear, nearness } from './nearness.ts'
 import { partitionsOf, type TopicPartition } from './partitions.ts'
 
 /**
- * As Java's RangeAssignor. Where members and replicas are in different racks, runs have gaps: as
- * many partitions as possible go to a member in whose rack they are (KIP-881).
+ * Equivalent to Java's RangeAssignor. With several racks the ranges may have gaps, because as many
+ * partitions as possible go to a member in the rack of a replica (KIP-881).
  */
 export const range: Assignor = { name: 'range', isCooperative: false, assign }
 
@@ -53,7 +52,7 @@ function splitAlike(input: AssignorInput, members: readonly GroupMember[]): Iter
   return groups.values()
 }
 
-/** The owner of each partition, in all of the topics. */
+/** Returns the owner of each partition number, which is the same in all of the topics. */
 function split(
   topics: readonly string[],
   subscribers: readonly GroupMember[],

@@ -1,4 +1,4 @@
-// The assignors that come with the client, and what a choice of several means together.
+// The built-in assignors, and the rebalance protocol that a list of assignors implies.
 
 import { assert } from '@klamm/base'
 import type { Assignor } from './assignor.ts'
@@ -17,18 +17,17 @@ const builtIn: ReadonlyMap<string, Assignor> = new Map(
   [range, roundRobin, sticky, cooperativeSticky, kafkaJsRoundRobin].map(each => [each.name, each]),
 )
 
-/** Undefined for a name that nobody knows. */
+/** Returns undefined for an unknown name. */
 export function assignorNamed(name: string): Assignor | undefined {
   return builtIn.get(name)
 }
 
 /**
- * Whether a member with these assignors keeps its partitions while it joins again: only when
- * whichever of them the group agrees on knows how to wait for that (KIP-429). With an eager one in
- * the list everything is given up before each join; such a list is the first of two steps from an
- * eager assignor to a cooperative one, or back.
+ * Whether a member with these assignors keeps its partitions while rejoining, which requires all of
+ * them to be cooperative (KIP-429). With an eager one in the list it revokes everything before each
+ * join; such a list is the first of the two steps of migrating between eager and cooperative.
  */
 export function isCooperative(assignors: readonly Pick<Assignor, 'isCooperative'>[]): boolean {
-  assert(assignors.length > 0, 'a member has an assignor')
+  assert(assignors.length > 0, 'a member must have at least one assignor')
   return assignors.every(assignor => assignor.isCooperative)
 }

@@ -1,5 +1,5 @@
-// Round robin: all partitions of all topics are dealt out like cards, each to the next member that
-// subscribes to its topic.
+// The round-robin assignor: each partition of each topic goes to the next member that subscribes to
+// the topic.
 
 import {
   type Assignor,
@@ -10,10 +10,10 @@ import {
 } from './assignor.ts'
 import { partitionsOf, type TopicPartition } from './partitions.ts'
 
-/** As Java's RoundRobinAssignor. */
+/** Equivalent to Java's RoundRobinAssignor. */
 export const roundRobin: Assignor = { name: 'roundrobin', isCooperative: false, assign }
 
-/** The same under the name of the only assignor that KafkaJS has, to share a group with it. */
+/** The same algorithm under the name of KafkaJS's only assignor, to share a group with KafkaJS. */
 export const kafkaJsRoundRobin: Assignor = {
   name: 'RoundRobinAssigner',
   isCooperative: false,
@@ -27,7 +27,7 @@ function assign(input: AssignorInput): GroupAssignment {
   for (const topic of assignableTopics(input)) {
     const count = input.partitionCounts.get(topic) ?? 0
     for (let partition = 0; partition < count; partition++) {
-      // Somebody subscribes, or the topic would not be here.
+      // Terminates because every assignable topic has a subscriber.
       while (members[next]?.topics.includes(topic) !== true) next = (next + 1) % members.length
       dealt[next]?.push({ topic, partition })
       next = (next + 1) % members.length

@@ -1,12 +1,12 @@
-// What Java's sticky assignors put into the user data of a subscription. `sticky`: what the member
-// had, [topic, [partition]], and since v1 the generation; `cooperative-sticky`: the generation.
-// Bytes of others may be anything: what cannot be read is as if it were not there.
+// The subscription user data of Java's sticky assignors. `sticky`: the previous assignment, [topic,
+// [partition]], and since v1 the generation. `cooperative-sticky`: the generation. Malformed data
+// from other members is treated as absent.
 
 import { type Partitions, partitionsOf, type TopicPartition } from './partitions.ts'
 
 interface StickyUserData {
   readonly owned: Partitions
-  /** -1 from members of before v1. */
+  /** -1 in version 0. */
   readonly generationId: number
 }
 
@@ -20,7 +20,7 @@ export function encodeStickyUserData(owned: Partitions, generationId: number): U
   for (const [topic, partitions] of owned) {
     view.setInt16(at, topic.length)
     at += 2
-    // The name of a topic has letters, digits, dots, underscores and dashes only.
+    // Topic names are ASCII.
     for (let i = 0; i < topic.length; i++) bytes[at++] = topic.charCodeAt(i)
     view.setInt32(at, partitions.length)
     at += 4
@@ -37,7 +37,7 @@ export function decodeStickyUserData(bytes: Uint8Array): StickyUserData | undefi
   try {
     return readStickyUserData(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength))
   } catch (error) {
-    // DataView says so when the bytes end too early.
+    // DataView throws RangeError on truncated data.
     if (error instanceof RangeError) return undefined
     throw error
   }

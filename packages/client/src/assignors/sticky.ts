@@ -1,5 +1,5 @@
-// The sticky assignors of Kafka: `sticky`, whose members give up everything and say in user data
-// what they had, and `cooperative-sticky`, whose members keep what stays theirs (KIP-429).
+// Kafka's sticky assignors. With `sticky`, members revoke everything and report their previous
+// partitions in user data; with `cooperative-sticky`, they revoke only those that move (KIP-429).
 
 import type { Assignor, AssignorInput, GroupAssignment, GroupMember } from './assignor.ts'
 import { balance } from './balance.ts'
@@ -22,19 +22,21 @@ export const cooperativeSticky: Assignor = {
   name: 'cooperative-sticky',
   isCooperative: true,
   assign: assignCooperatively,
-  // For leaders that read subscriptions before v2, which has the generation itself.
+  // For leaders that predate subscription v2, which has its own generation field.
   userData: (_owned, generationId) => encodeGeneration(generationId),
 }
 
-/** An eager member's subscription says that it owns nothing; what it had is in its user data. */
+/**
+ * An eager member's subscription lists no owned partitions; its previous ones are in the user data.
+ */
 function withUserData(member: GroupMember): GroupMember {
   const told = member.userData === undefined ? undefined : decodeStickyUserData(member.userData)
   return { ...member, owned: told?.owned ?? new Map(), generationId: told?.generationId ?? -1 }
 }
 
 /**
- * A partition that changes hands is nobody's in this round: its old owner learns that it has to
- * give it up, joins again when it has, and in that round the new owner gets it.
+ * A partition that moves stays unassigned in this rebalance. Its old owner revokes it and rejoins,
+ * and the new owner gets it in that second rebalance.
  */
 function assignCooperatively(input: AssignorInput): GroupAssignment {
   const members = input.members.map(withGeneration)
@@ -49,7 +51,7 @@ function assignCooperatively(input: AssignorInput): GroupAssignment {
   return new Map(
     members.map(({ memberId, owned }) => {
       const all = wanted.get(memberId) ?? new Map()
-      // What a member keeps is never withheld from it, though somebody else may claim it too.
+      // A partition that a member keeps is never withheld, even if another member also claims it.
       const kept = listOf(all).filter(({ topic, partition }) => {
         const isMine = owned.get(topic)?.includes(partition) === true
         return isMine || withheld.get(topic)?.includes(partition) !== true

@@ -1,5 +1,5 @@
-// KafkaJS's registry of codecs. This client brings all of them itself: what programs register is
-// kept, so that they find it again, and not used.
+// KafkaJS's codec registry. All codecs are built into this client, so registered ones are stored
+// but never used.
 
 import { CompressionTypes } from './constants.ts'
 import { KafkaJSNotImplemented } from './errors.ts'
@@ -8,7 +8,7 @@ import { KafkaJSNotImplemented } from './errors.ts'
 type MakeCodec = () => any
 
 const builtIn: MakeCodec = () => {
-  throw new KafkaJSNotImplemented('codecs are built in here, and cannot be called by themselves')
+  throw new KafkaJSNotImplemented('built-in codecs cannot be called directly')
 }
 
 export const CompressionCodecs: Record<1 | 2 | 3 | 4, MakeCodec> = {

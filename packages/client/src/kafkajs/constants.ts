@@ -1,5 +1,4 @@
-// KafkaJS's names for numbers of the protocol, and of its own. Each is a value and the type of its
-// values, as KafkaJS's enums are.
+// KafkaJS's enums. Each name is both a value and the type of its members.
 
 type ValueOf<T> = T[keyof T]
 

@@ -1,9 +1,9 @@
-// KafkaJS's error classes: names, fields and who extends whom. Programs look at them, and may throw
-// them as well; what of ours becomes which of them is in translation.ts.
+// KafkaJS's error classes, with the same names, fields and hierarchy. Applications inspect them and
+// may throw them too. translation.ts maps native errors to them.
 
 import type { PartitionMetadata } from './producer/partitioners.ts'
 
-/** What a broker said, as KafkaJS puts it: several things beside a message. */
+/** The fields with which KafkaJS describes a broker error. */
 interface ErrorLike {
   readonly message: string
   readonly type?: string
@@ -24,7 +24,7 @@ export interface KafkaJSErrorMetadata {
 
 export class KafkaJSError extends Error {
   override readonly name: string = 'KafkaJSError'
-  /** Whether trying again can help. */
+  /** Whether a retry may succeed. */
   readonly retriable: boolean
   readonly helpUrl?: string
   declare readonly cause?: Error
@@ -45,12 +45,12 @@ export class KafkaJSNonRetriableError extends KafkaJSError {
   }
 }
 
-/** What a broker answered. */
+/** An error returned by a broker. */
 export class KafkaJSProtocolError extends KafkaJSError {
   override readonly name: string = 'KafkaJSProtocolError'
-  /** `TOPIC_ALREADY_EXISTS` */
+  /** Kafka's error name, such as `TOPIC_ALREADY_EXISTS`. */
   readonly type: string
-  /** Kafka's number of it. */
+  /** Kafka's numeric error code. */
   readonly code: number
 
   constructor(given: Given = '', metadata: KafkaJSErrorMetadata = {}) {
@@ -78,7 +78,7 @@ export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
   }
 }
 
-/** Of one topic of `createTopics` or `createPartitions`. */
+/** The failure of one topic in `createTopics` or `createPartitions`. */
 export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
   override readonly name: string = 'KafkaJSCreateTopicError'
   readonly topic: string | undefined
@@ -112,10 +112,10 @@ export interface KafkaJSNumberOfRetriesExceededMetadata {
   readonly retryTime: number
 }
 
-/** Something was tried again and again; `cause` is what it failed with in the end. */
+/** All retries failed; `cause` is the last error. */
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   override readonly name: string = 'KafkaJSNumberOfRetriesExceeded'
-  /** That of the cause: where it was given up tells nothing. */
+  /** The stack of the cause, which is more useful than that of the retry loop. */
   declare readonly stack: string
   readonly retryCount: number
   readonly retryTime: number
@@ -138,7 +138,7 @@ export interface KafkaJSConnectionErrorMetadata extends KafkaJSErrorMetadata {
 export class KafkaJSConnectionError extends KafkaJSError {
   override readonly name: string = 'KafkaJSConnectionError'
   readonly broker: string
-  /** The system's: `ECONNREFUSED`. */
+  /** The system error code, such as `ECONNREFUSED`. */
   readonly code: string | undefined
 
   constructor(given: Given = '', metadata: KafkaJSConnectionErrorMetadata = {}) {
@@ -161,10 +161,10 @@ export class KafkaJSRequestTimeoutError extends KafkaJSError {
   override readonly name: string = 'KafkaJSRequestTimeoutError'
   readonly broker: string
   readonly correlationId: number
-  /** In ms since 1970. */
+  /** In ms since the epoch. */
   readonly createdAt: number
   readonly sentAt: number
-  /** How long it waited to be sent, in ms. */
+  /** How long the request waited to be sent, in ms. */
   readonly pendingDuration: number
 
   constructor(given: Given = '', metadata: Partial<KafkaJSRequestTimeoutErrorMetadata> = {}) {
@@ -212,7 +212,7 @@ export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError 
   }
 }
 
-/** What went wrong with each of several. */
+/** The individual failures of a call on several items. */
 export class KafkaJSAggregateError extends Error {
   override readonly name: string = 'KafkaJSAggregateError'
   readonly errors: (Error | string)[]
@@ -241,7 +241,8 @@ export class KafkaJSDeleteGroupsError extends KafkaJSError {
 
   constructor(given: Given = '', groups: KafkaJSDeleteGroupsErrorGroups[] = []) {
     super(given)
-    // KafkaJS's types take any error here and promise one of a broker there.
+    // KafkaJS's types accept any error in the constructor but declare a protocol error on the
+    // field.
     this.groups = groups as DeleteGroupsResult[]
   }
 }
@@ -257,7 +258,7 @@ export interface KafkaJSDeleteTopicRecordsErrorTopic {
   partitions: KafkaJSDeleteTopicRecordsErrorPartition[]
 }
 
-/** Of those partitions where records were not deleted. */
+/** Lists the partitions whose records were not deleted. */
 export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
   override readonly name: string = 'KafkaJSDeleteTopicRecordsError'
   readonly partitions: KafkaJSDeleteTopicRecordsErrorPartition[]
@@ -269,7 +270,7 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
   }
 }
 
-// The others have nothing but a name. This client does not throw them; programs may.
+// This client never throws the remaining classes; they exist for applications that use them.
 
 export interface KafkaJSStaleTopicMetadataAssignmentMetadata {
   readonly topic: string
@@ -342,7 +343,7 @@ export class KafkaJSInvalidLongError extends KafkaJSNonRetriableError {}
 
 export class KafkaJSFetcherRebalanceError extends Error {}
 
-/** Programs throw all sorts of things. */
+/** Applications may throw values that have no message. */
 function messageOf(given: Given): string {
   return typeof given === 'string' ? given : String(given.message ?? given)
 }

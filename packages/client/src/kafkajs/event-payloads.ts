@@ -1,13 +1,13 @@
-// KafkaJS's instrumentation events: what they are called, and what each tells.
+// Names and payloads of KafkaJS's instrumentation events.
 
 import type { TopicOffsets } from './consumer/run-config.ts'
 
-/** Around every payload. */
+/** The envelope of every event. */
 export interface InstrumentationEvent<T> {
-  /** Counts up. A number, though KafkaJS's types say otherwise. */
+  /** A sequence number. It is a number at run time, although KafkaJS's types declare a string. */
   id: string
   type: string
-  /** In ms since 1970. */
+  /** In ms since the epoch. */
   timestamp: number
   payload: T
 }
@@ -20,17 +20,17 @@ interface RequestTimeoutPayload {
   broker: string
   clientId: string
   correlationId: number
-  /** These two in ms since 1970. */
+  /** Both in ms since the epoch. */
   createdAt: number
   sentAt: number
-  /** How long it waited for a connection, in ms. */
+  /** How long the request waited for a connection, in ms. */
   pendingDuration: number
 }
 
 interface RequestPayload extends RequestTimeoutPayload {
-  /** From when it was sent to its answer, in ms. */
+  /** Time from sending the request to its response, in ms. */
   duration: number
-  /** Of the answer, in bytes. */
+  /** Size of the response, in bytes. */
   size: number
 }
 
@@ -65,9 +65,9 @@ interface BatchPayload {
   topic: string
   partition: number
   highWatermark: string
-  /** Messages after the last of the batch. */
+  /** Number of messages between the batch's last message and the high watermark. */
   offsetLag: string
-  /** Messages after the first of the batch. */
+  /** Number of messages between the batch's first message and the high watermark. */
   offsetLagLow: string
   batchSize: number
   firstOffset: string
@@ -88,7 +88,7 @@ export type ConsumerPayloads = Networked<'consumer'> &
     'consumer.heartbeat': MemberPayload & { groupGenerationId: number }
     'consumer.commit_offsets': MemberPayload & { groupGenerationId: number; topics: TopicOffsets[] }
     'consumer.group_join': MemberPayload & {
-      /** From when it began to join, in ms. */
+      /** How long joining took, in ms. */
       duration: number
       isLeader: boolean
       leaderId: string

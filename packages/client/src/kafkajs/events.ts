@@ -1,4 +1,4 @@
-// Whoever listens to a producer, consumer or admin, and how they are told.
+// The emitter of instrumentation events for producers, consumers and admin clients.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaJSNonRetriableError } from './errors.ts'
@@ -9,7 +9,7 @@ export type RemoveInstrumentationEventListener<_T> = () => void
 
 type Listener = (event: never) => unknown
 
-/** `P` has the payload of each event by its name. */
+/** `P` maps event names to payloads. */
 export class Events<P extends object> {
   readonly #names: Readonly<Record<string, keyof P & string>>
   readonly #clock: Clock
@@ -23,18 +23,21 @@ export class Events<P extends object> {
     this.#logger = logger
   }
 
-  /** Returns what takes the listener away again. Throws KafkaJSNonRetriableError. */
+  /**
+   * Returns a function that removes the listener. Throws KafkaJSNonRetriableError for an unknown
+   * event.
+   */
   on<E extends keyof P & string>(
     name: E,
     listener: (event: InstrumentationEvent<P[E]>) => void,
   ): RemoveInstrumentationEventListener<E> {
     if (!Object.values(this.#names).includes(name)) {
       const known = Object.keys(this.#names).join(', ')
-      throw new KafkaJSNonRetriableError(`there is no event ${name}; there are ${known}`)
+      throw new KafkaJSNonRetriableError(`event name must be one of ${known}, got ${name}`)
     }
     const listeners = this.#listeners.get(name) ?? new Set()
     this.#listeners.set(name, listeners)
-    // One that is given twice is called twice, as KafkaJS does.
+    // A listener added twice is called twice, as in KafkaJS.
     const own: Listener = event => listener(event)
     listeners.add(own)
     return () => listeners.delete(own)
@@ -44,7 +47,7 @@ export class Events<P extends object> {
     return (this.#listeners.get(name)?.size ?? 0) > 0
   }
 
-  /** A listener that throws is logged and does no harm. */
+  /** Errors thrown by listeners are logged and otherwise ignored. */
   emit<E extends keyof P & string>(name: E, payload: P[E]): void {
     const listeners = this.#listeners.get(name)
     if (listeners === undefined || listeners.size === 0) return

@@ -1,5 +1,5 @@
-// `@klamm/client/kafkajs`: programs written for KafkaJS run on this client with the import changed.
-// docs/client/kafkajs.md says what differs.
+// `@klamm/client/kafkajs`: a KafkaJS-compatible API, so applications only change the import.
+// docs/client/kafkajs.md lists the differences.
 
 export type {
   Acl,

@@ -12,7 +12,7 @@ import { Producer, type ProducerConfig } from './producer/producer.ts'
 export class Kafka {
   readonly #shared: Shared
 
-  /** Connects to nothing. Throws KafkaJSNonRetriableError for options that this entry refuses. */
+  /** Does not connect. Unsupported options cause a KafkaJSNonRetriableError. */
   constructor(config: KafkaConfig) {
     const { env, logLevel: level = logLevel.INFO, logCreator = consoleLogCreator } = config
     const clock = env?.clock ?? nodeClock

@@ -1,5 +1,5 @@
-// What a producer or an admin works with while it is connected. Programs connect before each call,
-// and several calls may be made at once: it is one client all the same.
+// Holds the native client of a connected producer or admin. Repeated and concurrent `connect` calls
+// share one client.
 
 import type { ClientCore } from '../core.ts'
 
@@ -7,10 +7,10 @@ export class Link<C extends { readonly core: ClientCore }> {
   readonly #open: () => Promise<C>
   #opening: Promise<void> | undefined
   #client: C | undefined
-  /** Of calls to `disconnect`. */
+  /** Number of calls to `disconnect`. */
   #count = 0
 
-  /** `open` leaves nothing behind when it rejects. */
+  /** `open` must release its resources if it rejects. */
   constructor(open: () => Promise<C>) {
     this.#open = open
   }
@@ -25,7 +25,9 @@ export class Link<C extends { readonly core: ClientCore }> {
     return this.#opening
   }
 
-  /** Returns what is to be closed; a client that is on its way is closed when it is there. */
+  /**
+   * Returns the client for the caller to close. One that is still connecting is closed once ready.
+   */
   disconnect(): C | undefined {
     const client = this.#client
     this.#client = undefined

@@ -1,5 +1,5 @@
-// KafkaJS's logger: levels, namespaces, and a `logCreator` of the program's own. What this client
-// has to say goes through it as well.
+// KafkaJS's logger: levels, namespaces and custom `logCreator`s. The native client logs through it
+// too.
 
 import type { Clock, LogFields, Logger as OurLogger } from '@klamm/base/env'
 import { logLevel } from './constants.ts'
@@ -15,7 +15,7 @@ export interface LoggerEntryContent {
 export interface LogEntry {
   readonly namespace: string
   readonly level: logLevel
-  /** `INFO` */
+  /** The level's name, such as `INFO`. */
   readonly label: string
   readonly log: LoggerEntryContent
 }
@@ -29,9 +29,9 @@ export interface Logger {
   readonly warn: Log
   readonly info: Log
   readonly debug: Log
-  /** A logger of its own name, and of its own level when it is given one. */
+  /** Creates a child logger with a namespace and, optionally, its own level. */
   readonly namespace: (namespace: string, level?: logLevel) => Logger
-  /** For this logger, and for those made from it that have no level of their own. */
+  /** Sets the level of this logger and of its children that have no level of their own. */
   readonly setLogLevel: (level: logLevel) => void
 }
 
@@ -81,7 +81,7 @@ export const consoleLogCreator: logCreator =
     else console.log(line)
   }
 
-/** This client's own log on it. */
+/** Adapts a KafkaJS logger to the native logger interface. */
 export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
   const on = (log: Log) => (message: string, fields?: LogFields) => {
     log(message, plain({ ...always, ...fields }))
@@ -95,13 +95,13 @@ export function ourLogger(logger: Logger, always: LogFields = {}): OurLogger {
   }
 }
 
-/** Errors have no fields that would show in JSON. */
+/** Flattens the error, which would otherwise serialize to an empty JSON object. */
 function plain({ error, ...others }: LogFields): object {
   if (!(error instanceof Error)) return error === undefined ? others : { ...others, error }
   return { ...others, error: error.message, stack: error.stack }
 }
 
-/** `KAFKAJS_LOG_LEVEL=debug` has the last word, whatever the program says. */
+/** `KAFKAJS_LOG_LEVEL` overrides the configured level. */
 function levelOfEnvironment(): logLevel | undefined {
   const name = (process.env.KAFKAJS_LOG_LEVEL ?? '').toUpperCase()
   return Object.hasOwn(logLevel, name) ? logLevel[name as keyof typeof logLevel] : undefined

@@ -1,35 +1,34 @@
-// Messages as programs give them to KafkaJS and get them from it: offsets and timestamps are text,
-// headers an object.
+// KafkaJS's message types, in which offsets and timestamps are strings and headers are an object.
 
 import type { Buffer } from 'node:buffer'
 import type { Headers, Batch as OurBatch, Message as OurMessage } from '../consumer/message.ts'
 
-/** Several of one name are an array. */
+/** A repeated header name has an array of values. */
 export interface IHeaders {
   [name: string]: Buffer | string | (Buffer | string)[] | undefined
 }
 
-/** To be sent. */
+/** A message to send. */
 export interface Message {
   key?: Buffer | string | null
   /** Null is a tombstone. */
   value: Buffer | string | null
   partition?: number
   headers?: IHeaders
-  /** In ms since 1970. */
+  /** In ms since the epoch. */
   timestamp?: string
 }
 
 interface Received {
   key: Buffer | null
   value: Buffer | null
-  /** In ms since 1970. */
+  /** In ms since the epoch. */
   timestamp: string
   attributes: number
   offset: string
 }
 
-/** What is given is always the first; KafkaJS's types have the second for very old brokers. */
+/** Always the first variant; KafkaJS's types have the second for very old brokers. */
 export type KafkaMessage =
   | (Received & { headers: IHeaders; size?: never })
   | (Received & { headers?: never; size: number })
@@ -42,9 +41,9 @@ export interface Batch {
   isEmpty(): boolean
   firstOffset(): string | null
   lastOffset(): string
-  /** Messages after the last of these. */
+  /** Number of messages between the batch's last message and the high watermark. */
   offsetLag(): string
-  /** Messages after the first of these. */
+  /** Number of messages between the batch's first message and the high watermark. */
   offsetLagLow(): string
 }
 
@@ -77,7 +76,7 @@ export function kafkaBatch(batch: OurBatch): Batch {
 function headersOf(headers: Headers): IHeaders {
   const byName = new Map<string, Buffer | Buffer[]>()
   for (const [name, value] of headers) {
-    // KafkaJS's types know no header without a value, and its programs meet null all the same.
+    // KafkaJS passes null header values through, although its types do not allow them.
     const given = value as Buffer
     const known = byName.get(name)
     if (known === undefined) byName.set(name, given)

@@ -1,4 +1,4 @@
-// What a program gives to KafkaJS's `Kafka`, and the client of ours that comes of it.
+// KafkaJS's `KafkaConfig`, and its conversion to a native client core.
 
 import type { Clock } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
@@ -27,38 +27,38 @@ export interface ISocketFactoryArgs {
 export type ISocketFactory = (args: ISocketFactoryArgs) => ReturnType<OpenSocket>
 
 export interface KafkaConfig {
-  /** A function is asked at each connect. */
+  /** Bootstrap servers, or a function that is called on each connect to get them. */
   brokers: readonly string[] | BrokersFunction
   ssl?: TlsConnectOptions | boolean
   sasl?: SASLOptions | Mechanism
   clientId?: string
-  /** In ms; 1 s when left out. */
+  /** In ms. Default: 1 s. */
   connectionTimeout?: number
   authenticationTimeout?: number
   reauthenticationThreshold?: number
-  /** In ms; 30 s when left out. */
+  /** In ms. Default: 30 s. */
   requestTimeout?: number
-  /** False: answers are waited for as long as it takes. */
+  /** False disables the request timeout. */
   enforceRequestTimeout?: boolean
   retry?: RetryOptions
-  /** Makes the sockets to brokers: any stream that KafkaJS would take. */
+  /** Creates the sockets to brokers; may return any stream that KafkaJS accepts. */
   socketFactory?: ISocketFactory
-  /** `logLevel.INFO` when left out. */
+  /** Default: `logLevel.INFO`. */
   logLevel?: logLevel
-  /** Where log entries go; to the console when left out. */
+  /** Creates the log function. Default: logs to the console. */
   logCreator?: logCreator
-  /** As in our own options: for in-process networks and tests. */
+  /** Same as `KafkaOptions.env`: for in-process networks and tests. */
   env?: Partial<ClientEnv>
 }
 
-/** What a `Kafka` gives to everything that is made from it. */
+/** State shared by all clients of one `Kafka`. */
 export interface Shared {
   readonly config: KafkaConfig
   readonly clock: Clock
   readonly logger: Logger
 }
 
-/** What is a producer's, consumer's or admin's own. */
+/** Settings specific to one producer, consumer or admin. */
 export interface ClientSettings {
   readonly retry: RetryOptions
   readonly metadataMaxAge?: number | undefined
@@ -68,7 +68,7 @@ export interface ClientSettings {
   readonly closing?: Closing
 }
 
-/** Throws KafkaJSNonRetriableError for options that this entry does not have. */
+/** Throws KafkaJSNonRetriableError if any of the named, unsupported options is set. */
 export function demandSupported(given: object, names: readonly string[]): void {
   for (const name of names) {
     const value = (given as Readonly<Record<string, unknown>>)[name]
@@ -77,12 +77,12 @@ export function demandSupported(given: object, names: readonly string[]): void {
   }
 }
 
-/** Those of one connect. */
+/** Resolves the bootstrap servers for one connect. */
 export function brokersOf({ brokers }: KafkaConfig): readonly string[] | Promise<string[]> {
   return typeof brokers === 'function' ? Promise.resolve().then(brokers) : brokers
 }
 
-/** Throws KafkaJSNonRetriableError for options that make no sense. */
+/** Throws KafkaJSNonRetriableError if an option is invalid. */
 export function openClient(
   { config }: Shared,
   brokers: readonly string[],
@@ -120,9 +120,9 @@ function networkOf(config: KafkaConfig): Pick<KafkaOptions, 'env' | 'ssl'> {
   const { socketFactory, ssl, env = {} } = config
   if (socketFactory === undefined) return { env, ...(ssl === undefined ? {} : { ssl }) }
   const network = socketsBy((address, onConnect) => {
-    if (address.kind !== 'tcp') throw new KafkaJSNonRetriableError('a socketFactory knows no paths')
+    if (address.kind !== 'tcp') throw new KafkaJSNonRetriableError('socketFactory does not support unix: addresses')
     const { host, port } = address
-    // KafkaJS gives on what the program said, whatever its types say.
+    // KafkaJS passes the `ssl` option through unchanged, despite its types.
     return socketFactory({ host, port, ssl: (ssl ?? null) as TlsConnectOptions, onConnect })
   }, connectionTimeoutOf(config))
   return { env: { network, ...env } }

@@ -1,34 +1,34 @@
-// How often and after what waits KafkaJS tries again, and what it throws in the end.
+// KafkaJS's retry options, backoff and final error.
 
 import type { ClientCore } from '../core.ts'
 import { KafkaJSNumberOfRetriesExceeded } from './errors.ts'
 import { kafkaJsErrorOf } from './translation.ts'
 
 export interface RetryOptions {
-  /** No wait is longer, in ms; 30 s when left out. */
+  /** Maximum backoff, in ms. Default: 30 s. */
   maxRetryTime?: number
-  /** The first wait, in ms; 300 when left out. */
+  /** Initial backoff, in ms. Default: 300. */
   initialRetryTime?: number
-  /** Taken for the shape: by how much waits vary is our own. */
+  /** Accepted for compatibility and ignored: jitter is not configurable. */
   factor?: number
-  /** By how much each wait is longer than the one before; 2 when left out. */
+  /** Factor by which the backoff grows after each attempt. Default: 2. */
   multiplier?: number
-  /** 5 when left out. */
+  /** Maximum number of retries. Default: 5. */
   retries?: number
-  /** Of consumers: whether to go on after a crash. */
+  /** Consumers only: decides whether to restart after a crash. */
   restartOnFailure?: (error: Error) => Promise<boolean>
 }
 
-/** What no timer of Node's can wait longer than, in ms. */
+/** The longest delay that Node's timers support, in ms. */
 export const foreverMs = 2 ** 31 - 1
 
-/** What comes before another attempt, in ms: `attempt` counts from 0. */
+/** The backoff after an attempt, in ms; `attempt` counts from 0. */
 export function waitBefore(retry: RetryOptions, attempt: number): number {
   const { initialRetryTime = 300, maxRetryTime = 30_000, multiplier = 2 } = retry
   return Math.min(initialRetryTime * multiplier ** attempt, maxRetryTime)
 }
 
-/** All waits between attempts together, in ms. */
+/** The sum of all backoffs, in ms. */
 export function waitsOf(retry: RetryOptions): number {
   const { retries = 5 } = retry
   let totalMs = 0
@@ -38,7 +38,7 @@ export function waitsOf(retry: RetryOptions): number {
   return Math.min(totalMs, foreverMs)
 }
 
-/** Rejects with KafkaJSNumberOfRetriesExceeded, or at once with an error that no retry mends. */
+/** Rejects with KafkaJSNumberOfRetriesExceeded, or immediately with a non-retriable error. */
 export async function retried<T>(
   { env, scope }: ClientCore,
   retry: RetryOptions,

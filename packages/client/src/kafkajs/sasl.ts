@@ -1,4 +1,4 @@
-// KafkaJS's options for logins, and ours that come of them.
+// KafkaJS's SASL options, and their conversion to the native ones.
 
 import { Buffer } from 'node:buffer'
 import type { SaslOptions } from '../network/sasl-options.ts'
@@ -57,7 +57,9 @@ export interface Mechanism {
   authenticationProvider: (args: AuthenticationProviderArgs) => Authenticator
 }
 
-/** `broker` is what a mechanism of the program's own is told; it has one for all brokers here. */
+/**
+ * A custom mechanism receives `broker` as its host and port, whichever broker is being connected.
+ */
 export function ourSasl(
   given: SASLOptions | Mechanism,
   broker: string,
@@ -69,11 +71,11 @@ export function ourSasl(
   const message = [authorizationIdentity, accessKeyId, secretAccessKey, sessionToken].join('\0')
   return {
     mechanism: 'AWS',
-    authenticate: async say => void (await say(Buffer.from(message))),
+    authenticate: async send => void (await send(Buffer.from(message))),
   }
 }
 
-/** Tokens of such mechanisms have their length in front, on the way out and back. */
+/** KafkaJS's custom mechanisms use length-prefixed tokens in both directions. */
 function custom(
   { mechanism, authenticationProvider }: Mechanism,
   broker: string,
@@ -81,10 +83,10 @@ function custom(
 ): SaslOptions {
   return {
     mechanism,
-    async authenticate(say) {
+    async authenticate(send) {
       const end = broker.lastIndexOf(':')
       const saslAuthenticate: AuthenticationProviderArgs['saslAuthenticate'] = async args => {
-        const answer = await say((await args.request.encode()).subarray(4))
+        const answer = await send((await args.request.encode()).subarray(4))
         if (args.response === undefined) return
         const framed = Buffer.alloc(4 + answer.byteLength)
         framed.writeInt32BE(answer.byteLength)

@@ -1,4 +1,4 @@
-// What an error of ours is in KafkaJS's classes. Ours is the `cause`, and says more.
+// Converts native errors to KafkaJS's classes. The native error, with more detail, is the `cause`.
 
 import { KafkaError } from '../errors.ts'
 import {
@@ -13,7 +13,7 @@ import {
 } from './errors.ts'
 import { detailsOf, requestOf } from './network-events.ts'
 
-/** Kafka has renamed these since KafkaJS learned them. */
+/** KafkaJS uses the former names of these errors. */
 const olderNames: ReadonlyMap<string, string> = new Map([
   ['UNKNOWN_SERVER_ERROR', 'UNKNOWN'],
   ['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_FOR_PARTITION'],
@@ -22,7 +22,7 @@ const olderNames: ReadonlyMap<string, string> = new Map([
   ['NOT_COORDINATOR', 'NOT_COORDINATOR_FOR_GROUP'],
 ])
 
-/** What KafkaJS makes an error of a broker with. */
+/** The fields of a KafkaJSProtocolError. */
 export interface ProtocolErrorDetails {
   readonly message: string
   readonly type: string
@@ -30,32 +30,32 @@ export interface ProtocolErrorDetails {
   readonly retriable: boolean
 }
 
-/** For an error of one of many; what no broker said ends the whole call: it is thrown. */
-export function saidByBroker(error: KafkaError): ProtocolErrorDetails {
-  const said = detailsSaid(error)
+/** Converts one item's broker error. A client-side error is thrown, failing the whole call. */
+export function brokerErrorOf(error: KafkaError): ProtocolErrorDetails {
+  const said = protocolDetailsOf(error)
   if (said === undefined) throw translate(error)
   return said
 }
 
-function detailsSaid(error: KafkaError): ProtocolErrorDetails | undefined {
+function protocolDetailsOf(error: KafkaError): ProtocolErrorDetails | undefined {
   const { message, code, errno, retriable } = error
   if (errno === undefined) return undefined
   return { message, type: olderNames.get(code) ?? code, code: errno, retriable }
 }
 
-/** Anything else than an error of ours stays what it is. */
+/** Converts a KafkaError and returns any other value unchanged. */
 export function asKafkaJsError(error: unknown): unknown {
   return KafkaError.is(error) ? translate(error) : error
 }
 
-/** The same for who needs a KafkaJSError in any case. */
+/** Like `asKafkaJsError`, but also wraps other values in a KafkaJSError. */
 export function kafkaJsErrorOf(error: unknown): KafkaJSError {
   const translated = asKafkaJsError(error)
   if (translated instanceof KafkaJSError) return translated
   return new KafkaJSNonRetriableError(String(translated), { cause: translated })
 }
 
-/** Awaits what `attempt` does, and rejects as KafkaJS would. */
+/** Awaits `attempt` and converts its error to KafkaJS's class. */
 export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
     return await attempt()
@@ -64,7 +64,7 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/** The same for what KafkaJS goes on trying: an error that this can mend came too often. */
+/** Like `translated`, for calls that KafkaJS retries: a retriable error means retries ran out. */
 export async function insisted<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
     return await attempt()
@@ -81,7 +81,7 @@ function translate(error: KafkaError): KafkaJSError {
   if (code.includes('SASL_')) {
     return new KafkaJSSASLAuthenticationError(message, metadata)
   }
-  const said = detailsSaid(error)
+  const said = protocolDetailsOf(error)
   if (said !== undefined) return new KafkaJSProtocolError(said, metadata)
   const request = requestOf(error)
   const details = request === undefined ? {} : detailsOf(request)
@@ -109,13 +109,13 @@ function translate(error: KafkaError): KafkaJSError {
   }
 }
 
-/** What the last attempt failed with. */
+/** Returns the error of the last attempt. */
 function lastOf(error: KafkaError): KafkaJSError {
   const { cause } = error
   return KafkaError.is(cause) ? translate(cause) : new KafkaJSError(error.message, { cause: error })
 }
 
-/** `ECONNREFUSED`, wherever in the chain of causes it is. */
+/** Finds a system error code, such as `ECONNREFUSED`, in the chain of causes. */
 function systemCodeOf(error: unknown): { readonly code?: string } {
   if (!(error instanceof Error)) return {}
   const { code } = error as { readonly code?: unknown }

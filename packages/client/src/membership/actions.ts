@@ -1,31 +1,31 @@
-// What a member does about each error of the group APIs, as tables. Errors that are in no table are
-// tried again when Kafka calls them retriable, and end the membership otherwise.
+// Maps each error of the group APIs to the member's reaction. Unlisted errors are retried if Kafka
+// marks them retriable, and are otherwise fatal to the membership.
 
 import { type ErrorName, isRetriable } from '@klamm/protocol/errors'
 
-/** What a request came back with; `LOST` when no answer came. */
+/** The error code of a response, or `LOST` if no response arrived. */
 export type GroupError = ErrorName | 'LOST'
 
 export type GroupAction =
   | 'succeed'
-  /** Ask the same again after a while. */
+  /** Retry the request after a backoff. */
   | 'retry'
-  /** Another broker coordinates the group: find it, then ask again. */
+  /** Rediscover the coordinator, then retry. */
   | 'findCoordinator'
-  /** Join again with the member id and generation that there are. */
+  /** Rejoin with the current member id and generation. */
   | 'rejoin'
-  /** The generation is over and everything owned is lost; the member id is still good. */
+  /** The generation has ended and all owned partitions are lost; the member id is still valid. */
   | 'resetGeneration'
-  /** The coordinator does not know the member: it is a new one from now on. */
+  /** The coordinator does not know the member: rejoin as a new member. */
   | 'resetMember'
-  /** Join again with the member id of the answer (KIP-394). */
+  /** Rejoin with the member id from the response (KIP-394). */
   | 'adoptMemberId'
-  /** Nothing that the member could do would help. */
+  /** The error is unrecoverable. */
   | 'fail'
 
 type Table = ReadonlyMap<GroupError, GroupAction>
 
-/** The same for every API of the group. */
+/** Entries shared by the group APIs. */
 const common: readonly (readonly [GroupError, GroupAction])[] = [
   ['NONE', 'succeed'],
   ['LOST', 'findCoordinator'],
@@ -35,9 +35,9 @@ const common: readonly (readonly [GroupError, GroupAction])[] = [
   ['REQUEST_TIMED_OUT', 'findCoordinator'],
   ['UNKNOWN_MEMBER_ID', 'resetMember'],
   ['ILLEGAL_GENERATION', 'resetGeneration'],
-  // It may have stumbled over something that passes.
+  // The broker's failure may be transient.
   ['UNKNOWN_SERVER_ERROR', 'retry'],
-  // Another process has the same group.instance.id: one of the two must go, and it is this one.
+  // Another process took over the same group.instance.id, so this one must stop.
   ['FENCED_INSTANCE_ID', 'fail'],
   ['GROUP_AUTHORIZATION_FAILED', 'fail'],
 ]
@@ -55,7 +55,7 @@ const join: Table = new Map([
 
 const sync: Table = new Map([
   ...common,
-  // The group may have gone on without the answer: only a join tells.
+  // The group may have moved on meanwhile, so the member must rejoin.
   ['LOST', 'findCoordinator'],
   ['REBALANCE_IN_PROGRESS', 'rejoin'],
   ['INCONSISTENT_GROUP_PROTOCOL', 'fail'],
@@ -79,7 +79,7 @@ const fetchOffsets: Table = new Map([
   ['TOPIC_AUTHORIZATION_FAILED', 'fail'],
 ])
 
-/** Whatever else the answer, a member that leaves has left. */
+/** A final LeaveGroup error does not matter: the member has left either way. */
 const leave: Table = new Map([
   ['LOST', 'findCoordinator'],
   ['NONE', 'succeed'],

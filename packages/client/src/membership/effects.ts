@@ -1,27 +1,27 @@
-// What a membership asks of its driver, and what it hears back.
+// The effects that `Membership` requests from its driver, and the driver's inputs.
 
 import type { Partitions } from '../assignors/partitions.ts'
 import type { GroupError } from './actions.ts'
 
 export interface MembershipOptions {
-  /** Set by a static member: it is not removed at once when it goes away (KIP-345). */
+  /** Set for a static member, which stays in the group until its session times out (KIP-345). */
   readonly groupInstanceId: string | undefined
-  /** The coordinator gives the member up after this long without a heartbeat. */
+  /** The coordinator removes the member after this long without a heartbeat. */
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
-  /** Whether it keeps what it owns while it joins again (KIP-429). */
+  /** Whether the member keeps its partitions while rejoining (KIP-429). */
   readonly isCooperative: boolean
-  /** Waits after failures. */
+  /** Backoff after failures. */
   readonly retry: { readonly initialMs: number; readonly maxMs: number }
 }
 
-/** In whose name offsets are committed. */
+/** The member id and generation with which offsets are committed. */
 export interface MemberIdentity {
   readonly memberId: string
   readonly generationId: number
 }
 
-/** A member as the leader is told of it. */
+/** A member as listed in the leader's JoinGroup response. */
 export interface JoinedMember {
   readonly memberId: string
   readonly groupInstanceId: string | undefined
@@ -40,15 +40,15 @@ export interface JoinAnswer {
   readonly members: readonly JoinedMember[]
 }
 
-/** What the leader hands in for one member. */
+/** The assignment that the leader sends for one member. */
 export interface MemberAssignment {
   readonly memberId: string
   readonly assignment: Uint8Array
 }
 
 /**
- * In the order in which they are to be begun. Whatever has a `token` is answered with it; an answer
- * that comes too late is recognised by it and ignored.
+ * The driver must start effects in order. It passes an effect's `token` back with the result, so
+ * that stale results can be ignored.
  */
 export type MembershipEffect =
   /** JoinGroup → `joined`. */
@@ -56,19 +56,19 @@ export type MembershipEffect =
       readonly kind: 'join'
       readonly token: number
       readonly memberId: string
-      /** For the subscription: what it owns, and since which generation. */
+      /** For the subscription: the owned partitions and the generation that assigned them. */
       readonly owned: Partitions
       readonly generationId: number
       readonly reason: string
     }
-  /** It leads the group: run the assignor → `assigned`. */
+  /** This member is the leader: run the assignor → `assigned`. */
   | {
       readonly kind: 'assign'
       readonly token: number
       readonly protocolName: string
       readonly members: readonly JoinedMember[]
     }
-  /** It leads the group, whose assignment stands: see when topics change. */
+  /** This member is the leader and the assignment is unchanged: watch the topics for changes. */
   | { readonly kind: 'oversee'; readonly members: readonly JoinedMember[] }
   /** SyncGroup → `synced`. */
   | {
@@ -82,13 +82,13 @@ export type MembershipEffect =
   | { readonly kind: 'heartbeat'; readonly token: number; readonly identity: MemberIdentity }
   /** LeaveGroup → `leaveAnswered`. */
   | { readonly kind: 'leave'; readonly token: number; readonly memberId: string }
-  /** Find the coordinator anew before the next request. */
+  /** Rediscover the coordinator before the next request. */
   | { readonly kind: 'forgetCoordinator' }
-  /** Stop these, let their handlers end, commit what they did → `revoked`. */
+  /** Stop fetching these partitions, wait for their handlers and commit → `revoked`. */
   | { readonly kind: 'revoke'; readonly token: number; readonly partitions: Partitions }
-  /** These are somebody else's already: drop them, do not commit. */
+  /** These partitions may have a new owner already: drop them without committing. */
   | { readonly kind: 'lose'; readonly partitions: Partitions }
-  /** It owns `partitions` from now on, of which `added` are new. */
+  /** The member now owns `partitions`, of which `added` are new. */
   | {
       readonly kind: 'own'
       readonly partitions: Partitions
@@ -100,14 +100,14 @@ export type MembershipEffect =
       /** Topics that were assigned though this member does not subscribe to them. */
       readonly unsubscribed: readonly string[]
     }
-  /** The session may be over: hand out nothing until `resume`, or until something is lost. */
+  /** The session may have expired: deliver no records until `resume` or `lose`. */
   | { readonly kind: 'suspend' }
   | { readonly kind: 'resume' }
-  /** No heartbeat got through for so long, in ms. */
+  /** Heartbeats are overdue by `lateMs`. */
   | { readonly kind: 'stalled'; readonly lateMs: number }
-  /** The coordinator knows that the member lives. */
+  /** The coordinator acknowledged a heartbeat. */
   | { readonly kind: 'alive'; readonly generationId: number }
   | { readonly kind: 'failed'; readonly error: GroupError; readonly during: string }
 
-/** What a member owns from now on, and by whose word. */
+/** A new assignment, with the generation, leader and assignor that produced it. */
 export type Owning = Extract<MembershipEffect, { readonly kind: 'own' }>

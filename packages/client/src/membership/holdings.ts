@@ -1,4 +1,4 @@
-// What a member owns, what it was assigned, and so what it has to give up and what comes new.
+// Tracks a member's owned and assigned partitions, and derives which to revoke and which are new.
 
 import {
   countOf,
@@ -12,7 +12,7 @@ import {
 /** Kafka's "no generation". */
 export const noGeneration = -1
 
-/** Always true: nothing is owned without a generation that gave it. */
+/** Invariant: owned partitions always have the generation that assigned them. */
 export class Holdings {
   readonly #isCooperative: boolean
   #topics: ReadonlySet<string> = new Set()
@@ -21,7 +21,7 @@ export class Holdings {
   #assigned: Partitions = noPartitions
   #unsubscribed: readonly string[] = []
 
-  /** Cooperative members keep what they own while they join again (KIP-429). */
+  /** Cooperative members keep their partitions while rejoining (KIP-429). */
   constructor(isCooperative: boolean) {
     this.#isCooperative = isCooperative
   }
@@ -30,7 +30,9 @@ export class Holdings {
     return this.#owned
   }
 
-  /** The generation that gave it: older than the member's own when a SyncGroup failed (KIP-792). */
+  /**
+   * The generation that assigned `owned`; older than the member's if a SyncGroup failed (KIP-792).
+   */
   get generationId(): number {
     return this.#generationId
   }
@@ -48,19 +50,20 @@ export class Holdings {
     this.#topics = new Set(topics)
   }
 
-  /** What is to be given up before a join. */
+  /** The partitions to revoke before joining. */
   get surplusForJoin(): Partitions {
     return difference(this.#owned, this.#keptThroughJoin)
   }
 
-  /** These were revoked. */
+  /** Removes partitions that have been revoked. */
   release(partitions: Partitions): void {
     this.#owned = difference(this.#owned, partitions)
   }
 
   /**
-   * The leader's word. Leaders may assign what a member did not ask for, again and again: that is
-   * left alone. A topic that was given up since the join makes the member join once more anyway.
+   * Records the leader's assignment. Unsubscribed topics are ignored without a rejoin, since a
+   * leader may assign them repeatedly. If the subscription changed since the join, the member
+   * rejoins anyway.
    */
   assign(partitions: Partitions): void {
     this.#unsubscribed = [...partitions.keys()].filter(topic => !this.#topics.has(topic))
@@ -68,12 +71,14 @@ export class Holdings {
     this.#assigned = partitionsOf(wanted)
   }
 
-  /** What is to be given up after `assign`. */
+  /** The partitions to revoke after `assign`. */
   get surplus(): Partitions {
     return difference(this.#owned, this.#assigned)
   }
 
-  /** Owns what was assigned, all surplus being gone. Returns what is new. */
+  /**
+   * Takes ownership of the assignment once the surplus is revoked. Returns the added partitions.
+   */
   take(generationId: number): Partitions {
     const added = difference(this.#assigned, this.#owned)
     this.#owned = this.#assigned
@@ -81,7 +86,7 @@ export class Holdings {
     return added
   }
 
-  /** All of it is somebody else's. Returns what that was. */
+  /** Drops all owned partitions and returns them. */
   lose(): Partitions {
     const lost = this.#owned
     this.#owned = noPartitions

@@ -1,17 +1,17 @@
-// When heartbeats are due, whether they get through, and whether the session may have ended without
-// the member having been told.
+// Tracks when heartbeats are due, whether they are acknowledged, and whether the session may have
+// expired without the member's knowledge.
 
 interface LivenessOptions {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
 }
 
-/** So many intervals without an acknowledged heartbeat are a stall. */
+/** This many intervals without an acknowledged heartbeat count as a stall. */
 const stallIntervals = 3
 
 /**
- * Counts from when an acknowledged request was *sent*: the coordinator cannot have counted from
- * earlier, so the member never believes in its session for longer than the coordinator does.
+ * Measures the session from when an acknowledged request was *sent*. The coordinator's timer cannot
+ * have started earlier, so the session never expires later here than on the coordinator.
  */
 export class Liveness {
   readonly #options: LivenessOptions
@@ -19,19 +19,19 @@ export class Liveness {
   #heartbeatAtMs = 0
   #inFlight: { readonly token: number; readonly sentAtMs: number } | undefined
   #token = 0
-  #toldStall = false
+  #isStallReported = false
   #isSuspended = false
 
   constructor(options: LivenessOptions) {
     this.#options = options
   }
 
-  /** The coordinator has dealt with something that was sent at that time. */
+  /** Records that the coordinator acknowledged a request sent at `sentAtMs`. */
   acknowledged(sentAtMs: number, nowMs: number): void {
     this.#acknowledgedAtMs = Math.max(this.#acknowledgedAtMs, sentAtMs)
     this.#heartbeatAtMs = Math.max(nowMs, sentAtMs + this.#options.heartbeatIntervalMs)
     this.#inFlight = undefined
-    this.#toldStall = false
+    this.#isStallReported = false
   }
 
   isHeartbeatDue(nowMs: number): boolean {
@@ -44,7 +44,7 @@ export class Liveness {
     return this.#token
   }
 
-  /** When it was sent; undefined when it is not the one that is waited for. */
+  /** Returns when the heartbeat was sent, or undefined if it is not the one in flight. */
   heartbeatAnswered(token: number): number | undefined {
     const { sentAtMs } = this.#inFlight?.token === token ? this.#inFlight : { sentAtMs: undefined }
     if (sentAtMs !== undefined) this.#inFlight = undefined
@@ -57,8 +57,8 @@ export class Liveness {
 
   /** How long heartbeats have been late, in ms, once per stall. */
   takeStall(nowMs: number): number | undefined {
-    if (this.#toldStall || nowMs < this.#stallAtMs) return undefined
-    this.#toldStall = true
+    if (this.#isStallReported || nowMs < this.#stallAtMs) return undefined
+    this.#isStallReported = true
     return nowMs - this.#acknowledgedAtMs - this.#options.heartbeatIntervalMs
   }
 
@@ -69,7 +69,7 @@ export class Liveness {
     return true
   }
 
-  /** Whether it was suspended; it is not any more. */
+  /** Clears the suspension and returns whether there was one. */
   takeSuspension(): boolean {
     const wasSuspended = this.#isSuspended
     this.#isSuspended = false
@@ -79,7 +79,7 @@ export class Liveness {
   nextDeadlineMs(sendsHeartbeats: boolean, mayExpire: boolean): number | undefined {
     let atMs = Number.POSITIVE_INFINITY
     if (sendsHeartbeats && this.#inFlight === undefined) atMs = this.#heartbeatAtMs
-    if (sendsHeartbeats && !this.#toldStall) atMs = Math.min(atMs, this.#stallAtMs)
+    if (sendsHeartbeats && !this.#isStallReported) atMs = Math.min(atMs, this.#stallAtMs)
     if (mayExpire && !this.#isSuspended) atMs = Math.min(atMs, this.#expiresAtMs)
     return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
   }

@@ -1,5 +1,5 @@
-// One member of a classic consumer group: joins, is assigned, keeps itself alive, gives up what it
-// is told to, leaves. Decides everything; its driver sends the requests and runs the assignor.
+// State machine of one member of a classic consumer group: joining, assignment, heartbeats,
+// revocation and leaving. It does no I/O; its driver sends the requests and runs the assignor.
 
 import { assert, Backoff, type Random } from '@klamm/base'
 import { countOf, noPartitions, type Partitions } from '../assignors/partitions.ts'
@@ -15,13 +15,13 @@ import { Holdings, noGeneration } from './holdings.ts'
 import { Liveness } from './liveness.ts'
 import { isFinal, isInGroup, isSettled, type MembershipState } from './state.ts'
 
-/** How often a LeaveGroup may be lost before the coordinator has to find out by itself. */
+/** After this many lost LeaveGroup requests, the member leaves it to the session timeout. */
 const maxLostLeaves = 2
 
-/** After so many errors in a row that say nothing it is given up. */
+/** The member fails after this many UNKNOWN_SERVER_ERRORs without becoming stable. */
 const maxUnexplained = 5
 
-/** Always true: of the requests whose answers change the state, at most one is waited for. */
+/** Invariant: at most one request whose response changes the state is outstanding. */
 export class Membership {
   readonly #options: MembershipOptions
   readonly #backoff: Backoff
@@ -32,10 +32,10 @@ export class Membership {
   #generationId = noGeneration
   #leaderId = ''
   #protocolName = ''
-  /** Something happened during a rebalance that only another one can take into account. */
+  /** Set if a change during a rebalance requires another rebalance afterwards. */
   #rejoinReason: string | undefined
   #joinReason = ''
-  /** When to send the next JoinGroup; undefined while one is under way. */
+  /** When to send the next JoinGroup; undefined while one is in flight. */
   #joinAtMs: number | undefined
   #revoking: Partitions = noPartitions
   #lostLeaves = 0
@@ -67,22 +67,23 @@ export class Membership {
   }
 
   /**
-   * In whose name to commit now; undefined while the generation is about to change (wait until it
-   * has) and without one. Never a generation in which the member does not own what it owns.
+   * The identity to commit with. Undefined without a generation, and while the generation is about
+   * to change (the caller must wait). Never a generation in which the member's partitions are not
+   * its own.
    */
   get commitIdentity(): MemberIdentity | undefined {
     if (!isSettled(this.#state) || this.#generationId === noGeneration) return undefined
     return { memberId: this.#memberId, generationId: this.#generationId }
   }
 
-  /** Hands over the effects since the last call. */
+  /** Returns and clears the effects produced since the last call. */
   takeEffects(): readonly MembershipEffect[] {
     const effects = this.#effects
     this.#effects = []
     return effects
   }
 
-  /** When `tick` has something to do; undefined: never, as things stand. */
+  /** When to call `tick` next; undefined if nothing is scheduled. */
   nextDeadlineMs(): number | undefined {
     const joinAtMs = this.#joinAtMs
     const aliveAtMs = this.#liveness.nextDeadlineMs(this.#sendsHeartbeats, this.#ownsSomething)
@@ -91,18 +92,18 @@ export class Membership {
   }
 
   start(topics: Iterable<string>, nowMs: number): void {
-    assert(this.#state === 'idle', 'a member starts once')
+    assert(this.#state === 'idle', 'a member must be started only once')
     this.#holdings.subscribe(topics)
     this.#prepareJoin('the consumer starts', nowMs)
   }
 
-  /** The topics to subscribe to are others now. */
+  /** Replaces the subscription and rejoins. */
   subscribe(topics: Iterable<string>, nowMs: number): void {
     this.#holdings.subscribe(topics)
     this.requestRejoin('the subscription changed', nowMs)
   }
 
-  /** Topics or partitions came or went: the assignment has to be made again. */
+  /** Triggers a rebalance, for example because topics or partitions were added or removed. */
   requestRejoin(reason: string, nowMs: number): void {
     if (this.#state === 'stable') this.#prepareJoin(reason, nowMs)
     else if (isInGroup(this.#state)) this.#rejoinReason = reason
@@ -123,20 +124,22 @@ export class Membership {
     }
   }
 
-  /** What was to be given up is. */
+  /** Reports that a `revoke` effect has completed. */
   revoked(token: number, nowMs: number): void {
     if (token !== this.#token) return
     if (this.#state === 'revoking') {
-      // The subscription may have changed meanwhile, so that other partitions have to go as well.
+      // The subscription may have changed meanwhile, so more partitions may have to be revoked.
       this.#holdings.release(this.#revoking)
       this.#prepareJoin(this.#joinReason, nowMs)
     } else if (this.#state === 'releasing') {
-      this.#rejoinReason ??= 'partitions were given up'
+      this.#rejoinReason ??= 'partitions were revoked'
       this.#becomeStable(nowMs)
     }
   }
 
-  /** `sentAtMs` is when the request left: the coordinator may count from then on. */
+  /**
+   * `sentAtMs` is when the request was sent, the earliest start of the coordinator's session timer.
+   */
   joined(token: number, answer: JoinAnswer, sentAtMs: number, nowMs: number): void {
     if (token !== this.#token || this.#state !== 'joining') return
     const action = actionFor('join', answer.error)
@@ -154,7 +157,7 @@ export class Membership {
     this.#generationId = answer.generationId
     this.#protocolName = answer.protocolName
     this.#leaderId = answer.leader
-    // It may have been parked for long. Who has nothing to lose counts from now.
+    // The JoinGroup may have waited long. A member without partitions can safely count from now.
     this.#liveness.acknowledged(this.#holdings.isEmpty ? nowMs : sentAtMs, nowMs)
     this.#resumeIfSuspended()
     const { protocolName, members } = answer
@@ -164,18 +167,18 @@ export class Membership {
       this.#effects.push({ kind: 'assign', token: this.#token, protocolName, members })
       return
     }
-    // The assignment stands, but somebody has to see when it is not right any more (KIP-814).
+    // The assignment is unchanged, but the leader must still watch for topic changes (KIP-814).
     if (this.isLeader) this.#effects.push({ kind: 'oversee', members })
     this.#sendSync([])
   }
 
-  /** What the assignor made. */
+  /** Reports the assignor's result. */
   assigned(token: number, assignments: readonly MemberAssignment[]): void {
     if (token !== this.#token || this.#state !== 'assigning') return
     this.#sendSync(assignments)
   }
 
-  /** `partitions` is what the answer assigns; nothing matters of it when there is an error. */
+  /** `partitions` is the assignment in the response; it is ignored on error. */
   synced(
     token: number,
     error: GroupError,
@@ -202,7 +205,7 @@ export class Membership {
 
   heartbeatAnswered(token: number, error: GroupError, nowMs: number): void {
     const sentAtMs = this.#liveness.heartbeatAnswered(token)
-    // Of another generation: the join that began it has told more.
+    // The heartbeat belongs to an earlier generation, which a join has superseded.
     if (sentAtMs === undefined || !this.#sendsHeartbeats) return
     const action = actionFor('heartbeat', error)
     if (action === 'succeed' || action === 'rejoin') {
@@ -219,25 +222,27 @@ export class Membership {
     if (this.#state !== 'joining') {
       this.#interrupted(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
-      // The answer to the join says it better: it may be on its way, with the next generation.
+      // Defer to the JoinGroup response, which may be on its way with the next generation.
       this.#liveness.retryHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
 
-  /** A commit in this identity was answered by an error. */
+  /** Reports that a commit with this identity failed. */
   commitRefused(identity: MemberIdentity, error: GroupError, nowMs: number): void {
     const isCurrent =
       identity.memberId === this.#memberId && identity.generationId === this.#generationId
-    // While it joins, the next generation may be on its way.
+    // Ignored while joining: the next generation may be on its way.
     if (!isCurrent || !isInGroup(this.#state) || this.#state === 'joining') return
     const action = actionFor('commit', error)
-    // Of the failures only this one concerns the member; the others concern the commit.
+    // Of the fatal errors, only fencing ends the membership; the others fail just the commit.
     if (action === 'fail' && error !== 'FENCED_INSTANCE_ID') return
     if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
     else if (action !== 'retry') this.#interrupted(action, error, 'commit', nowMs)
   }
 
-  /** Everything was given up before. A static member stays in the group until its session ends. */
+  /**
+   * The caller must have revoked all partitions. A static member stays until its session times out.
+   */
   leave(): void {
     if (isFinal(this.#state) || this.#state === 'leaving') return
     this.#joinAtMs = undefined
@@ -251,7 +256,7 @@ export class Membership {
     this.#effects.push({ kind: 'leave', token: this.#token, memberId: this.#memberId })
   }
 
-  /** Whether it was understood; else it may be tried again while there is time. */
+  /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
   leaveAnswered(token: number, error: GroupError): boolean {
     if (token !== this.#token || this.#state !== 'leaving') return true
     if (error === 'LOST') this.#lostLeaves += 1
@@ -262,7 +267,7 @@ export class Membership {
     return true
   }
 
-  /** The driver cannot go on: the assignor threw, no common version. */
+  /** Fails permanently, for example if the assignor threw or there is no common API version. */
   fail(error: GroupError, during: string): void {
     if (isFinal(this.#state)) return
     this.#lose()
@@ -273,8 +278,8 @@ export class Membership {
   }
 
   /**
-   * While a JoinGroup is under way the coordinator waits with the member, not for it; but whoever
-   * goes on with what it owns has to know that it is still heard.
+   * The coordinator needs no heartbeats during a JoinGroup, but a member that keeps consuming its
+   * partitions sends them to confirm that its session is alive.
    */
   get #sendsHeartbeats(): boolean {
     if (this.#generationId === noGeneration || !isInGroup(this.#state)) return false
@@ -285,7 +290,7 @@ export class Membership {
     return !this.#holdings.isEmpty && isInGroup(this.#state)
   }
 
-  /** An answer outside of the dance of join and sync changes what to do. */
+  /** Handles an error from a heartbeat or commit, as opposed to a join or sync. */
   #interrupted(action: GroupAction, error: GroupError, during: GroupApi, nowMs: number): void {
     if (action === 'rejoin') {
       if (this.#state === 'stable') this.#prepareJoin('the group rebalances', nowMs)
@@ -294,7 +299,7 @@ export class Membership {
     this.#react(during, action, error, nowMs)
   }
 
-  /** After a request that did not succeed. */
+  /** Handles a failed request. */
   #react(api: GroupApi, action: GroupAction, error: GroupError, nowMs: number): void {
     if (error === 'UNKNOWN_SERVER_ERROR') this.#unexplained += 1
     switch (this.#unexplained >= maxUnexplained ? 'fail' : action) {
@@ -307,7 +312,7 @@ export class Membership {
         if (action === 'resetMember') this.#memberId = ''
         this.#generationId = noGeneration
         this.#leaderId = ''
-        this.#joinReason = `the coordinator said ${error}`
+        this.#joinReason = `the coordinator returned ${error}`
         break
       case 'findCoordinator':
         this.#effects.push({ kind: 'forgetCoordinator' })
@@ -340,7 +345,7 @@ export class Membership {
 
   #sendJoin(): void {
     this.#joinAtMs = undefined
-    // Whatever was to be taken into account by another join is, by this one.
+    // This join also satisfies any pending rejoin request.
     this.#rejoinReason = undefined
     this.#token += 1
     this.#effects.push({
@@ -390,7 +395,7 @@ export class Membership {
   #lose(): void {
     const lost = this.#holdings.lose()
     if (countOf(lost) > 0) this.#effects.push({ kind: 'lose', partitions: lost })
-    // What comes next is handed out, whatever was held back before.
+    // Lift any suspension so that the next assignment is consumed.
     this.#resumeIfSuspended()
   }
 

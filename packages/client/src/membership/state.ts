@@ -1,10 +1,10 @@
-// Where a member is on its way through a group, and what that means for its coordinator.
+// The states of a group member.
 //
-//   idle → (revoking) → joining → (assigning) → syncing → (releasing) → stable → …
+//    idle → (revoking) → joining → (assigning) → syncing → (releasing) → stable → …
 //
-// Eager members give up everything in `revoking`, before they join. Cooperative ones keep what they
-// own, learn in the answer to SyncGroup what they must give up, do so in `releasing`, and join
-// again so that it can be given to somebody else (KIP-429).
+// Eager members revoke all partitions in `revoking`, before they join. Cooperative members keep
+// theirs, learn from the SyncGroup response which to revoke, do so in `releasing`, and rejoin so
+// that those can be reassigned (KIP-429).
 
 /** `left` and `failed` are final. */
 export type MembershipState =
@@ -27,7 +27,7 @@ export function isInGroup(state: MembershipState): boolean {
   return !isFinal(state) && state !== 'leaving' && state !== 'idle'
 }
 
-/** Whether the member owns what it owns in its generation: not while that is about to change. */
+/** Whether the member's partitions belong to its current generation; false during join and sync. */
 export function isSettled(state: MembershipState): boolean {
   return state === 'stable' || state === 'revoking' || state === 'releasing'
 }

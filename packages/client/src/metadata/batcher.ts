@@ -1,5 +1,5 @@
-// Many callers, few requests: what is asked for in one turn, or while a request of the kind is
-// under way, travels together in the next one.
+// Coalesces lookups: keys requested at the same time, or while a request is in flight, are sent
+// together in the next request.
 
 interface Batch<R> {
   readonly keys: Set<string>
@@ -11,12 +11,12 @@ export class Batcher<R> {
   #waiting: Batch<R> | undefined
   #running: Promise<unknown> = Promise.resolve()
 
-  /** `send` is called with each key once; one call at a time. */
+  /** `send` receives deduplicated keys and is never called concurrently. */
   constructor(send: (keys: readonly string[]) => Promise<R>) {
     this.#send = send
   }
 
-  /** The result of the request that these keys travelled with, whatever else did. */
+  /** Resolves with the result of the whole batch, which may include other callers' keys. */
   ask(keys: Iterable<string>): Promise<R> {
     const batch = this.#waiting ?? this.#begin()
     for (const key of keys) batch.keys.add(key)

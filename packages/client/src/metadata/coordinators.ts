@@ -1,5 +1,5 @@
-// Which broker coordinates a group or a transactional id: asked once, remembered until somebody
-// finds that it is not true any more. Keys asked for together travel in one request (KIP-699).
+// Finds the coordinator of a group or transactional id and caches it until a caller invalidates it.
+// Concurrent lookups share one request (KIP-699).
 
 import type { BackoffOptions } from '@klamm/base'
 import type { TaskScope } from '@klamm/base/env'
@@ -16,7 +16,7 @@ export type CoordinatorType = 'group' | 'transaction'
 
 export interface FindOptions {
   readonly signal?: AbortSignal | undefined
-  /** How long to wait for a coordinator; the client's `requestTimeoutMs` when left out. */
+  /** How long to wait for a coordinator. Default: the client's `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -33,7 +33,7 @@ type Answer = ResponseOf<typeof FindCoordinator>['coordinators'][number]
 
 const keyTypes = { group: 0, transaction: 1 } as const
 
-/** The first version that asks for many keys. */
+/** The first FindCoordinator version that accepts several keys. */
 const manyKeysVersion = 4
 
 export class Coordinators {
@@ -45,8 +45,9 @@ export class Coordinators {
   }
 
   /**
-   * Who is cut off from the others names a coordinator that is none any more, or nobody. Set since
-   * one was wrong, with the brokers that were named.
+   * Set after a wrong or failed lookup, to the brokers that were wrongly named. A partitioned
+   * broker may return a stale coordinator or none, so the next lookup picks a broker at random,
+   * except these.
    */
   #wrong: Set<number> | undefined
 
@@ -55,9 +56,9 @@ export class Coordinators {
   }
 
   /**
-   * The id of the broker; its address is known to `Brokers` by then. Tries again while there is no
-   * coordinator yet. Rejects with COORDINATOR_NOT_AVAILABLE or what else the last attempt failed
-   * with, GROUP_AUTHORIZATION_FAILED, ERR_ABORTED, ERR_CLOSED.
+   * Resolves with the coordinator's broker id, after adding its address to `Brokers`. Retries while
+   * there is no coordinator. Rejects with the last attempt's error (such as
+   * COORDINATOR_NOT_AVAILABLE), GROUP_AUTHORIZATION_FAILED, ERR_ABORTED or ERR_CLOSED.
    */
   async find(type: CoordinatorType, key: string, options: FindOptions = {}): Promise<number> {
     const known = this.#known[type].get(key)
@@ -76,7 +77,7 @@ export class Coordinators {
     })
   }
 
-  /** After NOT_COORDINATOR, or when its broker cannot be reached: `find` asks anew. */
+  /** Evicts a cached coordinator, after NOT_COORDINATOR or when it is unreachable. */
   forget(type: CoordinatorType, key: string): void {
     const brokerId = this.#known[type].get(key)
     if (brokerId === undefined) return
@@ -88,7 +89,7 @@ export class Coordinators {
   async #request(type: CoordinatorType, keys: readonly string[]): Promise<Found> {
     const options = { ...this.#deps, avoided: this.#wrong }
     this.#wrong = undefined
-    // What came too late, from whoever stood still, is not learnt.
+    // Only the winning response is cached; a late one from a stalled broker is discarded.
     const answers = await askAny(options, (target, timeoutMs) =>
       this.#requestFrom(target, timeoutMs, type, keys),
     )
@@ -120,7 +121,7 @@ export class Coordinators {
       const [key = ''] = coordinatorKeys
       const body = { key, keyType: keyTypes[type], coordinatorKeys }
       const response = await brokers.request(target, FindCoordinator, body, { timeoutMs })
-      // Before version 4 there is one answer, in the response itself.
+      // Before version 4 the single result is at the top level of the response.
       if (response.coordinators.length === 0) answers.push({ ...response, key })
       else answers.push(...response.coordinators)
     }

@@ -1,5 +1,5 @@
-// What this client knows of the cluster: brokers, topics, who leads which partition. Kept as a
-// cache that is read synchronously, filled by Metadata requests to any broker.
+// The client's metadata cache: brokers, topics and partition leaders. It is read synchronously and
+// filled by Metadata requests to any broker.
 
 import { type BackoffOptions, type Uuid, zeroUuid } from '@klamm/base'
 import type { TaskScope } from '@klamm/base/env'
@@ -27,11 +27,11 @@ export type { MetadataChange, Watch } from './watch.ts'
 
 export interface TopicOptions {
   readonly signal?: AbortSignal | undefined
-  /** How long to wait for the topic; the client's `requestTimeoutMs` when left out. */
+  /** How long to wait for the topic. Default: the client's `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined
-  /** Whether the broker may create a topic that does not exist; false when left out. */
+  /** Whether the broker may create a topic that does not exist. Default: false. */
   readonly allowAutoTopicCreation?: boolean | undefined
-  /** Hears of each failure that is followed by another attempt. */
+  /** Called for each failure that will be retried. */
   readonly onRetry?: ((error: unknown) => void) | undefined
 }
 
@@ -56,7 +56,7 @@ export class Metadata implements Disposable {
   readonly #askAll = new Batcher(() => this.#request(null, false))
   #clusterId: string | undefined
   #controllerId = -1
-  /** Whoever was asked last may be cut off from the cluster. */
+  /** True if the broker that responded last may be partitioned from the cluster. */
   #isDistrusted = false
 
   constructor(deps: MetadataDependencies) {
@@ -75,47 +75,47 @@ export class Metadata implements Disposable {
     })
   }
 
-  /** By broker id. Empty until the first answer. */
+  /** Keyed by broker id. Empty until the first response. */
   get brokers(): ReadonlyMap<number, BrokerEndpoint> {
     return this.#deps.brokers.known
   }
 
-  /** Undefined until the first answer. */
+  /** Undefined until the first response. */
   get clusterId(): string | undefined {
     return this.#clusterId
   }
 
-  /** -1 while unknown. On KRaft some broker: any broker forwards to the controller. */
+  /** -1 while unknown. With KRaft it may be any broker, since all forward to the controller. */
   get controllerId(): number {
     return this.#controllerId
   }
 
-  /** What is known now, fresh or not; for hot paths. Undefined when the topic is unknown. */
+  /** Returns the cached topic even if stale, for hot paths. Undefined if the topic is unknown. */
   cached(topic: string): TopicInfo | undefined {
     return this.#cache.get(topic)
   }
 
-  /** The name of a topic that is known by id. */
+  /** Looks up a cached topic's name by its id. */
   nameOf(topicId: Uuid): string | undefined {
     return this.#cache.nameOf(topicId)
   }
 
   /**
-   * The topic, from the cache while it is fresh. Waits while the cluster cannot tell yet
-   * (LEADER_NOT_AVAILABLE, a topic being created, no broker reachable); a partition without leader
-   * is told as such (`leaderId` -1) and not waited for.
+   * Returns the topic, from the cache if it is fresh. Retries transient failures
+   * (LEADER_NOT_AVAILABLE, a topic being created, no broker reachable). A leaderless partition is
+   * returned with `leaderId` -1 and not waited for.
    *
-   * Rejects with UNKNOWN_TOPIC_OR_PARTITION when the topic stays unknown for 10 s, or 2 s when the
-   * brokers may not create it, INVALID_TOPIC_EXCEPTION, TOPIC_AUTHORIZATION_FAILED,
-   * ERR_ABORTED, ERR_CLOSED, or with what the last attempt failed with.
+   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic stays unknown for 10 s (2 s without
+   * auto-creation), INVALID_TOPIC_EXCEPTION, TOPIC_AUTHORIZATION_FAILED, ERR_ABORTED, ERR_CLOSED,
+   * or the last attempt's error.
    */
   async topic(name: string, options: TopicOptions = {}): Promise<TopicInfo> {
     const { clock } = this.#deps.env
     const fresh = this.#cache.fresh(name, clock.monotonicMs() - this.#deps.metadataMaxAgeMs)
     if (fresh !== undefined) return fresh
     const mayCreate = options.allowAutoTopicCreation ?? false
-    const patienceMs = clock.monotonicMs() + (mayCreate ? createdTopicMs : unknownTopicMs)
-    return this.#retrying(options, `metadata of ${name}`, patienceMs, async () => {
+    const unknownUntilMs = clock.monotonicMs() + (mayCreate ? createdTopicMs : unknownTopicMs)
+    return this.#retrying(options, `metadata of ${name}`, unknownUntilMs, async () => {
       const found = (await (mayCreate ? this.#askAndCreate : this.#ask).ask([name])).get(name)
       if (found === undefined) throw topicError(name, 'UNKNOWN_TOPIC_OR_PARTITION')
       if (KafkaError.is(found)) throw found
@@ -124,8 +124,8 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * Fresh from a broker: the topics of these names that exist, or all. Topics that do not exist
-   * are left out; other errors of single topics reject as `topic` does.
+   * Fetches the named topics, or all, bypassing the cache. Topics that do not exist are omitted;
+   * other per-topic errors reject as in `topic`.
    */
   async topics(names: Iterable<string> | 'all', options: TopicOptions = {}): Promise<TopicInfo[]> {
     const list = names === 'all' ? 'all' : [...new Set(names)]
@@ -145,9 +145,9 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * What is known of the topic (of everything when left out) turned out to be wrong, for example
-   * by NOT_LEADER_OR_FOLLOWER. It stays readable by `cached`; `topic` asks anew, and a refresh in
-   * the background begins. Many calls make one request, and failures back off.
+   * Marks a topic (by default, all topics) as stale, for example after NOT_LEADER_OR_FOLLOWER, and
+   * starts a background refresh. `cached` still returns it; `topic` fetches it again. Calls are
+   * coalesced into one request, and failures back off.
    */
   invalidate(topic?: string): void {
     if (topic !== undefined) this.#cache.doubt(topic)
@@ -156,20 +156,20 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * The broker that told of the topic has not heard of what is known to have happened since: any
-   * other may be asked next, not only those that are connected.
+   * Invalidates a topic whose metadata came from a broker that is known to be behind. The next
+   * request goes to a random broker, not just a connected one.
    */
   distrust(topic: string): void {
     this.#isDistrusted = true
     this.invalidate(topic)
   }
 
-  /** Something may have changed: a refresh in the background begins, now or after a while. */
+  /** Schedules a background refresh without invalidating anything. */
   look(): void {
     this.#refresher.soon()
   }
 
-  /** Asks again, once, for everything that is known or watched. Rejects with KafkaError. */
+  /** Fetches all cached and watched topics once, without retries. Rejects with KafkaError. */
   async refresh(signal?: AbortSignal): Promise<void> {
     const names = new Set(this.#cache.names())
     let isAll = false
@@ -183,8 +183,8 @@ export class Metadata implements Disposable {
   }
 
   /**
-   * A broker told who leads now (KIP-951). Ignored when the epoch is not newer than what is known,
-   * or when nobody says where the leader is. Returns whether it was news.
+   * Applies a leader hint from a response (KIP-951). Ignored if the epoch is not newer than the
+   * cached one or the leader's address is unknown. Returns whether the cache changed.
    */
   leaderHint(
     topic: string,
@@ -198,7 +198,7 @@ export class Metadata implements Disposable {
     if (leaderId < 0 || !brokers.known.has(leaderId)) return false
     const info = this.#cache.lead(topic, partition, leaderId, leaderEpoch)
     if (info === undefined) return false
-    this.#tell({ changed: [info], gone: [] })
+    this.#notify({ changed: [info], gone: [] })
     return true
   }
 
@@ -220,16 +220,16 @@ export class Metadata implements Disposable {
     return watch
   }
 
-  /** No refresh begins any more. */
+  /** Stops scheduling refreshes. */
   [Symbol.dispose](): void {
     this.#refresher[Symbol.dispose]()
   }
 
-  /** Retries for as long as the options give; `patienceMs` is when unknown means unknown. */
+  /** Retries until the timeout; an unknown topic only until the monotonic time `unknownUntilMs`. */
   #retrying<T>(
     options: TopicOptions,
     what: string,
-    patienceMs: number,
+    unknownUntilMs: number,
     attempt: () => Promise<T>,
   ): Promise<T> {
     const { env, requestTimeoutMs, retry, scope } = this.#deps
@@ -237,11 +237,12 @@ export class Metadata implements Disposable {
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? requestTimeoutMs)
     const isRetriable = (error: unknown): boolean => {
       if (!KafkaError.is(error)) return false
-      // Bytes that are no answer are damaged ones, unless nobody ever answered: a wrong address.
+      // A malformed response is transient corruption, unless no broker is known yet: a wrong
+      // address.
       if (error.code === 'ERR_PROTOCOL') return this.#deps.brokers.known.size > 0
       if (!error.retriable) return false
       if (error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return true
-      return clock.monotonicMs() < patienceMs
+      return clock.monotonicMs() < unknownUntilMs
     }
     const { signal, onRetry } = options
     const closed = scope.signal
@@ -265,7 +266,7 @@ export class Metadata implements Disposable {
     )
     if (response.errorCode !== 0) {
       const code = errorNameOf(response.errorCode)
-      // What we know is of no use any more: begin at the bootstrap addresses (KIP-1102).
+      // The known brokers are obsolete: start again from the bootstrap addresses (KIP-1102).
       if (code === 'REBOOTSTRAP_REQUIRED') brokers.learn([], { isComplete: true })
       throw new KafkaError(code, `Metadata: ${code}`, { retriable: true })
     }
@@ -274,7 +275,7 @@ export class Metadata implements Disposable {
 
   #apply(response: MetadataResponse, isAll: boolean): Found {
     const { brokers, env } = this.#deps
-    // A broker that has just started may know of nobody.
+    // A broker that has just started may return an empty broker list.
     if (response.brokers.length > 0) {
       const endpoints = response.brokers.map(({ nodeId, host, port, rack }) => {
         return { id: nodeId, host, port, rack }
@@ -306,11 +307,11 @@ export class Metadata implements Disposable {
         if (!found.has(name) && this.#cache.forget(name)) change.gone.push(name)
       }
     }
-    this.#tell(change)
+    this.#notify(change)
     return found
   }
 
-  #tell(change: MetadataChange): void {
+  #notify(change: MetadataChange): void {
     if (change.changed.length === 0 && change.gone.length === 0) return
     for (const watch of [...this.#watches]) watch.tell(change)
   }
@@ -333,6 +334,6 @@ export class Metadata implements Disposable {
 
 function topicError(name: string, code: ErrorName): KafkaError {
   const isUnknown = code === 'UNKNOWN_TOPIC_OR_PARTITION'
-  const message = isUnknown ? `there is no topic ${name}` : `metadata of ${name}: ${code}`
+  const message = isUnknown ? `topic ${name} does not exist` : `metadata of ${name}: ${code}`
   return new KafkaError(code, message, { topic: name })
 }

@@ -1,5 +1,5 @@
-// When metadata is asked for again in the background: at once, soon, or when it has grown old. One
-// refresh at a time; failures and doubts that come again and again wait longer each time.
+// Schedules background metadata refreshes: immediately, soon, or at the maximum age. One refresh
+// runs at a time; repeated failures and invalidations back off.
 
 import { Backoff, type BackoffOptions, type Random } from '@klamm/base'
 import type { Clock, Logger, TaskScope, Timer } from '@klamm/base/env'
@@ -13,14 +13,14 @@ export interface RefresherOptions {
   readonly retry: BackoffOptions
   readonly refresh: (signal: AbortSignal) => Promise<void>
   readonly isAnyWatched: () => boolean
-  /** Whether something is watched that no broker knew: it may be about to be created. */
+  /** Whether a watched topic does not exist yet; it may be about to be created. */
   readonly isAnyMissing: () => boolean
 }
 
-/** How long after a refresh a doubt counts as new, in ms. */
+/** An invalidation this many ms after the last refresh resets the backoff. */
 const calmMs = 5_000
 
-/** How often a topic that does not exist yet is asked for, in ms. */
+/** Polling interval for a watched topic that does not exist yet, in ms. */
 const missingMs = 2_000
 
 export class Refresher implements Disposable {
@@ -30,7 +30,7 @@ export class Refresher implements Disposable {
   #dueMs = Number.POSITIVE_INFINITY
   #lastMs = Number.NEGATIVE_INFINITY
   #isRunning = false
-  /** What came up while a refresh was running. */
+  /** Refreshes requested, by `now` and by `soon`, while one was running. */
   #isAskedAgain = false
   #isDoubtedAgain = false
   #isDisposed = false
@@ -45,12 +45,12 @@ export class Refresher implements Disposable {
     else this.#dueIn(0)
   }
 
-  /** When what is known is old, if not before. */
+  /** Schedules a refresh at the maximum age, unless one is due earlier. */
   whenOld(): void {
     this.#dueIn(this.#options.maxAgeMs)
   }
 
-  /** At once when all was calm, otherwise after a wait that grows. */
+  /** Refreshes immediately after a quiet period, and otherwise with backoff. */
   soon(): void {
     if (this.#isRunning) {
       this.#isDoubtedAgain = true
@@ -65,7 +65,7 @@ export class Refresher implements Disposable {
     }
   }
 
-  /** Nothing is watched any more: no refresh for its age. */
+  /** Cancels the scheduled refresh, for example when nothing is watched. */
   rest(): void {
     this.#timer?.cancel()
     this.#timer = undefined

@@ -1,4 +1,4 @@
-// The topics that are known, and how what a broker says now is merged into it. No I/O.
+// Caches topic metadata and merges responses into it. No I/O.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { ItemOf, MetadataResponse } from '@klamm/protocol'
@@ -8,7 +8,7 @@ type TopicResponse = ItemOf<MetadataResponse['topics']>
 
 interface Entry {
   info: TopicInfo
-  /** When a broker said so: the monotonic clock, in ms. */
+  /** When the entry was fetched (monotonic ms). */
   atMs: number
   isStale: boolean
 }
@@ -21,7 +21,7 @@ export class TopicCache {
     return this.#entries.get(name)?.info
   }
 
-  /** As `get`, when it was learned after that time and nobody doubts it. */
+  /** Like `get`, but only if the entry was fetched since `sinceMs` and has not been invalidated. */
   fresh(name: string, sinceMs: number): TopicInfo | undefined {
     const entry = this.#entries.get(name)
     return entry !== undefined && !entry.isStale && entry.atMs >= sinceMs ? entry.info : undefined
@@ -40,7 +40,7 @@ export class TopicCache {
     if (entry !== undefined) entry.isStale = true
   }
 
-  /** Whether it was known. */
+  /** Evicts the topic. Returns whether it was cached. */
   forget(name: string): boolean {
     const entry = this.#entries.get(name)
     if (entry === undefined) return false
@@ -48,7 +48,9 @@ export class TopicCache {
     return this.#entries.delete(name)
   }
 
-  /** Takes what a broker said. Returns the topic, and whether it differs from what was known. */
+  /**
+   * Merges a topic from a response. Returns the result and whether it differs from the cached one.
+   */
   learn(topic: TopicResponse, name: string, nowMs: number): { info: TopicInfo; isNews: boolean } {
     const known = this.get(name)
     const info = infoOf(topic, name, known)
@@ -57,7 +59,7 @@ export class TopicCache {
     return { info, isNews }
   }
 
-  /** Sets the leader of one partition when the epoch is newer. Returns the topic then. */
+  /** Sets a partition's leader if the epoch is newer, and then returns the updated topic. */
   lead(name: string, partition: number, leaderId: number, epoch: number): TopicInfo | undefined {
     const entry = this.#entries.get(name)
     const known = entry?.info.partitions[partition]
@@ -77,7 +79,7 @@ export class TopicCache {
 
 function infoOf(topic: TopicResponse, name: string, known: TopicInfo | undefined): TopicInfo {
   const { topicId, isInternal } = topic
-  // A topic that was made anew begins with epoch 0 again.
+  // A re-created topic restarts at leader epoch 0.
   const before = known?.topicId === topicId ? known.partitions : []
   const partitions: PartitionInfo[] = []
   for (const response of topic.partitions) {
@@ -91,7 +93,7 @@ function infoOf(topic: TopicResponse, name: string, known: TopicInfo | undefined
       offline: response.offlineReplicas,
     }
     const old = before[partition]
-    // A broker that lags behind must not send us back to a leader that was (KIP-320).
+    // Stale metadata from a lagging broker must not restore a former leader (KIP-320).
     const isOlder =
       old !== undefined && info.leaderEpoch !== -1 && info.leaderEpoch < old.leaderEpoch
     partitions[partition] = isOlder ? old : info
@@ -99,7 +101,7 @@ function infoOf(topic: TopicResponse, name: string, known: TopicInfo | undefined
   return { name, topicId, isInternal, partitions }
 }
 
-/** Whether anything but the in-sync replicas is different: those come and go by themselves. */
+/** Compares topic id, leaders and replicas. ISR changes are routine and are ignored. */
 function differs(a: TopicInfo, b: TopicInfo): boolean {
   if (a.topicId !== b.topicId || a.partitions.length !== b.partitions.length) return true
   for (let i = 0; i < a.partitions.length; i++) {

@@ -1,4 +1,4 @@
-// What is known of a topic and its partitions: values, never changed.
+// Immutable metadata of a topic and its partitions.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 
@@ -6,7 +6,7 @@ export interface PartitionInfo {
   readonly partition: number
   /** -1 while there is no leader. */
   readonly leaderId: number
-  /** -1 when the broker does not say. */
+  /** -1 if the broker does not report it. */
   readonly leaderEpoch: number
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
@@ -14,7 +14,7 @@ export interface PartitionInfo {
   readonly offline: readonly number[]
 }
 
-/** Never changed: what is new is another object. */
+/** Immutable: an update replaces the object. */
 export interface TopicInfo {
   readonly name: string
   /** `zeroUuid` from brokers older than topic ids. */

@@ -1,27 +1,26 @@
-// Topics that somebody wants to be kept informed of.
+// Subscriptions to metadata changes of a set of topics.
 
 import type { TopicInfo } from './topic-info.ts'
 
-/** What a refresh found to be different. */
+/** The changes that a refresh found. */
 export interface MetadataChange {
-  /** New topics, and those whose partitions, leaders or replicas are others now. */
+  /** New topics, and topics whose partitions, leaders or replicas changed. */
   readonly changed: readonly TopicInfo[]
-  /** Topics that were known and are no more. */
+  /** Previously known topics that no longer exist. */
   readonly gone: readonly string[]
 }
 
-/** Topics that are kept fresh for as long as it is not disposed of. */
+/** Keeps the metadata of a set of topics fresh until it is disposed of. */
 export interface Watch extends Disposable {
-  /** Replaces the topics; what is not known of them is asked for at once. */
+  /** Replaces the watched topics. Missing metadata is fetched immediately. */
   update(topics: Iterable<string> | 'all'): void
-  /** Called after each answer or leader hint that changed something watched. */
+  /** Calls the listener after each response or leader hint that changes a watched topic. */
   onChange(listener: (change: MetadataChange) => void): void
 }
 
 export interface WatchOptions {
   /**
-   * Whether topics that do not exist are looked for every now and then, as somebody may be about to
-   * create them; true when left out.
+   * Whether to poll for topics that do not exist, since they may be created soon. Default: true.
    */
   readonly looksForMissing?: boolean
 }

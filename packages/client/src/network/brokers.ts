@@ -1,5 +1,5 @@
-// The brokers of a cluster as this client reaches them: addresses, one connection per broker and
-// lane, versions. Everything that goes over the wire goes through here.
+// The client's connection pool: broker addresses, one connection per broker and lane, and API
+// versions. All requests go through it.
 
 import type { BackoffOptions, Random } from '@klamm/base'
 import { type Address, addressText } from '@klamm/base/env'
@@ -16,20 +16,19 @@ import type { SaslOptions } from './sasl-options.ts'
 import { within } from './within.ts'
 
 /**
- * Separate connections to the same broker: answers on one connection come in the order of the
- * requests, so a long poll, a parked JoinGroup or records that wait for slow replicas would hold up
- * everything behind it.
+ * Each lane is a separate connection to the same broker. Responses arrive in request order, so a
+ * long poll, a pending JoinGroup or a Produce waiting for replication would block later requests.
  */
 export type Lane = 'main' | 'produce' | 'fetch' | 'coordinator'
 
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined
   /**
-   * How long to wait for the answer, connecting included, in ms; the client's `requestTimeoutMs`
-   * when left out. A long poll adds what it asks the broker to wait.
+   * How long to wait for the response, connecting included, in ms. Default: the client's
+   * `requestTimeoutMs`. Long polls must add their maximum wait time.
    */
   readonly timeoutMs?: number | undefined
-  /** `main` when left out. */
+  /** Default: `main`. */
   readonly lane?: Lane | undefined
   /** No higher version is used, for example when topic ids are unknown. */
   readonly maxVersion?: number | undefined
@@ -38,30 +37,30 @@ export interface RequestOptions {
 /** A broker's id, or any broker that can be reached, the bootstrap addresses included. */
 export type Target = number | 'any'
 
-/** What a request says, or says in the version that was chosen for it. */
+/** A request body, or a function that builds it for the negotiated version. */
 export type RequestBody<S extends ApiSchema> = RequestOf<S> | ((version: number) => RequestOf<S>)
 
-/** Where a broker is, as a Metadata or FindCoordinator response, or a leader hint, tells it. */
+/** A broker's address from a Metadata or FindCoordinator response, or from a leader hint. */
 export interface BrokerEndpoint {
   readonly id: number
   readonly host: string
   readonly port: number
-  /** Null when the broker has none, or the response does not say. */
+  /** Null if the broker has no rack or the response omits it. */
   readonly rack: string | null
 }
 
 export interface BrokersOptions {
   readonly env: ClientEnv
   readonly clientId: string
-  /** At least one; asked while nothing is known, and again when nobody else can be reached. */
+  /** At least one. Used until brokers are known, and again when none of them is reachable. */
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
   readonly connectionTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
-  /** What is known of leaders may be wrong: a broker refused requests that have no answer. */
+  /** Called when leader metadata may be stale: a broker rejected requests sent with acks=0. */
   readonly onDoubt: () => void
-  /** A broker answers nothing: `learn` should be told whether it is still there. */
+  /** Called when a broker stops responding. The callee should refresh metadata and call `learn`. */
   readonly onSilent: () => void
   readonly observer?: RequestObserver | undefined
 }
@@ -70,14 +69,14 @@ export class Brokers implements AsyncDisposable {
   readonly #options: BrokersOptions
   readonly #login: Login | undefined
   readonly #door = new Door()
-  /** By lane and address: a bootstrap connection goes on as the one to the broker it is. */
+  /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
   /** Ids by address, for errors and events. */
   readonly #ids = new Map<string, number>()
-  /** Addresses of brokers that the cluster goes on without. */
+  /** Addresses of brokers that have dropped out of the cluster metadata. */
   readonly #left = new Set<string>()
-  /** Searches for any broker under way, by lane. */
+  /** In-progress attempts to connect to any broker, by lane. */
   readonly #searches = new Map<Lane, Promise<Channel>>()
   #closed: KafkaError | undefined
 
@@ -87,11 +86,11 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Sends a request in the highest version that both sides speak and resolves with the answer,
-   * whatever error codes it holds. Requests of one lane to one broker are written in the order of
-   * the calls; when the connection is up, within the call.
+   * Sends a request in the highest version that both sides support and resolves with the response,
+   * whatever error codes it holds. Requests on one lane to one broker are written in call order,
+   * synchronously if the connection is ready.
    *
-   * Rejects with KafkaError ERR_CONNECTION (the request may have been carried out),
+   * Rejects with KafkaError ERR_CONNECTION (the broker may have processed the request),
    * ERR_REQUEST_TIMEOUT, ERR_ABORTED, ERR_UNSUPPORTED_VERSION, ERR_PROTOCOL or ERR_CLOSED.
    */
   request<S extends ApiSchema>(
@@ -104,7 +103,7 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Sends a request that has no answer (Produce with acks 0). Resolves when it was handed to the
+   * Sends a request that has no response (Produce with acks=0). Resolves once it is written to the
    * socket; rejects as `request` does.
    */
   post<S extends ApiSchema>(
@@ -136,8 +135,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Takes note of where brokers are; `isComplete` when there are no others. A broker that moved is
-   * connected to anew.
+   * Updates broker addresses; `isComplete` means that the list has all brokers. A broker whose
+   * address changed gets a new connection.
    */
   learn(endpoints: readonly BrokerEndpoint[], { isComplete = false } = {}): void {
     if (isComplete) {
@@ -145,7 +144,7 @@ export class Brokers implements AsyncDisposable {
       for (const id of this.#endpoints.keys()) if (!ids.has(id)) this.#endpoints.delete(id)
     }
     for (const endpoint of endpoints) {
-      // Not every response tells racks.
+      // Not every response includes racks.
       const rack = endpoint.rack ?? this.#endpoints.get(endpoint.id)?.rack ?? null
       this.#endpoints.set(endpoint.id, { ...endpoint, rack })
     }
@@ -161,8 +160,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Somebody else to ask than whoever is connected: any broker that is known, in no doubt and none
-   * of those. `any` when there is none.
+   * Picks a random known broker that is neither suspect nor in `avoided`, connected or not. Returns
+   * `any` if there is none.
    */
   another(avoided: ReadonlySet<number>): Target {
     const ids: number[] = []
@@ -178,7 +177,7 @@ export class Brokers implements AsyncDisposable {
     return this.#endpoints
   }
 
-  /** Closes every connection now. What waits rejects with ERR_CLOSED. */
+  /** Closes all connections immediately. Pending requests reject with ERR_CLOSED. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed ??= new KafkaError('ERR_CLOSED', 'the client was closed')
     for (const channel of this.#channels.values()) channel.close(this.#closed)
@@ -248,12 +247,12 @@ export class Brokers implements AsyncDisposable {
     }
   }
 
-  /** The way to one broker, whether it is connected or not. Throws KafkaError. */
+  /** Returns the channel to a broker, connected or not. Throws KafkaError. */
   #channelTo(brokerId: number, lane: Lane): Channel {
     const endpoint = this.#endpoints.get(brokerId)
     if (endpoint !== undefined) return this.#channel(addressOf(endpoint), lane)
     if (this.#closed !== undefined) throw this.#closed
-    throw new KafkaError('ERR_CONNECTION', `where broker ${brokerId} is, is not known`, {
+    throw new KafkaError('ERR_CONNECTION', `the address of broker ${brokerId} is unknown`, {
       brokerId,
     })
   }
@@ -277,7 +276,7 @@ export class Brokers implements AsyncDisposable {
     return channel
   }
 
-  /** The least busy one that is connected. */
+  /** Returns the connected channel with the fewest pending requests. */
   #readyChannel(lane: Lane): Channel | undefined {
     let best: Channel | undefined
     for (const channel of this.#channels.values()) {
@@ -287,7 +286,7 @@ export class Brokers implements AsyncDisposable {
     return best
   }
 
-  /** Whether others are the better choice: what one lane finds out goes for the whole broker. */
+  /** Whether to prefer other brokers. A problem on one lane makes the whole broker suspect. */
   #isDoubtful({ address }: Pick<Channel, 'address'>): boolean {
     for (const channel of this.#channels.values()) {
       if (channel.address === address && channel.isDoubtful) return true
@@ -310,7 +309,7 @@ export class Brokers implements AsyncDisposable {
     return firstReady(this.#options.env.clock, this.#candidates(lane))
   }
 
-  /** Brokers that are known, then bootstrap addresses, each in any order; failed ones last. */
+  /** Known brokers, then bootstrap addresses, each shuffled; suspect ones last. */
   #candidates(lane: Lane): Channel[] {
     const { env, bootstrap } = this.#options
     const known = [...this.#endpoints.values()].map(addressOf)
@@ -323,26 +322,28 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * The cluster goes on without a broker that also answers nothing: whoever waits for it is told
-   * now, and finds out who took its place.
+   * Closes channels to brokers that are both silent and missing from the metadata, so that pending
+   * requests fail now and can be retried on the new leader.
    */
   #closeSilent(): void {
     for (const [key, channel] of this.#channels) {
       if (!channel.isSilent || !this.#left.has(channel.address)) continue
       this.#channels.delete(key)
-      const what = `${channel.address} answers nothing, and the cluster goes on without it`
+      const what = `${channel.address} is not responding and is no longer in the cluster metadata`
       channel.close(new KafkaError('ERR_CONNECTION', what))
     }
   }
 
-  /** Ways to where no broker is any more. Those with requests on them are left to end. */
+  /**
+   * Closes channels to addresses that no longer belong to a broker, unless requests are pending.
+   */
   #closeUnused(): void {
     const used = new Set(this.#ids.keys())
     for (const address of this.#options.bootstrap) used.add(addressText(address))
     for (const [key, channel] of this.#channels) {
       if (used.has(channel.address) || channel.load > 0) continue
       this.#channels.delete(key)
-      channel.close(new KafkaError('ERR_CONNECTION', 'no broker is there any more'))
+      channel.close(new KafkaError('ERR_CONNECTION', 'the address no longer belongs to a broker'))
     }
     const reached = new Set([...this.#channels.values()].map(({ address }) => address))
     for (const address of this.#left) if (!reached.has(address)) this.#left.delete(address)

@@ -1,11 +1,11 @@
-// One request on its way: waiting for a connection, then for its answer. It ends once, whichever
-// comes first: the answer, a failure, the caller's signal, its time.
+// One pending request: it waits for a connection, then for its response. It settles exactly once,
+// on the response, a failure, an abort or the timeout.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ApiSchema, RequestOf } from '@klamm/protocol'
 import { abortedError, KafkaError } from '../errors.ts'
 
-/** What is told of a request; what is only known when it is written is undefined before. */
+/** Trace data of a request. Fields set when the request is written are undefined until then. */
 export interface RequestTrace {
   readonly clientId: string
   readonly brokerId: number | undefined
@@ -15,24 +15,24 @@ export interface RequestTrace {
   /** `host:port` of the broker it goes to. */
   address: string | undefined
   correlationId: number | undefined
-  /** Both in ms since 1970. */
+  /** Both in ms since the epoch. */
   readonly createdAtMs: number
   sentAtMs: number | undefined
-  /** Of the answer; 0 when there is none. */
+  /** Size of the response; 0 if there is none. */
   answerBytes: number
 }
 
-/** Hears of the requests of one client. */
+/** Observes the requests of one client. */
 export interface RequestObserver {
-  /** It waits for a connection, unless it is written already. */
+  /** The request was issued. It is queued for a connection unless it was already written. */
   begun(request: RequestTrace): void
-  /** It was written: before `begun` when it did not have to wait. */
+  /** The request was written. Called before `begun` if it did not have to wait. */
   written(request: RequestTrace): void
-  /** By an answer, or else by an error. */
+  /** The request completed with a response or failed with `error`. */
   ended(request: RequestTrace, error?: unknown): void
 }
 
-/** Of some API; that it is the one of the schema was checked where both were given. */
+/** A body of any API. `Brokers.request` has already type-checked it against the schema. */
 type Body = RequestOf<ApiSchema> | ((version: number) => RequestOf<ApiSchema>)
 
 export interface CallOptions {
@@ -42,7 +42,7 @@ export interface CallOptions {
   readonly timeoutMs: number
   readonly signal: AbortSignal | undefined
   readonly maxVersion: number | undefined
-  /** False for a request without an answer: it is over when it is written. */
+  /** False for a request without a response, which completes when it is written. */
   readonly hasAnswer: boolean
   /** Id of the broker when it is known; for errors. */
   readonly brokerId: number | undefined
@@ -59,7 +59,7 @@ export class Call {
   readonly promise: Promise<unknown>
   /** The version it was written in; -1 before. */
   version = -1
-  /** Called when it ends before its answer came, after it was written. */
+  /** Called when a written request times out or is aborted before its response arrives. */
   onGivenUp: ((call: Call, why: 'timeout' | 'abort') => void) | undefined
   readonly #body: Body
   readonly #timeoutMs: number
@@ -96,17 +96,17 @@ export class Call {
     this.#timer = options.clock.setTimer(options.timeoutMs, this.#onTimeout)
   }
 
-  /** Nobody waits any more. */
+  /** True once the promise has settled. */
   get isOver(): boolean {
     return this.#isOver
   }
 
-  /** How long it may take in all, in ms. */
+  /** The total timeout, in ms. */
   get timeoutMs(): number {
     return this.#timeoutMs
   }
 
-  /** What to write, in this version. Throws what the caller's function throws. */
+  /** Builds the request body for this version. Propagates errors of the caller's body function. */
   bodyFor(version: number): RequestOf<ApiSchema> {
     this.version = version
     if (this.#trace !== undefined) this.#trace.version = version
@@ -131,12 +131,12 @@ export class Call {
     if (this.#end()) this.#reject(error)
   }
 
-  /** An error of this request: what was asked of whom, and what happened. */
+  /** Creates an error whose message names the API and the broker. */
   error(code: 'ERR_CONNECTION' | 'ERR_PROTOCOL', what: string, cause?: unknown): KafkaError {
     return new KafkaError(code, `${this.#what}: ${what}`, { ...this.#where, cause })
   }
 
-  /** An error of the connection as one of this request. */
+  /** Wraps a connection error so that it names this request. */
   wrap(error: KafkaError): KafkaError {
     const { code, message, cause, retriable } = error
     if (code !== 'ERR_CONNECTION' && code !== 'ERR_PROTOCOL') return error
@@ -153,8 +153,8 @@ export class Call {
   }
 
   /**
-   * A process that stood still finds its timers due before it reads what has come meanwhile. So the
-   * answer has one more turn.
+   * After a process pause, timers fire before pending socket data is read. Waiting one more event
+   * loop iteration lets a response that has already arrived be processed.
    */
   readonly #onTimeout = (): void => {
     this.#timer = this.#clock.setTimer(0, this.#giveUp)
@@ -162,7 +162,7 @@ export class Call {
 
   readonly #giveUp = (): void => {
     const isWritten = this.version >= 0
-    const what = isWritten ? 'no answer' : 'no connection'
+    const what = isWritten ? 'no response' : 'no connection'
     this.fail(
       new KafkaError(
         'ERR_REQUEST_TIMEOUT',

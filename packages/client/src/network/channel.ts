@@ -1,5 +1,5 @@
-// The way to one address, on one lane: connects when something is to be sent, keeps the order of
-// requests while it does, connects again after a loss, and waits longer after each failure.
+// A reconnecting connection to one address on one lane. It connects on demand, queues requests in
+// order meanwhile, and backs off after each failure.
 
 import { Backoff, type BackoffOptions } from '@klamm/base'
 import { type Address, addressText, Deadline, NetworkError, type Timer } from '@klamm/base/env'
@@ -22,20 +22,24 @@ export interface ChannelOptions {
   readonly connectionTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
-  /** Undefined: nobody has to prove anything. */
+  /** Undefined if SASL is not configured. */
   readonly login: Login | undefined
   readonly door: Door
-  /** Id of the broker there, when it is known by now. */
+  /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
-  /** A broker may have refused requests that have no answer: it closed the connection. */
+  /**
+   * Called when the connection closes after acks=0 requests, which is how a broker rejects them.
+   */
   readonly onDoubt: () => void
   readonly onSilent: () => void
 }
 
-/** What part of the time for which a login is good passes before it is renewed, as in Kafka. */
+/** Fraction of the SASL session lifetime after which to re-authenticate, as in Kafka. */
 const earliestRenewal = 0.85
 
-/** Allowed for the name are letters, digits, dots and dashes (KIP-511). */
+/**
+ * Body of the ApiVersions request. The name may contain letters, digits, dots and dashes (KIP-511).
+ */
 export const introduction = {
   clientSoftwareName: 'klamm',
   clientSoftwareVersion: '0.1.0',
@@ -45,24 +49,24 @@ export const introduction = {
 
 export class Channel {
   readonly lane: string
-  /** As text. */
+  /** The address formatted as a string. */
   readonly address: string
   readonly #options: ChannelOptions
   readonly #backoff: Backoff
   readonly #closed = new AbortController()
-  /** Waiting for a connection, or until the broker reads again, in order. */
+  /** Requests waiting for a connection or for throttling to end, in order. */
   #queue: Call[] = []
   #connection: Connection | undefined
   #connecting: Promise<void> | undefined
-  /** No attempt begins before: the monotonic clock, in ms. */
+  /** Earliest time of the next connection attempt (monotonic ms). */
   #notBeforeMs = 0
-  /** The broker reads nothing before: the monotonic clock, in ms. */
+  /** End of the broker's throttling (monotonic ms). */
   #throttledUntilMs = 0
   #throttleTimer: Timer | undefined
-  /** Set while what was proved at the login holds. */
+  /** Triggers re-authentication before the SASL session expires. */
   #loginTimer: Timer | undefined
-  /** Nothing else is sent before the broker knows again who is there. */
-  #isProving = false
+  /** No other requests are sent during re-authentication. */
+  #isReauthenticating = false
 
   constructor(options: ChannelOptions) {
     this.#options = options
@@ -75,18 +79,20 @@ export class Channel {
     return this.#connection !== undefined
   }
 
-  /** The last attempt failed, answers are overdue, or the broker wants to be left alone. */
+  /**
+   * True if the last attempt failed, responses are overdue, or the broker is throttling the client.
+   */
   get isDoubtful(): boolean {
     if (this.#backoff.failures > 0 || this.#connection?.isOverdue === true) return true
     return this.isSilent || this.#throttledMs > 0
   }
 
-  /** It is connected, and nothing is answered. */
+  /** True if the broker is connected but not responding. */
   get isSilent(): boolean {
     return this.#connection?.isSilent === true
   }
 
-  /** Requests written and queued that nobody has answered. */
+  /** Number of queued and in-flight requests. */
   get load(): number {
     return this.#queue.length + (this.#connection?.inFlight ?? 0)
   }
@@ -96,16 +102,16 @@ export class Channel {
     return this.#connection?.versions
   }
 
-  /** Writes the request now when the broker can be sent to, otherwise as soon as it can. */
+  /** Writes the request now if possible, and otherwise queues it. */
   send(call: Call): void {
     if (call.isOver) return
-    const isFree = this.#queue.length === 0 && !this.#isProving && this.#throttledMs <= 0
+    const isFree = this.#queue.length === 0 && !this.#isReauthenticating && this.#throttledMs <= 0
     if (this.#connection?.isCongested === false && isFree) {
       this.#connection.send(call)
       return
     }
     if (this.#queue.length >= maxQueuedRequests) {
-      call.fail(call.error('ERR_CONNECTION', `too many requests wait for ${this.address}`))
+      call.fail(call.error('ERR_CONNECTION', `too many requests are queued for ${this.address}`))
       return
     }
     this.#queue.push(call)
@@ -116,14 +122,14 @@ export class Channel {
     this.#connectSoon()
   }
 
-  /** Resolves when there is a connection. Rejects with KafkaError when there can be none now. */
+  /** Resolves once connected. Rejects with KafkaError if the connection attempt fails. */
   ready(): Promise<void> {
     if (this.#connection !== undefined) return Promise.resolve()
     this.#connecting ??= this.#connect()
     return this.#connecting
   }
 
-  /** Ends it for good; everything fails with the error, now and later. */
+  /** Closes the channel permanently. Pending and future requests fail with `error`. */
   close(error: KafkaError): void {
     if (this.#closed.signal.aborted) return
     this.#closed.abort(error)
@@ -133,10 +139,10 @@ export class Channel {
     this.#fail(error)
   }
 
-  /** For what is in the queue. */
+  /** Starts connecting on behalf of the queued requests. */
   #connectSoon(): void {
     this.ready().then(undefined, () => {
-      // Every call of the queue has been told.
+      // `#connect` has already failed every queued request.
     })
   }
 
@@ -153,11 +159,11 @@ export class Channel {
     diagnostics.throttle.publish({ ...this.#event, throttleTimeMs })
   }
 
-  /** Writes what waits, now or when the broker reads again. */
+  /** Writes the queued requests, now or when throttling ends. */
   #flush(): void {
     this.#throttleTimer?.cancel()
     this.#throttleTimer = undefined
-    if (this.#queue.length === 0 || this.#isProving || this.#connection?.isCongested) return
+    if (this.#queue.length === 0 || this.#isReauthenticating || this.#connection?.isCongested) return
     const waitMs = this.#throttledMs
     if (waitMs > 0) {
       this.#throttleTimer = this.#options.env.clock.setTimer(waitMs, () => this.#flush())
@@ -189,7 +195,7 @@ export class Channel {
       const { clock } = this.#options.env
       this.#notBeforeMs = clock.monotonicMs() + this.#backoff.failed()
       const failure = this.#asKafkaError(error)
-      // Whoever is told may ask again at once.
+      // Cleared first, because the caller of a failed request may retry immediately.
       this.#connecting = undefined
       this.#fail(failure)
       throw failure
@@ -219,10 +225,10 @@ export class Channel {
       onClosed: (error, isInDoubt) => this.#onClosed(connection, error, isInDoubt),
     })
     try {
-      // What is left of the time is bounded by the deadline's signal.
+      // The deadline's signal limits these steps to the rest of the connection timeout.
       const { signal } = deadline
       await connection.handshake(() => this.#call(ApiVersions, introduction, signal))
-      await this.#logIn(connection, signal)
+      await this.#authenticate(connection, signal)
       connection.demandOpen()
       return connection
     } catch (error) {
@@ -231,8 +237,8 @@ export class Channel {
     }
   }
 
-  /** And again, before the broker takes it no longer for good (KIP-368). */
-  async #logIn(connection: Connection, signal: AbortSignal): Promise<void> {
+  /** Authenticates, and schedules re-authentication before the session expires (KIP-368). */
+  async #authenticate(connection: Connection, signal: AbortSignal): Promise<void> {
     const { login, door, env } = this.#options
     const ask: Ask = (schema, body) => {
       const call = this.#call(schema, body, signal)
@@ -242,24 +248,24 @@ export class Channel {
     if (login === undefined) return door.check(connection.versions, ask)
     const lifetimeMs = await login.run(ask)
     if (lifetimeMs === 0) return
-    // Not all connections at once.
+    // Jitter keeps connections from all re-authenticating at the same time.
     const waitMs = lifetimeMs * (earliestRenewal + 0.1 * env.random.float())
     this.#loginTimer?.cancel()
-    this.#loginTimer = env.clock.setTimer(waitMs, () => void this.#renewLogin(connection))
+    this.#loginTimer = env.clock.setTimer(waitMs, () => void this.#reauthenticate(connection))
   }
 
-  async #renewLogin(connection: Connection): Promise<void> {
+  async #reauthenticate(connection: Connection): Promise<void> {
     if (this.#connection !== connection) return
     const { env, connectionTimeoutMs } = this.#options
-    this.#isProving = true
-    const what = `logging in to ${this.address}`
+    this.#isReauthenticating = true
+    const what = `re-authenticating with ${this.address}`
     using deadline = new Deadline(env.clock, connectionTimeoutMs, what, this.#closed.signal)
     try {
-      await this.#logIn(connection, deadline.signal)
+      await this.#authenticate(connection, deadline.signal)
     } catch (error) {
       connection.close(this.#asKafkaError(error))
     } finally {
-      this.#isProving = false
+      this.#isReauthenticating = false
       this.#flush()
     }
   }
@@ -289,7 +295,7 @@ export class Channel {
     const { log } = this.#options.env
     if (this.#closed.signal.aborted) return
     if (!connection.hasServed) this.#options.door.turnedAway()
-    // Given up by this side, for silence or nonsense: others are the better choice for now.
+    // The client closed it after a timeout or a malformed response: prefer other brokers for now.
     if (KafkaError.is(error)) this.#backoff.failed()
     log.debug('connection lost', { ...this.#event, error })
     if (isInDoubt) this.#options.onDoubt()
@@ -322,8 +328,8 @@ export class Channel {
     const reason = cause instanceof Error ? cause.message : `${cause}`
     const what = reason.includes(this.address) ? reason : `connecting to ${this.address}: ${reason}`
     const code = cause instanceof NetworkError ? cause.code : undefined
-    const hint = code === 'closed' ? '; a broker without TLS does so (`ssl`)' : ''
-    // No wait makes a certificate trusted.
+    const hint = code === 'closed' ? '; the broker may not use TLS (check the option `ssl`)' : ''
+    // TLS failures, such as an untrusted certificate, do not go away on retry.
     return new KafkaError('ERR_CONNECTION', what + hint, { cause, retriable: code !== 'tls' })
   }
 }

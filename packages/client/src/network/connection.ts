@@ -1,6 +1,6 @@
-// One connection to a broker: requests go out in the order of `send`, answers find them by their
-// correlation id. It knows which versions the broker speaks. It is never mended: who loses one
-// opens another.
+// One connection to a broker. Requests are written in `send` order and responses are matched by
+// correlation id. It holds the broker's API versions. It never reconnects: `Channel` opens a new
+// one.
 
 import { int32At } from '@klamm/base'
 import {
@@ -29,52 +29,57 @@ import { Versions } from './versions.ts'
 export interface ConnectionOptions {
   readonly clock: Clock
   readonly clientId: string
-  /** Where it goes, for messages: `127.0.0.1:9092`. */
+  /** The remote address for error messages, such as `127.0.0.1:9092`. */
   readonly address: string
   /**
-   * A connection on which nothing was answered for so long counts as dead, in ms; a request that
-   * was given less time by its caller is only given up.
+   * The connection is closed after this many ms without any response. A request with a shorter
+   * timeout fails without closing it.
    */
   readonly requestTimeoutMs: number
-  /** The broker reads nothing more for so long, in ms: it is to be sent nothing (KIP-219). */
+  /**
+   * Called when the broker throttles the client, which must then send nothing for that time
+   * (KIP-219).
+   */
   readonly onThrottled: (throttleTimeMs: number) => void
-  /** Called every now and then while the broker answers nothing. */
+  /** Called periodically while the broker is not responding. */
   readonly onSilent: () => void
   /** The connection is no longer `isCongested`. */
   readonly onDrain: () => void
   /**
-   * Called once, when it is over, whoever ended it. `isInDoubt`: requests without answers were
-   * written, and closing is how a broker refuses them.
+   * Called once when either side closes the connection. `isInDoubt`: acks=0 requests were written,
+   * which a broker rejects by closing the connection.
    */
   readonly onClosed: (error: Error | undefined, isInDoubt: boolean) => void
 }
 
-/** Understood by every broker since 2.4; what later versions add is not used here. */
+/** Supported by every broker since 2.4; the fields of later versions are not needed here. */
 const handshakeVersion = 3
 
 export class Connection {
   readonly #options: ConnectionOptions
   readonly #stream: ByteStream
   readonly #frames = new FrameReader({ maxFrameBytes: maxResponseBytes })
-  /** Written and not answered, given up ones included: their answers still come. */
+  /**
+   * Requests awaiting a response, including timed-out and aborted ones, whose responses still come.
+   */
   readonly #inFlight = new Map<number, Call>()
   #versions = new Versions(new Map())
   #lastCorrelationId = 0
-  /** Since when the oldest of `#inFlight` is the next to be answered: monotonic, in ms. */
+  /** When the oldest request in `#inFlight` became the next to get a response (monotonic ms). */
   #oldestAtMs = 0
-  /** Runs on after the last answer; it finds nothing then. */
+  /** Not cancelled by the last response; it then fires without effect. */
   #silenceTimer: Timer | undefined
   #isSilent = false
   #isInDoubt = false
   #isCongested = false
-  /** Requests whose callers stopped waiting for an answer that should have been there. */
+  /** Number of requests that have timed out since the last response. */
   #overdue = 0
   #hasReceived = false
   #hasServed = false
   #failure: Error | undefined
   #isClosed = false
 
-  /** Takes the stream over; to be called in the turn it was obtained in. */
+  /** Takes ownership of the stream. Must be called in the event loop iteration that obtained it. */
   constructor(stream: ByteStream, options: ConnectionOptions) {
     this.#options = options
     this.#stream = stream
@@ -94,7 +99,7 @@ export class Connection {
     return this.#inFlight.size
   }
 
-  /** Whether nothing was answered for longer than was asked for. */
+  /** Whether the broker has not responded for `silentMs` beyond any long-poll wait. */
   get isSilent(): boolean {
     return this.#isSilent
   }
@@ -104,7 +109,7 @@ export class Connection {
     return this.#isCongested
   }
 
-  /** Whether an answer is late, and so everything behind it. */
+  /** Whether a response is overdue, which delays all later responses too. */
   get isOverdue(): boolean {
     return this.#overdue > 0
   }
@@ -113,40 +118,40 @@ export class Connection {
     return this.#versions
   }
 
-  /** Whether the broker has answered more than what it speaks. */
+  /** Whether the broker has responded to any request other than ApiVersions. */
   get hasServed(): boolean {
     return this.#hasServed
   }
 
   /**
-   * Learns what the broker speaks; nothing but `call`s made by `handshakeCall` may be sent before.
-   * Rejects with KafkaError.
+   * Fetches the broker's API versions. No other request may be sent before it completes. Rejects
+   * with KafkaError.
    */
   async handshake(makeCall: () => Call): Promise<void> {
     let response = await this.#askVersions(makeCall(), handshakeVersion)
     if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
-      // It answered in version 0, with what it speaks instead when it is 2.4 or newer (KIP-511).
+      // The response is v0 and, since Kafka 2.4, lists the supported versions (KIP-511).
       const range = rangesOf(response).get(ApiVersions.key)
       const version = Math.min(range?.maxVersion ?? 0, handshakeVersion)
       response = await this.#askVersions(makeCall(), version)
     }
     if (response.errorCode !== errorCodes.NONE) {
       const code = errorNameOf(response.errorCode)
-      throw new KafkaError('ERR_PROTOCOL', `the broker refuses ApiVersions: ${code}`)
+      throw new KafkaError('ERR_PROTOCOL', `the broker rejected ApiVersions: ${code}`)
     }
     this.#versions = new Versions(rangesOf(response))
     this.demandOpen()
   }
 
   /**
-   * Throws when it is over: the last answer and the end may come together, and whoever has waited
-   * for the answer is not told of the end again.
+   * Throws if the connection is closed. A response and the close may arrive together, and the
+   * caller that awaited the response would otherwise miss the close.
    */
   demandOpen(): void {
-    if (this.#isClosed) throw this.#failure ?? new NetworkError('closed', 'it was closed at once')
+    if (this.#isClosed) throw this.#failure ?? new NetworkError('closed', 'the broker closed the connection immediately')
   }
 
-  /** Writes the request now. A failure is the call's. */
+  /** Writes the request now. Errors fail the call instead of being thrown. */
   send(call: Call): void {
     try {
       const version = this.#versions.choose(call.schema, call.maxVersion)
@@ -156,7 +161,7 @@ export class Connection {
     }
   }
 
-  /** Ends it now; what waits for an answer fails with ERR_CONNECTION and this cause. */
+  /** Closes immediately. In-flight requests fail with ERR_CONNECTION and this cause. */
   close(error: Error): void {
     if (this.#isClosed) return
     this.#failure ??= error
@@ -201,18 +206,18 @@ export class Connection {
     if (this.#isSilent) onSilent()
   }
 
-  /** Answers come in order: behind one that does not come nothing else will. */
+  /** Responses arrive in order, so one that never comes blocks the connection: close it. */
   readonly #onGivenUp = (call: Call, why: 'timeout' | 'abort'): void => {
     if (why === 'abort') return
     this.#overdue += 1
     const { clock, requestTimeoutMs, address } = this.#options
     const [oldest = call] = this.#inFlight.values()
-    // A long poll takes its time, and timers are not exact.
-    const patienceMs = 0.9 * Math.max(requestTimeoutMs, oldest.timeoutMs)
+    // Allow for long polls and for inexact timers.
+    const limitMs = 0.9 * Math.max(requestTimeoutMs, oldest.timeoutMs)
     const silentMs = Math.round(clock.monotonicMs() - this.#oldestAtMs)
-    if (silentMs < patienceMs) return
-    const problem = `${oldest.schema.name} was not answered within ${silentMs} ms`
-    const message = `the connection to ${address} was given up: ${problem}`
+    if (silentMs < limitMs) return
+    const problem = `no response to ${oldest.schema.name} within ${silentMs} ms`
+    const message = `closed the connection to ${address}: ${problem}`
     this.close(new KafkaError('ERR_CONNECTION', message))
   }
 
@@ -235,13 +240,13 @@ export class Connection {
   }
 
   #onFrame(frame: Uint8Array): void {
-    if (frame.byteLength < 4) throw new DecodeError(`an answer of ${frame.byteLength} bytes`)
+    if (frame.byteLength < 4) throw new DecodeError(`response of only ${frame.byteLength} bytes`)
     const correlationId = int32At(frame, 0)
     const call = this.#inFlight.get(correlationId)
-    if (call === undefined) throw new DecodeError(`nothing was asked by the id ${correlationId}`)
+    if (call === undefined) throw new DecodeError(`unknown correlation id ${correlationId}`)
     this.#inFlight.delete(correlationId)
     if (this.#inFlight.size > 0) this.#oldestAtMs = this.#options.clock.monotonicMs()
-    // The late one has come, or one behind it.
+    // The overdue response, or a later one, has arrived.
     this.#overdue = 0
     this.#isSilent = false
     if (call.isOver) return
@@ -257,24 +262,27 @@ export class Connection {
     }
   }
 
-  /** What a call fails with that waits for an answer when the connection ends. */
+  /** The error for a call that is in flight when the connection closes. */
   #failureOf(call: Call, error: Error | undefined): unknown {
     if (KafkaError.is(error) && error.code !== 'ERR_CONNECTION') {
       if (error.code !== 'ERR_PROTOCOL') return error
       return call.error('ERR_PROTOCOL', error.message, error)
     }
-    // With TLS 1.3 a client hears only afterwards that its certificate will not do.
+    // With TLS 1.3 the client learns only after the handshake that its certificate was rejected.
     const isRefused = !this.#hasReceived && error instanceof NetworkError && error.code === 'tls'
     if (!isRefused) return call.error('ERR_CONNECTION', this.#lossText, error)
     const options = { cause: error, retriable: false }
     return call.wrap(new KafkaError('ERR_CONNECTION', error.message, options))
   }
 
-  /** With what the broker may miss: it closes the connection and cannot say why. */
+  /**
+   * Includes the likely cause, because a broker that expects TLS or SASL just closes the
+   * connection.
+   */
   get #lossText(): string {
-    if (this.#hasServed) return 'the connection was lost before the answer came'
-    const [who, option] = this.#hasReceived ? ['wants a login', 'sasl'] : ['expects TLS', 'ssl']
-    return `the connection was closed before the first answer; a broker that ${who} does so (\`${option}\`)`
+    if (this.#hasServed) return 'the connection was lost before the response arrived'
+    const [feature, option] = this.#hasReceived ? ['SASL', 'sasl'] : ['TLS', 'ssl']
+    return `the connection was closed before the first response; the broker may require ${feature} (option \`${option}\`)`
   }
 
   #onClose(error: Error | undefined): void {
@@ -295,14 +303,14 @@ export class Connection {
   }
 }
 
-/** 0 for the few answers that do not tell. */
+/** Returns 0 for the few responses without a throttle time. */
 function throttleTimeOf(body: ResponseOf<ApiSchema>): number {
   return 'throttleTimeMs' in body && typeof body.throttleTimeMs === 'number'
     ? body.throttleTimeMs
     : 0
 }
 
-/** ApiVersions refused for its version is answered in version 0, whatever was asked. */
+/** An UNSUPPORTED_VERSION response to ApiVersions is always v0, whatever the request's version. */
 function versionOf(call: Call, frame: Uint8Array): number {
   if (call.schema.key !== ApiVersions.key || frame.byteLength < 6) return call.version
   const errorCode = new DataView(frame.buffer, frame.byteOffset).getInt16(4)
@@ -315,16 +323,16 @@ function rangesOf(response: ResponseOf<typeof ApiVersions>) {
 
 function protocolError(error: Error, address: string): KafkaError {
   if (KafkaError.is(error)) return error
-  return new KafkaError('ERR_PROTOCOL', `${address} sent what is no answer: ${error.message}`, {
+  return new KafkaError('ERR_PROTOCOL', `${address} sent a malformed response: ${error.message}`, {
     cause: error,
   })
 }
 
-/** Says plainly what the two most common wrong ports have to say. */
+/** Gives a clear error for the two most common wrong ports: a TLS listener and an HTTP server. */
 function checkFirstBytes(chunk: Uint8Array): void {
   const [first, second] = chunk
   if (beginsWithTls(chunk)) {
-    throw new KafkaError('ERR_PROTOCOL', 'the broker answers in TLS: set the option `ssl`')
+    throw new KafkaError('ERR_PROTOCOL', 'the broker requires TLS: set the option `ssl`')
   }
   if (first === 0x48 && second === 0x54) {
     throw new KafkaError('ERR_PROTOCOL', 'this is an HTTP server, not a broker')

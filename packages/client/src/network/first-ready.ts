@@ -1,31 +1,31 @@
-// Which of several ways is up first: one after another, the next as soon as the one before failed
-// or has taken a while, so that one address that swallows packets costs a second and no more.
+// Finds the first candidate that connects. Each attempt starts when the previous one has failed or
+// is slow, so an address that drops packets costs at most a second.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
 import { nextCandidateMs } from '../limits.ts'
 
 export interface Candidate {
-  /** Rejects with KafkaError when there can be no connection now. */
+  /** Rejects with KafkaError if the connection attempt fails. */
   ready(): Promise<void>
 }
 
-/** Rejects with the KafkaError of the last one when all fail; the others' are in its cause. */
+/** Resolves with the first candidate to connect. Rejects with KafkaError if all fail. */
 export function firstReady<C extends Candidate>(
   clock: Clock,
   candidates: readonly C[],
 ): Promise<C> {
   const { promise, resolve, reject } = Promise.withResolvers<C>()
   const errors: unknown[] = []
-  let begun = 0
+  let started = 0
   let isOver = false
   let timer = clock.setTimer(0, () => {})
   const next = (): void => {
     timer.cancel()
-    const candidate = candidates[begun]
+    const candidate = candidates[started]
     if (isOver || candidate === undefined) return
-    begun += 1
-    if (begun < candidates.length) timer = clock.setTimer(nextCandidateMs, next)
+    started += 1
+    if (started < candidates.length) timer = clock.setTimer(nextCandidateMs, next)
     candidate.ready().then(
       () => {
         isOver = true
@@ -45,10 +45,12 @@ export function firstReady<C extends Candidate>(
   return promise
 }
 
-/** What one of them says for itself matters more than that nobody could be reached. */
+/**
+ * Prefers a non-retriable error, such as failed authentication, to the generic connection error.
+ */
 function noneReady(errors: readonly unknown[]): unknown {
-  const telling = errors.find(error => KafkaError.is(error) && !error.retriable)
-  if (telling !== undefined) return telling
+  const permanent = errors.find(error => KafkaError.is(error) && !error.retriable)
+  if (permanent !== undefined) return permanent
   if (errors.length === 1) return errors[0]
   const texts = errors.map(error => (error instanceof Error ? error.message : `${error}`))
   return new KafkaError('ERR_CONNECTION', `no broker can be reached: ${texts.join('; ')}`, {

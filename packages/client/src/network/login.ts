@@ -1,5 +1,5 @@
-// Proves to a broker who this client is, by whichever mechanism its options name (KIP-43, KIP-152).
-// Knows no connection: it asks, and is answered.
+// SASL authentication with the configured mechanism (KIP-43, KIP-152). Independent of the
+// connection: requests go through an `Ask` function.
 
 import {
   type ApiSchema,
@@ -22,16 +22,16 @@ import type { SaslOptions } from './sasl-options.ts'
 
 export type Ask = <S extends ApiSchema>(schema: S, body: RequestOf<S>) => Promise<ResponseOf<S>>
 
-/** Sends a token; resolves with what the broker says to it. */
-type Say = (token: Uint8Array) => Promise<Uint8Array>
+/** Sends a SASL token and resolves with the broker's reply. */
+type SendToken = (token: Uint8Array) => Promise<Uint8Array>
 
-/** As many as Kafka's own clients use. */
+/** The same length as Kafka's own clients use. */
 const nonceBytes = 24
 
 export class Login {
   readonly #options: SaslOptions
   readonly #secrets: ClientEnv['secrets']
-  /** Salting takes long on purpose, and every connection needs the same. */
+  /** Cached because salting is deliberately slow and every connection needs the same result. */
   #salted: { readonly how: string; readonly password: Promise<Uint8Array> } | undefined
 
   constructor(options: SaslOptions, { secrets }: Pick<ClientEnv, 'secrets'>) {
@@ -40,32 +40,32 @@ export class Login {
   }
 
   /**
-   * Resolves with how long the broker takes the proof for good, in ms; 0: for ever. Rejects with
-   * KafkaError: SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or what `ask` rejects with.
+   * Authenticates and resolves with the session lifetime in ms; 0 means unlimited. Rejects with
+   * KafkaError: SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or the error from `ask`.
    */
   async run(ask: Ask): Promise<number> {
     const mechanism = this.#options.mechanism.toUpperCase()
     const { errorCode, mechanisms } = await ask(SaslHandshake, { mechanism })
     if (errorCode === errorCodes.ILLEGAL_SASL_STATE && mechanisms.length === 0) {
-      const what = 'the broker wants no login there: leave out the option `sasl`'
+      const what = 'the broker does not use SASL on this listener: remove the option `sasl`'
       throw new KafkaError('ILLEGAL_SASL_STATE', what)
     }
     if (errorCode !== errorCodes.NONE) {
-      const offered = `it knows ${mechanisms.join(', ') || 'none'}`
-      throw new KafkaError(errorNameOf(errorCode), `the broker refuses ${mechanism}: ${offered}`)
+      const offered = `it offers ${mechanisms.join(', ') || 'none'}`
+      throw new KafkaError(errorNameOf(errorCode), `the broker does not accept SASL mechanism ${mechanism}: ${offered}`)
     }
     let lifetimeMs = 0
-    const say: Say = async token => {
+    const send: SendToken = async token => {
       const answer = await ask(SaslAuthenticate, { authBytes: token })
       if (answer.errorCode !== errorCodes.NONE) {
-        const message = answer.errorMessage ?? `the broker refuses the login by ${mechanism}`
+        const message = answer.errorMessage ?? `SASL authentication with ${mechanism} failed`
         throw new KafkaError(errorNameOf(answer.errorCode), message)
       }
       lifetimeMs = answer.sessionLifetimeMs
       return answer.authBytes
     }
     try {
-      await this.#prove(say)
+      await this.#exchange(send)
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       throw new KafkaError('SASL_AUTHENTICATION_FAILED', error.message, { cause: error })
@@ -73,38 +73,39 @@ export class Login {
     return lifetimeMs
   }
 
-  async #prove(say: Say): Promise<void> {
+  async #exchange(send: SendToken): Promise<void> {
     const options = this.#options
-    if ('authenticate' in options) await options.authenticate(say)
+    if ('authenticate' in options) await options.authenticate(send)
     else if (options.mechanism === 'plain') {
-      await say(plainMessage({ user: options.username, password: options.password }))
+      await send(plainMessage({ user: options.username, password: options.password }))
     } else if (options.mechanism === 'oauthbearer') {
       const { value, extensions } = await options.oauthBearerProvider()
-      const problem = await say(bearerMessage(value, extensions))
+      const problem = await send(bearerMessage(value, extensions))
       if (problem.byteLength === 0) return
-      // The broker has said why not, and refuses once it was heard (RFC 7628 section 3.2.3).
-      await say(Uint8Array.of(1))
+      // The reply is an error; the broker fails the exchange once it is acknowledged (RFC 7628
+      // section 3.2.3).
+      await send(Uint8Array.of(1))
       throw new DecodeError(new TextDecoder().decode(problem))
     } else {
       const mechanism = options.mechanism === 'scram-sha-256' ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
-      await this.#proveByScram(mechanism, options, say)
+      await this.#scramExchange(mechanism, options, send)
     }
   }
 
-  async #proveByScram(
+  async #scramExchange(
     mechanism: ScramMechanism,
     { username, password }: { readonly username: string; readonly password: string },
-    say: Say,
+    send: SendToken,
   ): Promise<void> {
     const nonce = base64url(this.#secrets.random(nonceBytes))
     const client = new ScramClient(mechanism, username, nonce)
-    const how = client.challenged(await say(client.first()))
+    const how = client.challenged(await send(client.first()))
     const key = `${how.iterations} ${base64url(how.salt)}`
     if (this.#salted?.how !== key) {
       const salted = this.#secrets.salted(scramHashes[mechanism], password, how)
       this.#salted = { how: key, password: salted }
     }
-    client.check(await say(client.answer(await this.#salted.password)))
+    client.check(await send(client.answer(await this.#salted.password)))
   }
 }
 

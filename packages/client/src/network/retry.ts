@@ -1,5 +1,4 @@
-// Trying again: with exponential back-off and jitter, for as long as the error says that it can
-// help and the caller's time allows.
+// Retries with exponential backoff and jitter while the error is retriable and time remains.
 
 import { Backoff, type BackoffOptions } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -7,28 +6,28 @@ import type { ClientEnv } from '../env.ts'
 import { abortedError, KafkaError } from '../errors.ts'
 
 export interface RetryOptions {
-  /** Wait between attempts; 100 ms growing to 1 s when left out. */
+  /** Backoff between attempts. Default: 100 ms, growing to 1 s. */
   readonly retry?: BackoffOptions | undefined
   /**
-   * The time of the monotonic clock after which no new attempt begins; never when left out. An
-   * attempt under way is not cut short: pass what is left as its time-out.
+   * Monotonic time after which no new attempt starts. Default: no deadline. An attempt in progress
+   * is not interrupted, so give it the remaining time as its timeout.
    */
   readonly deadlineMs?: number | undefined
   readonly signal?: AbortSignal | undefined
   /** Aborts when the client itself is closed, which ends every wait. */
   readonly closed?: AbortSignal | undefined
-  /** Which failures to try again after; those of a `retriable` KafkaError when left out. */
+  /** Selects the errors to retry. Default: KafkaErrors that are `retriable`. */
   readonly isRetriable?: ((error: unknown) => boolean) | undefined
-  /** Hears of each failure that is followed by another attempt. */
+  /** Called for each failure that will be retried. */
   readonly onRetry?: ((error: unknown, waitMs: number) => void) | undefined
 }
 
 export const defaultRetry: BackoffOptions = { initialMs: 100, maxMs: 1_000 }
 
 /**
- * Runs `attempt` until it succeeds, fails for good, or the deadline has passed: then rejects with
- * what the last attempt failed with. Rejects with ERR_ABORTED when the signal aborts, with
- * ERR_CLOSED when the client is closed.
+ * Runs `attempt` until it succeeds. Rejects with its last error if that is not retriable or the
+ * deadline has passed, with ERR_ABORTED when the signal aborts, and with ERR_CLOSED when the client
+ * is closed.
  */
 export async function retrying<T>(
   { clock, random }: Pick<ClientEnv, 'clock' | 'random'>,
@@ -52,7 +51,7 @@ export async function retrying<T>(
   }
 }
 
-/** Waits before another attempt. Rejects as `retrying` does when that is not to be. */
+/** Waits before the next attempt. Rejects with ERR_ABORTED or ERR_CLOSED as `retrying` does. */
 export async function pause(
   clock: Clock,
   waitMs: number,

@@ -1,15 +1,18 @@
-// How a client says who it is: `KafkaOptions.sasl`, in KafkaJS's words.
+// Types and validation of `KafkaOptions.sasl`, which uses KafkaJS's option names.
 
 import { KafkaError } from '../errors.ts'
 
-/** A user with a password. Without TLS, `plain` shows it to everybody on the way. */
+/** Username and password authentication. Without TLS, `plain` sends the password in cleartext. */
 export interface PasswordSasl {
   readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512'
   readonly username: string
   readonly password: string
 }
 
-/** A token of OAuth, asked for at each login: it should be fresh. */
+/**
+ * OAuth authentication. The provider is called for each authentication and should return a fresh
+ * token.
+ */
 export interface BearerSasl {
   readonly mechanism: 'oauthbearer'
   readonly oauthBearerProvider: () => BearerToken | Promise<BearerToken>
@@ -17,20 +20,23 @@ export interface BearerSasl {
 
 export interface BearerToken {
   readonly value: string
-  /** Kafka's own (KIP-342). */
+  /** SASL extensions to send with the token (KIP-342). */
   readonly extensions?: Readonly<Record<string, string>>
 }
 
-/** Any other mechanism. */
+/** A custom SASL mechanism. */
 export interface CustomSasl {
   readonly mechanism: string
-  /** `say` resolves with the broker's answer to a token, and rejects when it refuses. */
-  readonly authenticate: (say: (token: Uint8Array) => Promise<Uint8Array>) => Promise<void>
+  /**
+   * Runs the exchange. `send` sends a token and resolves with the broker's reply, or rejects if the
+   * broker returns an error.
+   */
+  readonly authenticate: (send: (token: Uint8Array) => Promise<Uint8Array>) => Promise<void>
 }
 
 export type SaslOptions = PasswordSasl | BearerSasl | CustomSasl
 
-/** Throws ERR_INVALID_ARGUMENT; never with what is secret. */
+/** Throws ERR_INVALID_ARGUMENT. The message never contains credentials. */
 export function checkSasl(options: SaslOptions): void {
   const problem = problemWith(options)
   if (problem !== undefined) throw new KafkaError('ERR_INVALID_ARGUMENT', `sasl: ${problem}`)
@@ -42,15 +48,15 @@ function problemWith(options: SaslOptions): string | undefined {
     case 'oauthbearer':
       return typeof options.oauthBearerProvider === 'function'
         ? undefined
-        : 'oauthBearerProvider has to be a function that gives a token'
+        : 'oauthBearerProvider must be a function that returns a token'
     case 'plain':
     case 'scram-sha-256':
     case 'scram-sha-512':
       if (typeof options.username !== 'string' || options.username === '') {
-        return 'a username is needed'
+        return 'username must be a non-empty string'
       }
-      return typeof options.password === 'string' ? undefined : 'a password is needed'
+      return typeof options.password === 'string' ? undefined : 'password must be a string'
     default:
-      return 'the mechanism is plain, scram-sha-256, scram-sha-512 or oauthbearer'
+      return 'mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer'
   }
 }

@@ -1,4 +1,4 @@
-// Which version of each API a broker speaks, as it said itself when the connection was made.
+// The API versions that a broker supports, from its ApiVersions response.
 
 import type { ApiSchema } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
@@ -15,7 +15,7 @@ export class Versions {
     this.#ranges = ranges
   }
 
-  /** The highest version both sides speak, or -1. `limit` caps it. */
+  /** The highest version that both sides support, or -1. `limit` caps it. */
   highest(schema: ApiSchema, limit = Number.POSITIVE_INFINITY): number {
     const range = this.#ranges.get(schema.key)
     if (range === undefined) return -1
@@ -31,11 +31,11 @@ export class Versions {
     const range = this.#ranges.get(schema.key)
     const [ourMin, ourMax] = schema.versions
     const theirs =
-      range === undefined ? 'no version of it' : `${range.minVersion} to ${range.maxVersion}`
+      range === undefined ? 'no version of it' : `versions ${range.minVersion} to ${range.maxVersion}`
     const most = Math.min(ourMax, limit ?? ourMax)
     throw new KafkaError(
       'ERR_UNSUPPORTED_VERSION',
-      `${schema.name}: the broker speaks ${theirs}, this client ${ourMin} to ${most}`,
+      `${schema.name}: the broker supports ${theirs}, this client ${ourMin} to ${most}`,
     )
   }
 }

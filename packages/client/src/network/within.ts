@@ -1,4 +1,4 @@
-// Waiting for something that goes on by itself, for so long and until the caller has enough.
+// Waits for a promise with a timeout or an abort signal, without cancelling the underlying work.
 
 import { type Clock, Deadline } from '@klamm/base/env'
 import { abortedError, KafkaError } from '../errors.ts'
@@ -8,8 +8,8 @@ export interface WithinOptions {
 }
 
 /**
- * As the promise settles, or rejects with ERR_REQUEST_TIMEOUT after `timeoutMs`, or ERR_ABORTED.
- * `what` is what was waited for. What the promise does afterwards is nobody's concern.
+ * Settles as the promise does, or rejects with ERR_REQUEST_TIMEOUT after `timeoutMs` or with
+ * ERR_ABORTED. `what` names the operation in the error. A later result is ignored.
  */
 export async function within<T>(
   promise: Promise<T>,
@@ -27,7 +27,7 @@ export async function within<T>(
   }
   if (deadline.signal.aborted) stop()
   deadline.signal.addEventListener('abort', stop)
-  // Whichever loses the race may still reject, with nobody left to hear it.
+  // Avoid an unhandled rejection if the promise loses the race.
   promise.catch(() => {})
   try {
     return await Promise.race([promise, stopped])
@@ -36,7 +36,7 @@ export async function within<T>(
   }
 }
 
-/** As the promise settles, or rejects with ERR_ABORTED when the signal aborts. */
+/** Settles as the promise does, or rejects with ERR_ABORTED when the signal aborts. */
 export async function unlessAborted<T>(
   promise: Promise<T>,
   signal: AbortSignal | undefined,

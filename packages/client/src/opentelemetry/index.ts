@@ -1,5 +1,5 @@
-// @klamm/client/opentelemetry: spans for what producers send and handlers process. Needs
-// @opentelemetry/api, which the client itself does without.
+// @klamm/client/opentelemetry: spans for producer sends and consumer handlers. Only this entry
+// point requires @opentelemetry/api.
 
 export { contextOf } from './propagation.ts'
 export { type TracingOptions, traceClients } from './tracing.ts'

@@ -1,4 +1,4 @@
-// Whose trace a record belongs to, as its headers say.
+// Extracts the trace context from record headers.
 
 import { type Context, propagation, ROOT_CONTEXT, type TextMapGetter } from '@opentelemetry/api'
 import type { Headers } from '../consumer/message.ts'
@@ -9,9 +9,9 @@ const fromHeaders: TextMapGetter<Headers> = {
 }
 
 /**
- * The context that a message was sent in, for programs that iterate over messages:
- * `context.with(contextOf(message), …)`. The root context when its headers name none. Handlers of
- * `run` are called in theirs.
+ * Returns the trace context in which a message was sent, or the root context if its headers have
+ * none. Use it when iterating over messages: `context.with(contextOf(message), …)`. Handlers of
+ * `run` get their context automatically.
  */
 export function contextOf({ headers }: { readonly headers: Headers }): Context {
   return propagation.extract(ROOT_CONTEXT, headers, fromHeaders)

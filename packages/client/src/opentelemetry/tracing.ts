@@ -1,6 +1,5 @@
-// Makes spans of what the client tells its diagnostics channels, named and described as the
-// semantic conventions for messaging have it. A record carries the context of its `send` in its
-// headers, and the span of whoever handles it goes on from there.
+// Turns the client's diagnostics events into spans that follow the messaging semantic conventions.
+// Records carry the context of their `send` span in headers, and the consumer's span continues it.
 
 import {
   type Attributes,
@@ -21,19 +20,19 @@ import type { RecordMetadata } from '../producer/messages.ts'
 import { contextOf } from './propagation.ts'
 
 export interface TracingOptions {
-  /** Who makes the spans; the global one when left out. */
+  /** Default: the global tracer provider. */
   readonly tracerProvider?: TracerProvider | undefined
 }
 
-/** What a tracing channel adds to an event when the work is over. */
+/** The fields that a tracing channel adds to an event on completion. */
 interface Ended {
   readonly error?: unknown
   readonly result?: unknown
 }
 
 /**
- * From now on every `send` of every producer in this process has a span, and every call of a
- * handler of `run`, in which the handler runs. Ends when what it returns is disposed of.
+ * Enables tracing for all clients in this process: a span for every `send`, and one around every
+ * call of a `run` handler. Dispose of the result to stop.
  */
 export function traceClients({ tracerProvider }: TracingOptions = {}): Disposable {
   const tracer = (tracerProvider ?? trace).getTracer('@klamm/client')
@@ -85,7 +84,7 @@ function startProcess(tracer: Tracer, event: ProcessEvent): Span {
     ...(isOne && typeof first.key === 'string' ? { 'messaging.kafka.message.key': first.key } : {}),
     ...(isOne && first.value === null ? { 'messaging.kafka.message.tombstone': true } : {}),
   }
-  // Not that of whoever called `run`, which ended long ago.
+  // Not the active context: that belongs to the caller of `run` and ended long ago.
   const parent = isOne ? contextOf(first) : ROOT_CONTEXT
   const links = messages.flatMap(linkTo)
   const options = { kind: SpanKind.CONSUMER, attributes, links }
@@ -116,7 +115,7 @@ function linkTo(message: ProcessEvent['messages'][number]): Link[] {
   return sent === undefined ? [] : [{ context: sent }]
 }
 
-/** Where the record of a `send` was stored, if it was one. */
+/** The partition and offset attributes of a `send` of a single record. */
 function placeOf(result: unknown): Attributes {
   const [first, second] = result as readonly RecordMetadata[]
   if (first === undefined || second !== undefined) return {}

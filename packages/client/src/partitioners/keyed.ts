@@ -1,4 +1,4 @@
-// Places records by the hash of their key, and leaves those without one to another partitioner.
+// Partitions records by the hash of their key, and delegates keyless ones to another partitioner.
 
 import { partitionOfHash } from './murmur2.ts'
 import type { Partitioner, PartitionsView, RecordToPlace } from './partitioner.ts'
@@ -12,7 +12,7 @@ export class KeyedPartitioner implements Partitioner {
     this.#withoutKey = withoutKey
   }
 
-  /** Over all partitions, with a leader or not: a key keeps its place while their number stays. */
+  /** Includes leaderless partitions, so a key keeps its partition while the count is unchanged. */
   partition(record: RecordToPlace, partitions: PartitionsView): number {
     if (record.key === null) return this.#withoutKey.partition(record, partitions)
     return partitionOfHash(this.#hash(record.key), partitions.count)

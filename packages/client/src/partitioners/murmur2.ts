@@ -20,8 +20,8 @@ export function murmur2(bytes: Uint8Array): number {
 }
 
 /**
- * As KafkaJS 1 computed it, for topics that were filled by it (`LegacyPartitioner` of KafkaJS 2):
- * products are not cut to 32 bits before they are used, and an incomplete block counts twice.
+ * The hash of KafkaJS 1 (`LegacyPartitioner` in KafkaJS 2), for topics that it wrote. Products are
+ * not truncated to 32 bits before use, and an incomplete last block is mixed in twice.
  */
 export function legacyMurmur2(bytes: Uint8Array): number {
   const { length } = bytes
@@ -32,19 +32,19 @@ export function legacyMurmur2(bytes: Uint8Array): number {
     block = (block ^ (block >>> 24)) * multiplier
     hash = (hash * multiplier) ^ block
   }
-  // Here the product stays a number with a fraction of its bits lost.
+  // The product stays a double here and loses its low bits.
   let mixed = hash
   if (length > tailAt) mixed = (hash ^ int32At(bytes, tailAt)) * multiplier
   mixed = (mixed ^ (mixed >>> 13)) * multiplier
   return mixed ^ (mixed >>> 15)
 }
 
-/** Where a record with this hash goes, of `count` partitions. */
+/** Maps a hash to one of `count` partitions. */
 export function partitionOfHash(hash: number, count: number): number {
   return (hash & 0x7fffffff) % count
 }
 
-/** Four bytes, lowest first; what lies beyond the end is 0. */
+/** Reads four bytes little-endian; bytes past the end count as 0. */
 function int32At(bytes: Uint8Array, at: number): number {
   return (
     byteAt(bytes, at) |

@@ -9,7 +9,7 @@ import { StickyPartitioner } from './sticky.ts'
 
 export type PartitionerName = 'murmur2' | 'sticky' | 'roundRobin' | 'kafkajsLegacy'
 
-/** `runBytes` is how much without a key goes to one partition in a row. */
+/** `runBytes` is how many bytes of keyless records go to one partition before switching. */
 export function partitionerNamed(
   name: PartitionerName,
   runBytes: number,

@@ -1,7 +1,7 @@
-// What a partitioner is: it gives a record without an explicit partition its place. Called once per
-// record, in the order of the records, never again for a record that is sent once more.
+// The partitioner interface, which chooses a partition for records without an explicit one. It is
+// called once per record, in order, and not again for retries.
 
-/** A record that is looking for its place. Valid only during the call: the object is used again. */
+/** The record to partition. Valid only during the call, because the object is reused. */
 export interface RecordToPlace {
   readonly topic: string
   readonly key: Uint8Array | null
@@ -10,22 +10,22 @@ export interface RecordToPlace {
   readonly headers:
     | readonly { readonly key: string; readonly value: Uint8Array | null }[]
     | undefined
-  /** What it takes in a batch, in bytes, uncompressed; at most some bytes too many. */
+  /** Uncompressed size in a batch, in bytes; may be a slight overestimate. */
   readonly sizeInBytes: number
 }
 
-/** The partitions of its topic, as far as is known now. */
+/** The topic's partitions according to the current metadata. */
 export interface PartitionsView {
   /** Partitions are 0 to `count` - 1. It can grow while the program runs. */
   readonly count: number
-  /** Those that have a leader, ascending; empty when none has. */
+  /** Partitions that have a leader, ascending; may be empty. */
   readonly available: readonly number[]
-  /** Bytes that wait for a partition or are on their way to it. */
+  /** Bytes queued or in flight for the partition. */
   queuedBytes(partition: number): number
 }
 
 export interface Partitioner {
-  /** An integer in [0, count). Anything else is told to the sender of the record as an error. */
+  /** Must return an integer in [0, count); any other value fails the send. */
   partition(record: RecordToPlace, partitions: PartitionsView): number
 }
 

@@ -1,4 +1,4 @@
-// Places records in turn, one per partition: even by count, at the price of small batches.
+// Sends each record to the next partition: an even distribution, at the cost of small batches.
 
 import type { Random } from '@klamm/base'
 import type { Partitioner, PartitionsView, RecordToPlace } from './partitioner.ts'
@@ -7,7 +7,7 @@ export class RoundRobinPartitioner implements Partitioner {
   readonly #random: Random
   readonly #turns = new Map<string, number>()
 
-  /** Where it begins is random, so that many producers do not begin with the same partition. */
+  /** Starts at a random partition so that producers do not all start with the same one. */
   constructor(random: Random) {
     this.#random = random
   }

@@ -1,5 +1,5 @@
-// Places records that have no key: a run of bytes to one partition, then to another (KIP-794), so
-// that batches fill although no partition gets more than its share.
+// The sticky partitioner for keyless records (KIP-794): sends a run of bytes to one partition and
+// then switches, which fills batches and still distributes evenly.
 
 import type { Random } from '@klamm/base'
 import type { Partitioner, PartitionsView, RecordToPlace } from './partitioner.ts'
@@ -14,7 +14,7 @@ export class StickyPartitioner implements Partitioner {
   readonly #random: Random
   readonly #runs = new Map<string, Run>()
 
-  /** After `runBytes` to one partition it is another one's turn. */
+  /** Switches partitions after `runBytes`. */
   constructor(runBytes: number, random: Random) {
     this.#runBytes = runBytes
     this.#random = random
@@ -34,7 +34,9 @@ export class StickyPartitioner implements Partitioner {
     return run.partition
   }
 
-  /** Of two at random the one with less waiting: a slow broker gets less, none gets nothing. */
+  /**
+   * Picks the less backlogged of two random partitions: slow brokers get less but are not starved.
+   */
   #choose(partitions: PartitionsView, current: number): number {
     const first = this.#another(partitions, current)
     const second = this.#another(partitions, current)

@@ -1,5 +1,4 @@
-// Serializers and deserializers as producers and consumers call them: what they throw becomes an
-// error that says which field of which topic it was.
+// Calls serializers and deserializers, wrapping their errors in one that names the field and topic.
 
 import { KafkaError } from '../errors.ts'
 import type { Deserializer, SerdeContext, Serializer } from './serde.ts'
@@ -17,7 +16,7 @@ export function serialized<T>(
     throw serializationError(context, `cannot be serialized: ${messageOf(cause)}`, cause)
   }
   if (typeof data === 'string' || data instanceof Uint8Array) return data
-  throw serializationError(context, 'cannot be serialized: its serializer gave no bytes')
+  throw serializationError(context, 'cannot be serialized: the serializer must return a string or Uint8Array')
 }
 
 /** Throws ERR_SERIALIZATION, with what the deserializer threw as the cause. */
@@ -29,7 +28,7 @@ export function deserialized<T>(
   try {
     return deserializer.deserialize(bytes, context)
   } catch (cause) {
-    throw serializationError(context, `cannot be read: ${messageOf(cause)}`, cause)
+    throw serializationError(context, `cannot be deserialized: ${messageOf(cause)}`, cause)
   }
 }
 

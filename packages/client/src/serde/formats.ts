@@ -1,30 +1,29 @@
-// The formats that need no schema: text, bytes as they are, numbers as Java's serializers write
-// them.
+// Serdes that need no schema: strings, raw bytes, and numbers in the formats of Java's serializers.
 
 import { Buffer } from 'node:buffer'
 import type { Serde } from './serde.ts'
 
-/** UTF-8. Bytes that are no UTF-8 come out with replacement characters, as everywhere in Node. */
+/** UTF-8 strings. Invalid bytes are decoded as replacement characters. */
 export function string(): Serde<string> {
   return text
 }
 
-/** Bytes as they are. */
+/** Passes bytes through unchanged. */
 export function bytes(): Serde<Uint8Array> {
   return raw
 }
 
-/** Four bytes, highest first, as Java's IntegerSerializer. */
+/** 32-bit big-endian integers, compatible with Java's IntegerSerializer. */
 export function int32(): Serde<number> {
   return integer32
 }
 
-/** Eight bytes, highest first, as Java's LongSerializer; integers up to 2^53 - 1 in size. */
+/** 64-bit big-endian integers within ±(2^53 - 1), compatible with Java's LongSerializer. */
 export function int64(): Serde<number> {
   return integer64
 }
 
-/** Eight bytes of IEEE 754, highest first, as Java's DoubleSerializer. */
+/** 64-bit big-endian IEEE 754 numbers, compatible with Java's DoubleSerializer. */
 export function float64(): Serde<number> {
   return double
 }
@@ -48,7 +47,7 @@ const raw: Serde<Uint8Array> = {
 const integer32: Serde<number> = {
   serialize(value) {
     if (!Number.isInteger(value) || value !== (value | 0)) {
-      throw new RangeError(`expected an integer of 32 bits, got ${nameOf(value)}`)
+      throw new RangeError(`expected a 32-bit integer, got ${nameOf(value)}`)
     }
     const buffer = Buffer.allocUnsafe(4)
     buffer.writeInt32BE(value)
@@ -69,7 +68,7 @@ const integer64: Serde<number> = {
   deserialize(value) {
     const integer = Number(sized(value, 8).readBigInt64BE())
     if (Number.isSafeInteger(integer)) return integer
-    throw new RangeError(`an integer beyond 2^53`)
+    throw new RangeError('the integer is outside the safe range of ±(2^53 - 1)')
   },
 }
 

@@ -1,16 +1,16 @@
-// JSON, with the types of a schema if there is one. Any library that follows Standard Schema will
-// do: zod, valibot, arktype.
+// The JSON serde, optionally typed and validated by any Standard Schema library, such as zod,
+// valibot or arktype.
 
 import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Serde } from './serde.ts'
 
-/** JSON without checks: the type is a promise of the program's. */
+/** JSON without validation: `T` is not checked at run time. */
 export function json<T>(): Serde<T>
 /**
- * JSON that is checked in both directions. What is sent is the value itself, as the schema takes
- * it; what is received is what the schema makes of it: defaults filled in, dates made of text. The
- * schema must validate synchronously.
+ * JSON validated in both directions. Producers send the schema's input unchanged; consumers receive
+ * the schema's output, with defaults and transforms applied. The schema must validate
+ * synchronously.
  */
 export function json<S extends StandardSchemaV1>(
   schema: S,
@@ -29,7 +29,7 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
 function stringify(value: unknown): string {
   const text = JSON.stringify(value)
   // A function, a symbol, undefined.
-  if (text === undefined) throw new TypeError(`${typeof value} has no JSON`)
+  if (text === undefined) throw new TypeError(`${typeof value} cannot be represented as JSON`)
   return text
 }
 
@@ -40,9 +40,9 @@ function parse(bytes: Uint8Array): unknown {
 function validated(schema: StandardSchemaV1, value: unknown): unknown {
   const result = schema['~standard'].validate(value)
   if (result instanceof Promise) {
-    // Nobody waits for it, and if it fails that is told here.
+    // The result is discarded; avoid an unhandled rejection.
     result.catch(() => undefined)
-    throw new TypeError('the schema validates asynchronously, which records cannot wait for')
+    throw new TypeError('the schema must validate synchronously, but it returned a promise')
   }
   if (result.issues === undefined) return result.value
   throw new TypeError(result.issues.map(issueText).join('; '))

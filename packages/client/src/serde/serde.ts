@@ -1,7 +1,7 @@
-// What turns keys and values into bytes and back. A record without a key or value never gets here:
-// null stays null on the wire and in the program.
+// Interfaces for serializing keys and values. They are never called for a null key or value, which
+// stays null in both directions.
 
-/** Which part of which record is at stake, for formats that depend on it and for messages. */
+/** The topic and field being serialized or deserialized. */
 export interface SerdeContext {
   readonly topic: string
   readonly field: 'key' | 'value'
@@ -9,19 +9,21 @@ export interface SerdeContext {
 
 export interface Serializer<T> {
   /**
-   * The bytes, or a string to be sent as UTF-8 (cheaper than bytes made of it). May throw: the
-   * caller sees ERR_SERIALIZATION with the thrown error as cause, and nothing is sent.
+   * Returns bytes, or a string to send as UTF-8 (cheaper than encoding it here). If it throws,
+   * nothing is sent and the send fails with ERR_SERIALIZATION, with the thrown error as `cause`.
    */
   serialize(value: T, context: SerdeContext): Uint8Array | string
 }
 
 export interface Deserializer<T> {
-  /** The bytes are a view that must not be changed. May throw, as `serialize` may. */
+  /**
+   * `bytes` is a shared view and must not be modified. A thrown error becomes ERR_SERIALIZATION.
+   */
   deserialize(bytes: Uint8Array, context: SerdeContext): T
 }
 
 /**
- * Both directions of one format. `In` is what a producer takes, `Out` what a consumer gives: they
- * differ when a schema fills in defaults or makes dates of text.
+ * A serializer and deserializer for one format. Producers accept `In` and consumers return `Out`;
+ * they differ when a schema applies defaults or transforms.
  */
 export interface Serde<In, Out = In> extends Serializer<In>, Deserializer<Out> {}

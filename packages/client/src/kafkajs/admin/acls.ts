@@ -1,4 +1,4 @@
-// ACLs as KafkaJS has them, which is as the protocol has them: types are numbers.
+// KafkaJS's ACL API, which uses the protocol's numeric codes.
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import { errorOf } from '../../admin/answers.ts'
@@ -15,7 +15,7 @@ import { demandArray } from './arguments.ts'
 export interface Acl {
   /** `User:alice` */
   principal: string
-  /** From where; `*` for anywhere. */
+  /** The client's IP address, or `*` for any host. */
   host: string
   operation: AclOperationTypes
   permissionType: AclPermissionTypes
@@ -29,7 +29,7 @@ export interface AclResource {
 
 export type AclEntry = Acl & AclResource
 
-/** What is left out may be anything. */
+/** An omitted field matches any value. */
 export interface AclFilter {
   resourceType: AclResourceTypes
   resourceName?: string
@@ -132,7 +132,7 @@ interface Resource {
   readonly patternType: number
 }
 
-/** Brokers may know more types than KafkaJS's lists have. */
+/** Brokers may return types that KafkaJS's enums lack. */
 function resourceOf({ resourceType, resourceName, patternType }: Resource): AclResource {
   return {
     resourceType: resourceType as AclResourceTypes,
@@ -157,7 +157,7 @@ function aclOf({ principal, host, operation, permissionType }: Rule): Acl {
   }
 }
 
-/** As KafkaJS does: the first error is the call's. */
+/** Throws the first error, as KafkaJS does. */
 function throwFirst(
   results: readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
   name: string,

@@ -1,5 +1,5 @@
-// KafkaJS's admin on ours: shapes and classes of errors are changed, nothing else. Each method is a
-// line; what it does is in the file of its area.
+// The KafkaJS admin API on top of the native admin client: it converts arguments, results and error
+// classes. Each method delegates to the module for its subject.
 
 import { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { ClientCore } from '../../core.ts'
@@ -22,7 +22,7 @@ export interface AdminConfig {
   retry?: RetryOptions
 }
 
-/** What calls are made with while it is connected. */
+/** The native clients that exist while connected. */
 interface Connected {
   readonly core: ClientCore
   readonly admin: OurAdmin
@@ -63,7 +63,7 @@ export class Admin {
     this.#events.emit('admin.disconnect', null)
   }
 
-  /** Returns what takes the listener away again. */
+  /** Adds an event listener and returns a function that removes it. */
   on<E extends keyof AdminPayloads>(
     name: E,
     listener: (event: InstrumentationEvent<AdminPayloads[E]>) => void,
@@ -77,12 +77,15 @@ export class Admin {
 
   // Topics
 
-  /** Internal ones as well. */
+  /** Lists all topics, including internal ones. */
   listTopics(): Promise<string[]> {
     return this.#ask(({ admin }) => admin.listTopics({ includeInternal: true }))
   }
 
-  /** False when those that failed exist already. Rejects with KafkaJSAggregateError. */
+  /**
+   * Resolves with false if the only failures are existing topics. Other failures reject with
+   * KafkaJSAggregateError.
+   */
   createTopics(request: topics.CreateTopicsRequest): Promise<boolean> {
     return this.#ask(({ admin }) => topics.createTopics(admin, request))
   }
@@ -103,19 +106,22 @@ export class Admin {
     return this.#ask(({ admin }) => topics.fetchTopicOffsets(admin, topic))
   }
 
-  /** The ends when there is no time. */
+  /** Returns the end offsets if `timestamp` is omitted. */
   fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number): Promise<topics.SeekEntry[]> {
     return this.#ask(({ admin }) => topics.fetchTopicOffsetsByTimestamp(admin, topic, timestamp))
   }
 
   // Partitions
 
-  /** Up to each offset; `-1` is the end. Rejects with KafkaJSDeleteTopicRecordsError. */
+  /**
+   * Deletes records before each offset; `-1` deletes all. Rejects with
+   * KafkaJSDeleteTopicRecordsError.
+   */
   deleteTopicRecords(request: partitions.DeleteTopicRecordsRequest): Promise<void> {
     return this.#ask(({ admin }) => partitions.deleteTopicRecords(admin, request))
   }
 
-  /** Resolves when the moves have begun. Rejects with KafkaJSAggregateError. */
+  /** Resolves once the reassignments have started. Rejects with KafkaJSAggregateError. */
   alterPartitionReassignments(request: partitions.AlterReassignmentsRequest): Promise<void> {
     return this.#ask(({ admin }) => partitions.alterPartitionReassignments(admin, request))
   }
@@ -149,7 +155,7 @@ export class Admin {
     return this.#ask(({ admin }) => groups.describeGroups(admin, groupIds))
   }
 
-  /** Rejects with KafkaJSDeleteGroupsError, which has the groups that were not deleted. */
+  /** Rejects with KafkaJSDeleteGroupsError, which lists the groups that were not deleted. */
   deleteGroups(groupIds: string[]): Promise<DeleteGroupsResult[]> {
     return this.#ask(({ admin }) => groups.deleteGroups(admin, groupIds))
   }
@@ -160,7 +166,7 @@ export class Admin {
     return this.#ask(({ admin }) => configs.describeConfigs(admin, query))
   }
 
-  /** Configs that are not named stay as they are. */
+  /** Configs that are not listed are unchanged. */
   alterConfigs(request: configs.AlterConfigsRequest): Promise<configs.AlterConfigsResponse> {
     return this.#ask(({ admin }) => configs.alterConfigs(admin, request))
   }

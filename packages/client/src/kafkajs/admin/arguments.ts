@@ -1,8 +1,8 @@
-// What programs in JavaScript may give by mistake: told as KafkaJS tells it.
+// Argument checks for JavaScript callers, throwing KafkaJS's error classes.
 
 import { KafkaJSNonRetriableError } from '../errors.ts'
 
 export function demandArray(name: string, value: unknown): void {
   if (Array.isArray(value)) return
-  throw new KafkaJSNonRetriableError(`${name} has to be an array, not ${String(value)}`)
+  throw new KafkaJSNonRetriableError(`${name} must be an array, got ${String(value)}`)
 }

@@ -1,4 +1,4 @@
-// Configs in KafkaJS's shapes: types of resources and sources of values are numbers.
+// KafkaJS's config API, in which resource types and config sources are numbers.
 
 import type { Admin as OurAdmin } from '../../admin/admin.ts'
 import type {
@@ -13,9 +13,9 @@ import type { IResourceConfigEntry } from './topics.ts'
 
 export interface ResourceConfigQuery {
   type: ConfigResourceTypes
-  /** Of the topic, or the broker's id. */
+  /** Topic name or broker id. */
   name: string
-  /** All when left out. */
+  /** Default: all configs. */
   configNames?: string[]
 }
 
@@ -41,7 +41,7 @@ export interface ConfigEntries {
 }
 
 export interface ResourceResult {
-  /** 0: what fails is thrown. */
+  /** Always 0: failures are thrown. */
   errorCode: number
   errorMessage: string
   resourceName: string
@@ -133,16 +133,16 @@ type Resource = Pick<ResourceConfigQuery, 'type' | 'name'>
 function resourceOf({ type, name }: Resource): ConfigResource {
   const typeName = typeNames.get(type)
   if (typeName !== undefined) return { type: typeName, name: `${name}` }
-  throw new KafkaJSNonRetriableError(`${type} is no type of resource that has configs`)
+  throw new KafkaJSNonRetriableError(`resource type must be TOPIC, BROKER or BROKER_LOGGER, got ${type}`)
 }
 
 function resultOf(resource: Resource | undefined): ResourceResult {
   const { type = ConfigResourceTypes.UNKNOWN, name = '' } = resource ?? {}
-  // KafkaJS gives null, and its types say text.
+  // KafkaJS returns null, although its types declare a string.
   return { errorCode: 0, errorMessage: null as never, resourceName: name, resourceType: type }
 }
 
-/** KafkaJS gives null for what is not set or secret, and its types say text. */
+/** KafkaJS returns null for unset or sensitive values, although its types declare a string. */
 function textOf(value: string | undefined): string {
   return value ?? (null as never)
 }

@@ -1,4 +1,4 @@
-// Groups and their offsets in KafkaJS's shapes: what members sent stays bytes.
+// KafkaJS's group and offset API, in which member metadata and assignments stay encoded.
 
 import { Buffer } from 'node:buffer'
 import type { Admin as OurAdmin } from '../../admin/admin.ts'
@@ -28,9 +28,9 @@ export interface MemberDescription {
   memberId: string
   clientId: string
   clientHost: string
-  /** For `AssignerProtocol.MemberMetadata`. */
+  /** Decode with `AssignerProtocol.MemberMetadata`. */
   memberMetadata: Buffer
-  /** For `AssignerProtocol.MemberAssignment`. */
+  /** Decode with `AssignerProtocol.MemberAssignment`. */
   memberAssignment: Buffer
 }
 
@@ -57,9 +57,12 @@ export type FetchOffsetsPartition = PartitionOffset & { metadata: string | null 
 
 export interface FetchOffsetsQuery {
   groupId: string
-  /** All that the group has committed offsets of when left out. */
+  /** Default: all topics for which the group has committed offsets. */
   topics?: string[]
-  /** Commits where `-1` and `-2` are, which KafkaJS's `resetOffsets` leaves behind. */
+  /**
+   * Resolves the placeholder offsets `-1` and `-2`, which KafkaJS's `resetOffsets` leaves, to real
+   * offsets and commits them.
+   */
   resolveOffsets?: boolean
 }
 
@@ -77,7 +80,7 @@ export interface SetOffsetsRequest {
 export interface ResetOffsetsRequest {
   groupId: string
   topic: string
-  /** The end when false or left out. */
+  /** True resets to the start of the log. Default: false, the end. */
   earliest?: boolean
 }
 
@@ -85,7 +88,7 @@ export async function fetchOffsets(
   admin: OurAdmin,
   { groupId, topics, resolveOffsets = false }: FetchOffsetsQuery,
 ): Promise<FetchedOffsets[]> {
-  // No topics at all means every topic, as with KafkaJS.
+  // An empty list means all topics, as in KafkaJS.
   const asked = topics === undefined || topics.length === 0 ? undefined : topics
   const found = await admin.fetchOffsets({ groupId, topics: asked })
   const fetched = found.map(({ topic, partitions }) => ({
@@ -138,13 +141,13 @@ export async function resetOffsets(
   await ofIdleGroup(groupId, () => admin.resetOffsets({ groupId, topic, to }))
 }
 
-/** Whose offsets nobody else sets. */
+/** Runs `set`, and explains the error that means the group still has members. */
 async function ofIdleGroup(groupId: string, set: () => Promise<unknown>): Promise<void> {
   try {
     await set()
   } catch (error) {
     if (!KafkaError.is(error) || error.code !== 'UNKNOWN_MEMBER_ID') throw error
-    const message = `the group ${groupId} has members: its offsets can be set when they have left`
+    const message = `the group ${groupId} has members; stop its consumers before setting offsets`
     throw new KafkaJSNonRetriableError(message, { cause: error })
   }
 }
@@ -172,7 +175,7 @@ export async function deleteGroups(
   const failed = outcomes.flatMap(({ key: groupId, error: ours }) => {
     if (ours === undefined) return []
     const error = kafkaJsErrorOf(ours)
-    // What no broker said ends the whole call.
+    // A client-side error fails the whole call.
     if (!(error instanceof KafkaJSProtocolError)) throw error
     return [{ groupId, errorCode: error.code, error }]
   })
@@ -180,10 +183,10 @@ export async function deleteGroups(
   return groupIds.map(groupId => ({ groupId, errorCode: 0 }))
 }
 
-/** A group that nobody knows is dead, as brokers said when KafkaJS learned to ask. */
+/** Reports an unknown group as `Dead`, as the older brokers that KafkaJS targets did. */
 export function groupOf(outcome: Outcome<string, Described>): GroupDescription {
   const { key: groupId, value: group, error } = outcome
-  if (error?.code === 'GROUP_ID_NOT_FOUND') return { ...nobody, groupId }
+  if (error?.code === 'GROUP_ID_NOT_FOUND') return { ...deadGroup, groupId }
   if (error !== undefined) throw error
   const { protocol, protocolType } = group
   const members = group.members.map(({ memberId, clientId, clientHost, ...bytes }) => ({
@@ -193,12 +196,12 @@ export function groupOf(outcome: Outcome<string, Described>): GroupDescription {
     memberMetadata: Buffer.from(bytes.metadataBytes),
     memberAssignment: Buffer.from(bytes.assignmentBytes),
   }))
-  // Groups of other protocols may have other states, which KafkaJS's types do not know.
+  // Other group protocols may have states that KafkaJS's types lack.
   const state = group.state as ConsumerGroupState
   return { errorCode: 0, groupId, members, protocol, protocolType, state }
 }
 
-const nobody: Omit<GroupDescription, 'groupId'> = {
+const deadGroup: Omit<GroupDescription, 'groupId'> = {
   errorCode: 0,
   members: [],
   protocol: '',

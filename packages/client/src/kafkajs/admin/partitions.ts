@@ -1,4 +1,4 @@
-// Partitions in KafkaJS's shapes: their records deleted, their replicas moved.
+// KafkaJS's API for deleting records and reassigning partitions.
 
 import type { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { TopicPartitions } from '../consumer/run-config.ts'
@@ -7,7 +7,7 @@ import {
   KafkaJSAlterPartitionReassignmentsError,
   KafkaJSDeleteTopicRecordsError,
 } from '../errors.ts'
-import { kafkaJsErrorOf, saidByBroker } from '../translation.ts'
+import { kafkaJsErrorOf, brokerErrorOf } from '../translation.ts'
 import { demandArray } from './arguments.ts'
 import type { ReplicaAssignment, SeekEntry } from './topics.ts'
 
@@ -28,7 +28,7 @@ export interface AlterReassignmentsRequest {
 }
 
 export interface ListReassignmentsQuery {
-  /** All when left out. */
+  /** Default: all topics. */
   topics?: TopicPartitions[]
   timeout?: number
 }
@@ -77,7 +77,7 @@ export async function alterPartitionReassignments(
   const outcomes = await admin.alterPartitionReassignments(moves, options)
   const errors = outcomes.flatMap(({ key: { topic, partition }, error: cause }) => {
     if (cause === undefined) return []
-    const said = saidByBroker(cause)
+    const said = brokerErrorOf(cause)
     return [new KafkaJSAlterPartitionReassignmentsError(said, topic, partition, { cause })]
   })
   if (errors.length === 0) return

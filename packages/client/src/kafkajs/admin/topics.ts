@@ -1,10 +1,10 @@
-// Topics in KafkaJS's shapes.
+// KafkaJS's topic API.
 
 import type { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { PartitionOffset } from '../consumer/run-config.ts'
 import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../errors.ts'
 import { type PartitionMetadata, partitionMetadataOf } from '../producer/partitioners.ts'
-import { insisted, saidByBroker } from '../translation.ts'
+import { insisted, brokerErrorOf } from '../translation.ts'
 import { demandArray } from './arguments.ts'
 
 export interface ReplicaAssignment {
@@ -19,7 +19,7 @@ export interface IResourceConfigEntry {
 
 export interface ITopicConfig {
   topic: string
-  /** -1, as when left out: the cluster's. */
+  /** Default: -1, which uses the cluster's `num.partitions`. */
   numPartitions?: number
   replicationFactor?: number
   replicaAssignment?: ReplicaAssignment[]
@@ -27,7 +27,7 @@ export interface ITopicConfig {
 }
 
 interface Timed {
-  /** How long the call may take, in ms; `requestTimeout` when left out. */
+  /** Timeout of the call, in ms. Default: `requestTimeout`. */
   timeout?: number
 }
 
@@ -43,7 +43,7 @@ export interface DeleteTopicsRequest extends Timed {
 
 export interface ITopicPartitionConfig {
   topic: string
-  /** In all. */
+  /** The new total number of partitions. */
   count: number
   assignments?: number[][]
 }
@@ -81,7 +81,7 @@ export async function createTopics(
   if (failed.length === 0) return true
   if (failed.every(({ error }) => error.code === 'TOPIC_ALREADY_EXISTS')) return false
   const errors = failed.map(({ key, error }) => {
-    return new KafkaJSCreateTopicError(saidByBroker(error), key, { cause: error })
+    return new KafkaJSCreateTopicError(brokerErrorOf(error), key, { cause: error })
   })
   throw new KafkaJSAggregateError('Topic creation errors', errors)
 }

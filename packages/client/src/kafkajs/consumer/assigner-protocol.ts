@@ -1,5 +1,5 @@
-// KafkaJS's `AssignerProtocol`: what members of a group tell its leader and hear from it, as bytes.
-// KafkaJS writes the version of the assigner in front of what is always the first layout.
+// KafkaJS's `AssignerProtocol`: encodes and decodes subscriptions and assignments. KafkaJS writes
+// the assigner's version in the version field but always uses the v0 layout.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -31,7 +31,7 @@ export interface MemberAssignment {
   userData: Buffer
 }
 
-/** Programs leave the user data out, whatever KafkaJS's types say. */
+/** Applications omit the user data, although KafkaJS's types require it. */
 type Given<T extends { userData: Buffer }> = Omit<T, 'userData'> & { userData?: Buffer }
 
 const memberMetadata = {
@@ -55,7 +55,7 @@ const memberAssignment = {
     return withVersion(encodeAssignment({ assignedPartitions, userData }, 0), version)
   },
 
-  /** Null for no bytes at all: nothing was assigned. Throws DecodeError. */
+  /** Returns null for an empty buffer, which means no assignment. Throws DecodeError. */
   decode(buffer: Buffer): MemberAssignment | null {
     if (buffer.length < 2) return null
     const { assignedPartitions, userData } = decodeAssignment(withVersion(buffer, 0))
@@ -73,7 +73,7 @@ export const AssignerProtocol = {
 
 const noBytes = Buffer.alloc(0)
 
-/** The same bytes with another version in front. */
+/** Copies the bytes, replacing the leading version field. */
 function withVersion(bytes: Uint8Array, version: number): Buffer {
   const copy = Buffer.from(bytes)
   copy.writeInt16BE(version)

@@ -1,4 +1,4 @@
-// Partition assigners in KafkaJS's shape: its own, and those of programs, which run in our groups.
+// KafkaJS's partition assigners: the built-in one, and an adapter for custom ones.
 
 import { Buffer } from 'node:buffer'
 import type { AssignorInput, GroupAssignment } from '../../assignors/assignor.ts'
@@ -12,13 +12,13 @@ import type { Cluster } from './cluster.ts'
 
 export interface GroupMember {
   memberId: string
-  /** By `AssignerProtocol.MemberMetadata`. */
+  /** Encoded with `AssignerProtocol.MemberMetadata`. */
   memberMetadata: Buffer
 }
 
 export interface GroupMemberAssignment {
   memberId: string
-  /** By `AssignerProtocol.MemberAssignment`. */
+  /** Encoded with `AssignerProtocol.MemberAssignment`. */
   memberAssignment: Buffer
 }
 
@@ -28,12 +28,12 @@ export interface GroupState {
 }
 
 export interface Assigner {
-  /** What the members of a group agree on. */
+  /** The protocol name that the group's members agree on. */
   name: string
   version: number
-  /** Who gets what; asked by the leader of the group only. */
+  /** Assigns partitions to members. Called only on the group leader. */
   assign(group: { members: GroupMember[]; topics: string[] }): Promise<GroupMemberAssignment[]>
-  /** What this member tells the leader. */
+  /** Returns the subscription that this member sends to the leader. */
   protocol(subscription: { topics: string[] }): GroupState
 }
 
@@ -51,7 +51,7 @@ interface KnowsPartitions {
   cluster: Pick<Cluster, 'findTopicPartitionMetadata'>
 }
 
-/** The same as ours of this name, for programs that call it or build on it. */
+/** Wraps the native round-robin assignor, for applications that call or extend it. */
 const roundRobin = ({ cluster }: KnowsPartitions): Assigner => ({
   name: kafkaJsRoundRobin.name,
   version: 0,
@@ -84,7 +84,7 @@ function memberOf({ memberId, memberMetadata }: GroupMember): AssignorInput['mem
   return { memberId, topics, userData, rackId: undefined, ...nothing }
 }
 
-/** What our consumers take for it. */
+/** Adapts a KafkaJS assigner to the native consumer. */
 export function assignorOf(
   create: PartitionAssigner,
   context: AssignerContext,

@@ -1,4 +1,4 @@
-// What a handler of KafkaJS may do while it works on a batch.
+// The operations available to a KafkaJS handler while it processes a batch.
 
 import type { Clock } from '@klamm/base/env'
 import { Breather } from '../../consumer/breather.ts'
@@ -41,13 +41,13 @@ export class BatchAtWork {
     deps.progress.batchStarted(batch.topic, batch.partition, batch.firstOffset)
   }
 
-  /** Whether `seek` was called for the partition since. */
+  /** Whether `seek` was called for the partition since the batch started. */
   isStale(): boolean {
     const { topic, partition } = this.#batch
     return this.#deps.progress.seeks(topic, partition) !== this.#seeks
   }
 
-  /** False once the partition is to be given up, or the consumer stops. */
+  /** False once the partition is being revoked or the consumer stops. */
   isRunning(): boolean {
     return !this.#context.signal.aborted
   }
@@ -56,7 +56,7 @@ export class BatchAtWork {
     return this.isRunning() && !this.isStale() && !this.#isPausedNow()
   }
 
-  /** Everything up to and including the offset is done. */
+  /** Marks all messages up to and including the offset as processed. */
   resolve(offset: number): void {
     if (this.isStale() || offset < this.#next) return
     const { topic, partition } = this.#batch
@@ -66,9 +66,8 @@ export class BatchAtWork {
   }
 
   /**
-   * Heartbeats are sent by themselves when the event loop runs, which this sees to. As KafkaJS's it
-   * rejects when the group rebalances, so that a long batch ends and the others need not wait for
-   * it.
+   * Yields to the event loop so that background heartbeats can be sent. As in KafkaJS, it rejects
+   * when the group rebalances, so that a long batch ends without delaying the other members.
    */
   readonly heartbeat = async (): Promise<void> => {
     if (this.#breather.isDue()) await this.#breather.breathe()
@@ -88,7 +87,10 @@ export class BatchAtWork {
     }
   }
 
-  /** These, or what is resolved when `autoCommitInterval` or `autoCommitThreshold` says so. */
+  /**
+   * Commits the given offsets or, without any, the resolved ones if `autoCommitInterval` or
+   * `autoCommitThreshold` is reached.
+   */
   async commitIfNecessary(offsets: Offsets | undefined): Promise<void> {
     const { config, consumer, clock, progress } = this.#deps
     if (offsets === undefined) {
@@ -104,21 +106,24 @@ export class BatchAtWork {
     await translated(() => consumer.commit(ours))
   }
 
-  /** What KafkaJS does after each message. Handlers may use nothing but the processor. */
+  /**
+   * Commits if due, as KafkaJS does after each message, and yields in case the handler is
+   * CPU-bound.
+   */
   async messageDone(): Promise<void> {
     const { autoCommit = true } = this.#deps.config
     if (autoCommit) await this.commitIfNecessary(undefined)
     if (this.#breather.isDue()) await this.#breather.breathe()
   }
 
-  /** KafkaJS commits after each batch; nobody has to wait for it. What fails is told by events. */
+  /** Commits after each batch as KafkaJS does, but without waiting. Events report failures. */
   commitInBackground(): void {
     const { config, consumer } = this.#deps
     if (config.autoCommit === false) return
     consumer.commit().catch(() => {})
   }
 
-  /** Looks only when somebody has paused or resumed something. */
+  /** Rechecks only if `pause` or `resume` was called since the last check. */
   #isPausedNow(): boolean {
     const { consumer, progress } = this.#deps
     if (this.#pauses === progress.pauses) return this.#isPaused

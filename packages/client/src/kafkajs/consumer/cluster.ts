@@ -1,5 +1,5 @@
-// The `cluster` that KafkaJS gives to partition assigners: what is known of topics. Objects for
-// single brokers, which KafkaJS has as well, there are none.
+// The `cluster` object that KafkaJS passes to partition assigners. It provides topic metadata, but
+// not KafkaJS's per-broker objects.
 
 import type { ClientCore } from '../../core.ts'
 import { KafkaJSNonRetriableError, KafkaJSNotImplemented } from '../errors.ts'
@@ -18,19 +18,19 @@ export interface BrokerMetadata {
 export interface Cluster {
   isConnected(): boolean
   getNodeIds(): number[]
-  /** Of a topic that the group subscribes to, or that was added; empty for any other. */
+  /** Returns the partitions of a subscribed or added topic; empty for any other. */
   findTopicPartitionMetadata(topic: string): PartitionMetadata[]
   addTargetTopic(topic: string): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>
   refreshMetadata(): Promise<void>
   refreshMetadataIfNecessary(): Promise<void>
-  /** Everything there is. */
+  /** Fetches the metadata of all brokers and topics. */
   metadata(): Promise<BrokerMetadata>
-  /** The consumer connects and disconnects. */
+  /** Only refreshes metadata: the consumer manages the connections. */
   connect(): Promise<void>
   disconnect(): Promise<void>
   removeBroker(options: { host: string; port: number }): void
-  /** What KafkaJS asks for the beginning and for the end. */
+  /** Returns KafkaJS's placeholder offset for the start (-2) or the end (-1). */
   defaultOffset(config: { fromBeginning: boolean }): number
   // All of these throw KafkaJSNotImplemented.
   findLeaderForPartitions(topic: string, partitions: number[]): never
@@ -41,7 +41,7 @@ export interface Cluster {
   findGroupCoordinatorMetadata(group: { groupId: string }): never
 }
 
-/** `coreOf` gives the client that is connected now; undefined when none is. */
+/** `coreOf` returns the connected client core, or undefined while disconnected. */
 export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
   const demand = (): ClientCore => {
     const core = coreOf()
@@ -52,8 +52,8 @@ export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
   const addTopics = async (topics: readonly string[]): Promise<void> => {
     await translated(() => demand().metadata.topics(topics))
   }
-  const notThere = (): never => {
-    throw new KafkaJSNotImplemented('the cluster of an assigner tells of topics and nothing else')
+  const notImplemented = (): never => {
+    throw new KafkaJSNotImplemented('an assigner's cluster provides only topic metadata')
   }
   return {
     isConnected: () => coreOf() !== undefined,
@@ -70,12 +70,12 @@ export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
     disconnect: async () => {},
     removeBroker: () => {},
     defaultOffset: ({ fromBeginning }) => (fromBeginning ? -2 : -1),
-    findLeaderForPartitions: notThere,
-    fetchTopicsOffset: notThere,
-    findBroker: notThere,
-    findControllerBroker: notThere,
-    findGroupCoordinator: notThere,
-    findGroupCoordinatorMetadata: notThere,
+    findLeaderForPartitions: notImplemented,
+    fetchTopicsOffset: notImplemented,
+    findBroker: notImplemented,
+    findControllerBroker: notImplemented,
+    findGroupCoordinator: notImplemented,
+    findGroupCoordinatorMetadata: notImplemented,
   }
 }
 

@@ -1,4 +1,4 @@
-// What happens to a consumer of ours, as KafkaJS's events.
+// Converts the native consumer's events to KafkaJS instrumentation events.
 
 import type { Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerEvents as OurEvents } from '../../consumer/events.ts'
@@ -7,9 +7,9 @@ import type { ConsumerPayloads } from '../event-payloads.ts'
 import type { Events } from '../events.ts'
 import type { Progress } from './progress.ts'
 
-interface Told {
+interface EventContext {
   readonly groupId: string
-  /** What was subscribed to by name. */
+  /** The topics subscribed to by name. */
   readonly topics: readonly string[]
   readonly events: Events<ConsumerPayloads>
   readonly progress: Progress
@@ -17,14 +17,14 @@ interface Told {
   readonly nowMs: () => number
 }
 
-export function tellEvents(consumer: OurConsumer, told: Told): void {
-  const { groupId, events, progress, nowMs } = told
+export function forwardEvents(consumer: OurConsumer, context: EventContext): void {
+  const { groupId, events, progress, nowMs } = context
   let memberId = ''
   let groupGenerationId = -1
   consumer.on('join', join => {
     memberId = join.memberId
     groupGenerationId = join.generationId
-    if (join.unsubscribed.length > 0) tellUnsubscribed(join, told)
+    if (join.unsubscribed.length > 0) emitUnsubscribed(join, context)
     events.emit('consumer.group_join', {
       groupId,
       memberId,
@@ -55,7 +55,7 @@ export function tellEvents(consumer: OurConsumer, told: Told): void {
   })
 }
 
-function tellUnsubscribed(join: OurEvents['join'], { groupId, topics, events }: Told): void {
+function emitUnsubscribed(join: OurEvents['join'], { groupId, topics, events }: EventContext): void {
   const { memberId, generationId, unsubscribed } = join
   const owned = join.assignment.map(({ topic }) => topic)
   events.emit('consumer.received_unsubscribed_topics', {
@@ -72,7 +72,7 @@ function byTopic<T extends { readonly topic: string }>(items: readonly T[]): [st
   return [...Map.groupBy(items, ({ topic }) => topic)]
 }
 
-/** Tells of fetches, and everything to `observer` as well. */
+/** Wraps `observer` to also emit fetch events. */
 export function fetchObserver(
   observer: RequestObserver,
   events: Events<ConsumerPayloads>,
@@ -89,7 +89,7 @@ export function fetchObserver(
       observer.ended(request, error)
       const { api, brokerId: nodeId = -1, createdAtMs } = request
       if (api !== 'Fetch') return
-      // KafkaJS has not counted batches since it fetches from several brokers at once.
+      // KafkaJS has not counted batches since it began fetching from brokers concurrently.
       const duration = wallMs() - createdAtMs
       events.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId })
     },

@@ -1,5 +1,5 @@
-// KafkaJS's consumer on ours. What is subscribed to is known when it runs, so each `run` has a
-// consumer of ours of its own.
+// The KafkaJS consumer API on top of the native consumer. The subscription is final only at `run`,
+// so each `run` creates a new native consumer.
 
 import { describeGroups } from '../../admin/groups.ts'
 import type { AssignorName } from '../../assignors/registry.ts'
@@ -33,10 +33,10 @@ import type {
 } from './run-config.ts'
 import { Session } from './session.ts'
 
-/** Without `autoCommitInterval` a batch that takes long is committed so often, in ms. */
+/** Commit interval during a long batch if `autoCommitInterval` is not set, in ms. */
 const commitIntervalMs = 1_000
 
-/** Matches nothing: a program that subscribes to nothing joins its group all the same. */
+/** Matches no topic, so that a consumer without subscriptions still joins its group. */
 const noTopic = /(?!)/
 
 const namedOffsets = new Map<string, 'beginning' | 'end'>([
@@ -58,7 +58,7 @@ export class Consumer {
   readonly #events: Events<ConsumerPayloads>
   readonly #network: NetworkEvents
   readonly #assignors: readonly (AssignorName | PatientAssignor)[]
-  /** The last one that a topic matches counts. */
+  /** The last subscription that matches a topic takes precedence. */
   #subscriptions: Subscription[] = []
   #core: ClientCore | undefined
   #session: Session | undefined
@@ -67,10 +67,10 @@ export class Consumer {
 
   constructor(shared: Shared, config: ConsumerConfig) {
     const { groupId, heartbeatInterval = 3_000, sessionTimeout = 30_000 } = config
-    if (!groupId) throw new KafkaJSNonRetriableError('a groupId is needed')
+    if (!groupId) throw new KafkaJSNonRetriableError('groupId must be a non-empty string')
     if (heartbeatInterval >= sessionTimeout) {
       throw new KafkaJSNonRetriableError(
-        `heartbeatInterval (${heartbeatInterval}) has to be less than sessionTimeout (${sessionTimeout})`,
+        `heartbeatInterval (${heartbeatInterval}) must be less than sessionTimeout (${sessionTimeout})`,
       )
     }
     const { clock } = shared
@@ -109,19 +109,19 @@ export class Consumer {
   }
 
   /**
-   * Adds topics; only while it does not run. Rejects with what is wrong with one that is named:
-   * UNKNOWN_TOPIC_OR_PARTITION when it does not exist and may not be created.
+   * Adds topics to the subscription; not allowed while running. Rejects with the metadata error of
+   * a named topic, such as UNKNOWN_TOPIC_OR_PARTITION if it does not exist and may not be created.
    */
   async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
     if (this.#session !== undefined) {
-      throw new KafkaJSNonRetriableError('subscribe while the consumer runs: stop it first')
+      throw new KafkaJSNonRetriableError('cannot subscribe while the consumer is running: stop it first')
     }
     const { fromBeginning = false } = subscription
     const topics = 'topics' in subscription ? subscription.topics : [subscription.topic]
-    if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics has to be an array')
+    if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics must be an array')
     for (const topic of topics) {
       if (typeof topic === 'string' ? topic !== '' : topic instanceof RegExp) continue
-      throw new KafkaJSNonRetriableError(`${topic} is no topic: a name or a RegExp is needed`)
+      throw new KafkaJSNonRetriableError(`topic must be a non-empty string or a RegExp, got '${topic}'`)
     }
     this.#subscriptions.push(...topics.map(topic => ({ topic, fromBeginning })))
     const core = await this.#open()
@@ -132,26 +132,28 @@ export class Consumer {
     await translated(() => Promise.all(named.map(name => core.metadata.topic(name, options))))
   }
 
-  /** Resolves when the group was joined, or that failed; consumes in the background. */
+  /**
+   * Starts consuming in the background. Resolves once joining the group has succeeded or failed.
+   */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
-      throw new KafkaJSNonRetriableError('run needs eachMessage or eachBatch')
+      throw new KafkaJSNonRetriableError('run must be given eachMessage or eachBatch')
     }
     // The group cannot rebalance while the last session waits for the handler that calls this.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
-    // Nothing is awaited that need not be: programs seek right after they have called this.
+    // Avoid any unnecessary await: applications call `seek` right after calling `run`.
     const opened = this.#open()
     const core = opened instanceof Promise ? await opened : opened
     if (this.#session !== undefined) {
-      this.#logger.warn('run was called while the consumer runs already')
+      this.#logger.warn('run was called while the consumer is already running')
       return
     }
     await this.#begin(core, config).start()
   }
 
   /**
-   * Waits for handlers at work, commits, and leaves the group. It may be run again. A handler may
-   * await this and `disconnect`.
+   * Waits for running handlers, commits, and leaves the group. The consumer can be run again. A
+   * handler may await this and `disconnect`.
    */
   async stop(): Promise<void> {
     const session = this.#session
@@ -168,7 +170,7 @@ export class Consumer {
     return translated(async () => {
       const { groupId } = this.#config
       const [group] = await describeGroups(core, [groupId], { failures: 'return' })
-      if (group === undefined) throw new KafkaJSError('the coordinator did not answer')
+      if (group === undefined) throw new KafkaJSError('the coordinator returned no group description')
       return groupOf(group)
     })
   }
@@ -181,7 +183,7 @@ export class Consumer {
     await translated(() => consumer.commit(ours))
   }
 
-  /** Goes on at this offset; `-2` is the beginning, `-1` the end. */
+  /** Continues consuming at this offset; `-2` is the start of the log, `-1` the end. */
   seek({ topic, partition, offset }: TopicPartitionOffset): void {
     const { consumer, progress } = this.#demandSession('seek')
     const target = { topic, partition, offset: namedOffsets.get(`${offset}`) ?? Number(offset) }
@@ -212,7 +214,7 @@ export class Consumer {
     })
   }
 
-  /** Returns what takes the listener away again. */
+  /** Adds an event listener and returns a function that removes it. */
   on<E extends keyof ConsumerPayloads>(
     name: E,
     listener: (event: InstrumentationEvent<ConsumerPayloads[E]>) => void,
@@ -304,6 +306,6 @@ export class Consumer {
 
   #demandSession(what: string): Session {
     if (this.#session !== undefined) return this.#session
-    throw new KafkaJSNonRetriableError(`${what} needs a consumer that runs: call run first`)
+    throw new KafkaJSNonRetriableError(`${what} requires a running consumer: call run first`)
   }
 }

@@ -1,4 +1,5 @@
-// KafkaJS's handlers on batches of ours: what it does around each, in its order.
+// Runs KafkaJS handlers on native batches, with KafkaJS's steps before and after each, in its
+// order.
 
 import type { Batch as OurBatch } from '../../consumer/message.ts'
 import type { BatchContext, RunOptions } from '../../consumer/run-loop.ts'
@@ -42,7 +43,7 @@ async function onBatch(
   }
 }
 
-/** Goes on until the partition is paused, taken away, or read from somewhere else. */
+/** Stops early if the partition is paused or revoked, or after a seek. */
 function byMessage(eachMessage: EachMessageHandler): Handle {
   return async (ours, work, { topic, partition, messages }) => {
     const { heartbeat, pause } = work
@@ -74,7 +75,9 @@ function byBatch({ config, progress }: WorkDependencies, eachBatch?: EachBatchHa
 
 const unrecoverableNames = ['RangeError', 'ReferenceError', 'SyntaxError', 'TypeError']
 
-/** What KafkaJS does not call a handler again after: a bug, or an error that says so itself. */
+/**
+ * Errors after which KafkaJS does not retry a handler: programming errors and `retriable: false`.
+ */
 export function isUnrecoverable(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false
   const { retriable, name } = error as { readonly retriable?: unknown; readonly name?: unknown }

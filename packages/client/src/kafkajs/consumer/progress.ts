@@ -1,10 +1,10 @@
-// What a consumer has resolved and not committed yet, and how often it was sought and paused.
+// Tracks a consumer's resolved but uncommitted offsets, and counts its seeks and pauses.
 
 import type { TopicPartition } from '../../assignors/partitions.ts'
 import type { Offsets } from './run-config.ts'
 
 interface Resolved extends TopicPartition {
-  /** The next one to read. */
+  /** The next offset to read. */
   readonly offset: number
 }
 
@@ -16,12 +16,12 @@ export class Progress {
   /** Counts up with each call of `pause` and `resume`. */
   pauses = 0
 
-  /** Times are those of the monotonic clock. */
+  /** All times are monotonic. */
   constructor(nowMs: number) {
     this.#committedAtMs = nowMs
   }
 
-  /** `count` messages are done, up to and excluding `offset`. */
+  /** Records that `count` more messages were processed, up to but excluding `offset`. */
   resolved(topic: string, partition: number, offset: number, count: number): void {
     this.#messages += count
     this.#resolved.set(`${topic}-${partition}`, { topic, partition, offset })
@@ -42,7 +42,7 @@ export class Progress {
     }
   }
 
-  /** Whether it is time by what a program gave to `run`. */
+  /** Whether `autoCommitThreshold` or `autoCommitInterval` has been reached. */
   isCommitDue(
     { autoCommitThreshold: threshold, autoCommitInterval: intervalMs }: CommitTimes,
     nowMs: number,
@@ -71,7 +71,7 @@ export class Progress {
     this.#seeks.set(key, this.seeks(topic, partition) + 1)
   }
 
-  /** How often. */
+  /** Returns the number of seeks on the partition. */
   seeks(topic: string, partition: number): number {
     return this.#seeks.get(`${topic}-${partition}`) ?? 0
   }

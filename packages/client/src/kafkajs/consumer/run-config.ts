@@ -1,4 +1,4 @@
-// What a program gives to a consumer, and what its handlers are given, in KafkaJS's shapes.
+// KafkaJS's types for consumer configuration and handler payloads.
 
 import type { Batch, KafkaMessage } from '../messages.ts'
 import type { RetryOptions } from '../retries.ts'
@@ -6,25 +6,25 @@ import type { PartitionAssigner } from './assigners.ts'
 
 export interface ConsumerConfig {
   groupId: string
-  /** In order of preference; `[PartitionAssigners.roundRobin]` when left out. */
+  /** In order of preference. Default: `[PartitionAssigners.roundRobin]`. */
   partitionAssigners?: PartitionAssigner[]
   /** In ms. */
   metadataMaxAge?: number
-  /** In ms; 30 s when left out. */
+  /** In ms. Default: 30 s. */
   sessionTimeout?: number
-  /** In ms; 60 s when left out. */
+  /** In ms. Default: 60 s. */
   rebalanceTimeout?: number
-  /** In ms; 3 s when left out. */
+  /** In ms. Default: 3 s. */
   heartbeatInterval?: number
   maxBytesPerPartition?: number
   minBytes?: number
-  /** What is read ahead in all; 10 MiB when left out. */
+  /** Limit on the total prefetched bytes. Default: 10 MiB. */
   maxBytes?: number
-  /** 5 s when left out. */
+  /** Default: 5 s. */
   maxWaitTimeInMs?: number
   retry?: RetryOptions
   allowAutoTopicCreation?: boolean
-  /** Taken for the shape. */
+  /** Accepted for compatibility and ignored. */
   maxInFlightRequests?: number
   readUncommitted?: boolean
   rackId?: string
@@ -52,7 +52,7 @@ export interface TopicPartitions {
 
 export interface PartitionOffset {
   partition: number
-  /** The next one to read. */
+  /** The next offset to read. */
   offset: string
 }
 
@@ -75,25 +75,31 @@ export interface EachMessagePayload {
   topic: string
   partition: number
   message: KafkaMessage
-  /** Heartbeats go on by themselves. Rejects when the partition is to be given up: stop then. */
+  /**
+   * Heartbeats are automatic. Rejects when the partition is being revoked; the handler should then
+   * stop.
+   */
   heartbeat(): Promise<void>
-  /** Pauses the partition; what it returns resumes it. */
+  /** Pauses the partition and returns a function that resumes it. */
   pause(): () => void
 }
 
 export interface EachBatchPayload {
   batch: Batch
-  /** Everything up to and including this offset is done. */
+  /** Marks all messages up to and including this offset as processed. */
   resolveOffset(offset: string): void
   /** As in EachMessagePayload. */
   heartbeat(): Promise<void>
   pause(): () => void
-  /** With offsets commits these; without, what is resolved, once there is enough of it. */
+  /**
+   * Commits the given offsets or, without any, the resolved ones if `autoCommitInterval` or
+   * `autoCommitThreshold` is reached.
+   */
   commitOffsetsIfNecessary(offsets?: Offsets): Promise<void>
   uncommittedOffsets(): OffsetsByTopicPartition
-  /** False once the consumer stops, or the partition is taken away. */
+  /** False once the consumer stops or the partition is revoked. */
   isRunning(): boolean
-  /** Whether `seek` was called for the partition since the batch was handed out. */
+  /** Whether `seek` was called for the partition since the batch was delivered. */
   isStale(): boolean
 }
 
@@ -102,12 +108,12 @@ export type EachBatchHandler = (payload: EachBatchPayload) => Promise<void>
 
 export interface ConsumerRunConfig {
   autoCommit?: boolean
-  /** Commits so often within a batch as well, in ms. */
+  /** Also commits at this interval within a batch, in ms. */
   autoCommitInterval?: number | null
-  /** Commits after so many messages within a batch as well. */
+  /** Also commits after this many messages within a batch. */
   autoCommitThreshold?: number | null
   eachBatchAutoResolve?: boolean
-  /** 1 when left out. */
+  /** Default: 1. */
   partitionsConsumedConcurrently?: number
   eachMessage?: EachMessageHandler
   eachBatch?: EachBatchHandler

@@ -1,5 +1,5 @@
-// One `run` of a KafkaJS consumer: a consumer of ours at work until it is stopped or crashes for
-// good, begun again after crashes that pass.
+// One `run` of a KafkaJS consumer: runs a native consumer until it is stopped or crashes
+// permanently, and restarts it after retriable crashes.
 
 import { closeWithoutCaller, Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
@@ -15,7 +15,7 @@ import type { Events } from '../events.ts'
 import type { Logger } from '../logger.ts'
 import { foreverMs, type RetryOptions, waitBefore } from '../retries.ts'
 import { kafkaJsErrorOf } from '../translation.ts'
-import { tellEvents } from './consumer-events.ts'
+import { forwardEvents } from './consumer-events.ts'
 import { isUnrecoverable, runOptions } from './handlers.ts'
 import { Progress } from './progress.ts'
 import type { ConsumerRunConfig } from './run-config.ts'
@@ -27,11 +27,11 @@ interface SessionOptions {
   readonly run: ConsumerRunConfig
   readonly events: Events<ConsumerPayloads>
   readonly logger: Logger
-  /** It has crashed and does not begin again. */
+  /** Called after a crash from which the session does not restart. */
   readonly onOver: () => void
 }
 
-/** Within it handlers may throw `retries` times before the consumer crashes, in ms. */
+/** Handlers may throw `retries` times within this window before the consumer crashes, in ms. */
 const crashWindowMs = 600_000
 
 export class Session {
@@ -40,10 +40,10 @@ export class Session {
   readonly #options: SessionOptions
   #isStopped = false
   #hasReportedStop = false
-  /** Resolves when no handler is at work; what follows a crash may stop the consumer itself. */
+  /** Resolves when no handler is running. Excludes crash handling, which may itself call `stop`. */
   #idle: Promise<void> = Promise.resolve()
 
-  /** The session owns the core from then on. Throws our KafkaError. */
+  /** Takes ownership of the core. Throws the native KafkaError. */
   constructor(options: SessionOptions) {
     this.#options = options
     const { core, retry, events } = options
@@ -53,24 +53,26 @@ export class Session {
     this.progress = new Progress(nowMs())
     const { groupId, topics = [] } = options.consumer
     const named = topics.filter(topic => typeof topic === 'string')
-    tellEvents(this.consumer, { groupId, topics: named, events, progress: this.progress, nowMs })
+    forwardEvents(this.consumer, { groupId, topics: named, events, progress: this.progress, nowMs })
   }
 
-  /** Resolves when the group was joined, or that failed; what failed is told by `CRASH`. */
+  /**
+   * Resolves once joining the group has succeeded or failed; the `CRASH` event reports failures.
+   */
   async start(): Promise<void> {
     const over = this.#consume()
     await Promise.race([this.consumer.joined().catch(() => {}), over])
   }
 
   /**
-   * Waits for handlers at work, commits, leaves the group, and closes the connections. Resolves
-   * earlier for a handler that calls it, as the `close` of our consumer does.
+   * Waits for running handlers, commits, leaves the group, and closes the connections. Resolves
+   * earlier for a handler that calls it, as the native `close` does.
    */
   async stop(): Promise<void> {
     this.#isStopped = true
     const closed = this.consumer.close({ timeoutMs: foreverMs })
-    // Handlers have all the time they take, as with KafkaJS; after them brokers have not. A failure
-    // is reported by `closed`.
+    // As in KafkaJS, handlers have no time limit; once they finish, the default close timeout
+    // applies. A failure is reported by `closed`.
     this.#idle.then(() => this.consumer.close()).catch(() => {})
     await closed
     if (this.#hasReportedStop) return
@@ -100,7 +102,7 @@ export class Session {
         if (this.#isStopped) return
         const waitMs = await this.#crashed(thrown)
         if (waitMs === undefined) return
-        // Disposed of when it is stopped meanwhile.
+        // Stopping disposes of the core, which aborts the sleep.
         const isOver = await clock.sleep(waitMs, core.scope.signal).then(
           () => this.#isStopped,
           () => true,
@@ -110,7 +112,7 @@ export class Session {
     }
   }
 
-  /** How long to wait before it begins again, in ms; undefined when it does not. */
+  /** Handles a crash. Returns the delay before restarting in ms, or undefined for no restart. */
   async #crashed(thrown: unknown): Promise<number | undefined> {
     const { consumer, events, logger, retry, onOver } = this.#options
     const { groupId } = consumer
@@ -122,7 +124,7 @@ export class Session {
     events.emit('consumer.disconnect', null)
     const restart = await this.#mayRestart(error)
     if (!restart) {
-      // Whoever is told may begin anew at once.
+      // Clean up first: a `CRASH` listener may call `run` again immediately.
       this.#isStopped = true
       onOver()
       await this.consumer.close()
@@ -133,7 +135,7 @@ export class Session {
     return retryTime ?? waitBefore(retry, 0)
   }
 
-  /** What a handler threw is the `cause`, as in KafkaJS. */
+  /** A handler's error becomes the `cause`, as in KafkaJS. */
   #errorOf(thrown: unknown): KafkaJSError {
     if (!KafkaError.is(thrown) || thrown.code !== 'ERR_HANDLER') return kafkaJsErrorOf(thrown)
     const { cause } = thrown
@@ -150,7 +152,7 @@ export class Session {
     try {
       return (await restartOnFailure?.(error)) ?? true
     } catch (failure) {
-      this.#options.logger.error('restartOnFailure failed: going on', { error: String(failure) })
+      this.#options.logger.error('restartOnFailure threw; restarting the consumer', { error: String(failure) })
       return true
     }
   }

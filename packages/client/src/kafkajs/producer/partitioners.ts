@@ -1,5 +1,5 @@
-// KafkaJS's partitioners: its own, which may be called as well, and those of programs, which are
-// asked as KafkaJS asks them: with the message as the program gave it, and all partitions.
+// KafkaJS's partitioners: the built-in ones, which applications may also call, and custom ones,
+// which receive the original message and all partitions, as in KafkaJS.
 
 import { Buffer } from 'node:buffer'
 import type { ClientCore } from '../../core.ts'
@@ -15,7 +15,7 @@ import type { Message } from '../messages.ts'
 export interface PartitionMetadata {
   partitionErrorCode: number
   partitionId: number
-  /** -1 when there is none. */
+  /** -1 if there is no leader. */
   leader: number
   replicas: number[]
   isr: number[]
@@ -34,7 +34,7 @@ export type LegacyPartitioner = ICustomPartitioner
 
 type Hash = (key: Uint8Array) => number
 
-/** By key, and in turn without one. */
+/** Hashes the key, and uses round robin for keyless messages. */
 function placingBy(hash: Hash): Partitioner {
   return new KeyedPartitioner(hash, new RoundRobinPartitioner(systemRandom()))
 }
@@ -69,13 +69,16 @@ export const Partitioners = {
   JavaCompatiblePartitioner: defaultPartitioner,
 }
 
-/** One of ours does the same; undefined for a program's own, see `placed`. */
+/**
+ * Returns the native equivalent of a built-in partitioner; undefined for a custom one (see
+ * `placed`).
+ */
 export function ownPartitioner(create: ICustomPartitioner | undefined): Partitioner | undefined {
   if (create === undefined || create === defaultPartitioner) return placingBy(murmur2)
   return create === legacyPartitioner ? placingBy(legacyMurmur2) : undefined
 }
 
-/** The messages with the partitions that the program's partitioner gives them. */
+/** Returns the messages with the partitions chosen by a custom partitioner. */
 export async function placed(
   core: ClientCore,
   partition: ReturnType<ICustomPartitioner>,
@@ -89,7 +92,7 @@ export async function placed(
     if (partitions[chosen] !== undefined) return { ...message, partition: chosen }
     const range = `0 to ${partitions.length - 1}`
     throw new KafkaJSNonRetriableError(
-      `the partitioner gave ${chosen} for a message of ${topic}, not one of ${range}`,
+      `the partitioner must return a partition of ${topic} (${range}), got ${chosen}`,
     )
   })
 }

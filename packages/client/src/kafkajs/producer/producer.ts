@@ -1,4 +1,4 @@
-// KafkaJS's producer on ours.
+// The KafkaJS producer API on top of the native producer.
 
 import type { CompressionName } from '@klamm/protocol'
 import type { ClientCore } from '../../core.ts'
@@ -23,23 +23,23 @@ import { insisted, translated } from '../translation.ts'
 import { type ICustomPartitioner, ownPartitioner, placed } from './partitioners.ts'
 
 export interface ProducerConfig {
-  /** `Partitioners.DefaultPartitioner` when left out. */
+  /** Default: `Partitioners.DefaultPartitioner`. */
   createPartitioner?: ICustomPartitioner
   retry?: RetryOptions
   /** In ms. */
   metadataMaxAge?: number
   allowAutoTopicCreation?: boolean
   idempotent?: boolean
-  /** Refused: there are no transactions yet. */
+  /** Rejected: transactions are not supported yet. */
   transactionalId?: string
   transactionTimeout?: number
   maxInFlightRequests?: number
 }
 
 interface SendConfig {
-  /** -1: all in-sync replicas; 1: the leader; 0: nobody. */
+  /** -1: all in-sync replicas; 1: the leader only; 0: no acknowledgement. */
   acks?: number
-  /** Taken for the shape: how long messages are tried follows from `retry`. */
+  /** Accepted for compatibility and ignored: the delivery timeout is derived from `retry`. */
   timeout?: number
   compression?: CompressionTypes
 }
@@ -55,12 +55,12 @@ export interface ProducerBatch extends SendConfig {
   topicMessages?: TopicMessages[]
 }
 
-/** Of one partition. */
+/** The result of a send for one partition. */
 export interface RecordMetadata {
   topicName: string
   partition: number
   errorCode: number
-  /** Not given, for the shape: KafkaJS's types have them for very old brokers. */
+  /** `offset` and `timestamp` are never set; KafkaJS's types have them for very old brokers. */
   offset?: string
   timestamp?: string
   baseOffset?: string
@@ -82,7 +82,9 @@ export interface Transaction extends Sender {
 
 const compressions: readonly CompressionName[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
-/** To one broker: more would not let it tell repeated batches apart. */
+/**
+ * Maximum in-flight requests per broker: with more, the broker could not detect duplicate batches.
+ */
 const maxInFlight = 5
 
 interface Connected {
@@ -98,7 +100,7 @@ export class Producer implements Sender {
   readonly #logger: Logger
   readonly #events: Events<ProducerPayloads>
   readonly #network: NetworkEvents
-  /** The program's own; undefined when ours decides. */
+  /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
   readonly #link = new Link(() => this.#open())
 
@@ -145,10 +147,10 @@ export class Producer implements Sender {
   async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
     const { topicMessages = [], acks = -1, compression = 0 } = batch
     for (const { topic, messages } of topicMessages) demandMessages(topic, messages)
-    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid(`acks is -1, 0 or 1, not ${acks}`)
-    if (this.isIdempotent() && acks !== -1) throw invalid('an idempotent producer needs acks -1')
+    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
+    if (this.isIdempotent() && acks !== -1) throw invalid('an idempotent producer must use acks -1')
     const compressionName = compressions[compression]
-    if (compressionName === undefined) throw invalid(`there is no compression ${compression}`)
+    if (compressionName === undefined) throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
     const connected = this.#link.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
     const stored = await insisted(async () => {
@@ -168,12 +170,12 @@ export class Producer implements Sender {
     return acks === 0 ? [] : byPartition(stored)
   }
 
-  /** There are no transactions yet: rejects with KafkaJSNonRetriableError. */
+  /** Transactions are not supported yet: rejects with KafkaJSNonRetriableError. */
   async transaction(): Promise<Transaction> {
     throw invalid('transactions are not supported by @klamm/client/kafkajs yet')
   }
 
-  /** Returns what takes the listener away again. */
+  /** Adds an event listener and returns a function that removes it. */
   on<E extends keyof ProducerPayloads>(
     name: E,
     listener: (event: InstrumentationEvent<ProducerPayloads[E]>) => void,
@@ -230,14 +232,14 @@ function ourMessage({ timestamp, ...message }: Message) {
 }
 
 function demandMessages(topic: string, messages: Message[]): void {
-  if (typeof topic !== 'string' || topic === '') throw invalid('a topic is needed')
-  if (!Array.isArray(messages)) throw invalid(`the messages for ${topic} are not an array`)
+  if (typeof topic !== 'string' || topic === '') throw invalid('topic must be a non-empty string')
+  if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`)
   if (messages.some(({ value }) => value === undefined)) {
-    throw invalid(`a message for ${topic} has no value; null is a tombstone`)
+    throw invalid(`a message for ${topic} must have a value; use null for a tombstone`)
   }
 }
 
-/** One entry per partition, with the least offset. */
+/** One entry per partition, with the lowest offset. */
 function byPartition(stored: readonly OurMetadata[]): RecordMetadata[] {
   const first = new Map<string, OurMetadata>()
   for (const each of stored) {
