@@ -33,7 +33,9 @@ export function openCore(given: KafkaOptions, observer?: RequestObserver): Clien
   const options = resolveOptions(given)
   const env = environmentOf(given, options.connectionTimeoutMs)
   const { clientId, requestTimeoutMs, retry, metadataMaxAgeMs, signal } = options
-  const scope = new TaskScope((task, error) => env.log.error('background task failed', { task, error }))
+  const scope = new TaskScope((task, error) =>
+    env.log.error('background task failed', { task, error }),
+  )
   const onDoubt = (): void => metadata.invalidate()
   const onSilent = (): void => metadata.look()
   const brokers = new Brokers({ env, ...options, onDoubt, onSilent, observer })

@@ -72,11 +72,13 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   if (options.env?.network !== undefined && options.ssl !== undefined && options.ssl !== false) {
     throw invalid('ssl must not be combined with env.network, which has to handle TLS itself')
   }
-  if (typeof clientId !== 'string') throw invalid(`clientId must be a string, got ${typeof clientId}`)
+  if (typeof clientId !== 'string')
+    throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
   const initialMs = positive('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
   const maxMs = positive('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
-  if (maxMs < initialMs) throw invalid(`retry.maxMs must be at least retry.initialMs (${initialMs}), got ${maxMs}`)
+  if (maxMs < initialMs)
+    throw invalid(`retry.maxMs must be at least retry.initialMs (${initialMs}), got ${maxMs}`)
   const requestTimeoutMs = positive('requestTimeoutMs', options.requestTimeoutMs, 30_000)
   return {
     clientId,
@@ -114,7 +116,8 @@ export function parseAddress(text: string): Address {
   const host = match?.[1] ?? match?.[2]
   if (host === undefined) throw invalid(`brokers: ${shown} is not host:port`)
   const port = match?.[3] === undefined ? undefined : Number(match[3])
-  if (port === 0 || (port ?? 0) > 65_535) throw invalid(`brokers: ${shown}: the port must be between 1 and 65535`)
+  if (port === 0 || (port ?? 0) > 65_535)
+    throw invalid(`brokers: ${shown}: the port must be between 1 and 65535`)
   const problem = hostProblem(host, port)
   if (problem !== undefined) throw invalid(`brokers: invalid address '${shown}': ${problem}`)
   return { kind: 'tcp', host, port: port ?? defaultPort }

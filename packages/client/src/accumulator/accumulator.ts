@@ -1,6 +1,6 @@
-// All records of one producer between `send` and their acknowledgement: batches by partition, what
-// may go out when and to whom, memory, deadlines. It decides; it holds no socket and reads no
-// clock. The producer's sender drives it.
+// Holds a producer's records from `send` until acknowledgement: batches per partition, what to send
+// when and to which broker, memory and deadlines. It does no I/O and reads no clock; the producer's
+// sender drives it.
 
 import { type BackoffOptions, backoffMs, type Random } from '@klamm/base'
 import { Batch, type BatchSettings, type ProducerIdentity, type RecordSink } from './batch.ts'
@@ -30,15 +30,15 @@ export interface AccumulatorOptions<S extends RecordSink, T> extends ShippingLim
 }
 
 /**
- * Records whose time ends so much later do not share a batch, in ms: it is given up as a whole when
- * the time of its oldest record is over.
+ * Records whose deadlines differ by more than this many ms do not share a batch, because a batch
+ * expires as a whole at the deadline of its oldest record.
  */
 const maxAgeDifferenceMs = 1_000
 
 export class Accumulator<S extends RecordSink, T> {
   readonly #options: AccumulatorOptions<S, T>
   readonly #queues = new Map<string, PartitionQueue<S, T>[]>()
-  /** Queues that hold something; who was served last stands last. */
+  /** Non-empty queues, with the most recently drained last. */
   readonly #active = new Set<PartitionQueue<S, T>>()
   readonly #shipping: Shipping<S, T>
   readonly #memory: Memory
@@ -46,7 +46,7 @@ export class Accumulator<S extends RecordSink, T> {
   #settlements: Settlement<S, T>[] = []
   #identity: ProducerIdentity | undefined
   #wantsIdentity = false
-  /** Why there is no producer id yet. */
+  /** The last failure to obtain a producer id. */
   #identityFailure: Failure | undefined
   #wakeAtMs = Number.POSITIVE_INFINITY
 
@@ -56,27 +56,27 @@ export class Accumulator<S extends RecordSink, T> {
     this.#memory = new Memory(options.maxBufferedBytes)
   }
 
-  /** Memory of everything that is not settled. */
+  /** Memory held by all unsettled batches. */
   get bufferedBytes(): number {
     return this.#memory.usedBytes
   }
 
-  /** Nothing is waiting and nothing on its way. */
+  /** True if no batch is queued or in flight. */
   get isEmpty(): boolean {
     return this.#active.size === 0
   }
 
-  /** At the last `drain` something could not go out for want of a producer id. */
+  /** True if the last `drain` held back a batch for lack of a producer id. */
   get wantsIdentity(): boolean {
     return this.#wantsIdentity
   }
 
-  /** When to call `drain` again if nothing else happens. Infinity: not at all. */
+  /** When to call `drain` again if nothing else happens; Infinity for never. */
   get wakeAtMs(): number {
     return this.#wakeAtMs
   }
 
-  /** One object per partition, for as long as the producer lives. */
+  /** Returns the partition's queue, which is the same object for the producer's lifetime. */
   queue(topic: string, partition: number): PartitionQueue<S, T> {
     let queues = this.#queues.get(topic)
     if (queues === undefined) {
@@ -91,9 +91,9 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * The batch to write the next record of the partition to; call `written` right after. Undefined
-   * while there is no room: any record has it when nothing else is there. `deadlineMs` is when its
-   * owner stops waiting.
+   * Returns the batch to append the partition's next record to; call `written` right after. Returns
+   * undefined if the buffer is full; an empty buffer accepts any record. `deadlineMs` is the
+   * record's delivery deadline.
    */
   batchFor(
     queue: PartitionQueue<S, T>,
@@ -124,7 +124,7 @@ export class Accumulator<S extends RecordSink, T> {
     return batch
   }
 
-  /** A record of `owner`, who knows it as number `place`, was written to the batch's sink. */
+  /** Accounts for a record appended to the batch's sink. `place` is its index in `owner`. */
   written(queue: PartitionQueue<S, T>, batch: Batch<S, T>, owner: T, place: number): void {
     batch.add(owner, place)
     this.#memory.count(batch)
@@ -132,8 +132,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * What goes out now; an empty list when nothing may, and then `wakeAtMs` says when to ask again.
-   * Batches whose deadline has passed are given up first.
+   * Expires overdue batches, then returns the shipments to send now. If there are none, `wakeAtMs`
+   * is when to call again.
    */
   drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): Shipment<S, T>[] {
     this.#giveUpOverdue(nowMs, leaders)
@@ -143,7 +143,7 @@ export class Accumulator<S extends RecordSink, T> {
     const shipments: Shipment<S, T>[] = []
     const served: PartitionQueue<S, T>[] = []
     this.#wakeAtMs = Number.POSITIVE_INFINITY
-    // Whoever wanted one before may have given up.
+    // The batches that needed a producer id may have expired.
     this.#wantsIdentity = false
     for (const queue of this.#active) {
       if (this.#ship(queue, rules, nowMs, leaders, shipments)) served.push(queue)
@@ -156,12 +156,12 @@ export class Accumulator<S extends RecordSink, T> {
     return shipments
   }
 
-  /** A shipment's request is over, whatever came of it: its place at the broker is free. */
+  /** Frees a shipment's in-flight slot once its request has succeeded or failed. */
   shipmentDone(shipment: Shipment<S, T>, mutedUntilMs = 0): void {
     this.#shipping.done(shipment, mutedUntilMs)
   }
 
-  /** Whether the metadata of the topic should be asked for anew. */
+  /** Handles the broker's response for a batch. Returns whether to refresh the topic's metadata. */
   answered(
     queue: PartitionQueue<S, T>,
     batch: Batch<S, T>,
@@ -194,8 +194,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * The request failed without an answer; with `retriable` false it would fail again. `wasSent`:
-   * some of it may have reached the broker.
+   * Handles a request that failed without a response. `wasSent`: some of it may have reached the
+   * broker.
    */
   lost(
     queue: PartitionQueue<S, T>,
@@ -209,19 +209,19 @@ export class Accumulator<S extends RecordSink, T> {
     else queue.retry(batch, nowMs + this.#backoffMs(batch))
   }
 
-  /** The producer has an id (again). */
+  /** Sets a newly obtained producer id. */
   identified(identity: ProducerIdentity): void {
     this.#identity = identity
     this.#wantsIdentity = false
     this.#identityFailure = undefined
   }
 
-  /** It has none yet, for this reason, and will ask again. */
+  /** Records a retriable failure to obtain a producer id. */
   notYetIdentified(failure: Failure): void {
     this.#identityFailure = failure
   }
 
-  /** There is no producer id to be had: what waits for one fails. */
+  /** Fails the batches that need a producer id, after a permanent failure to obtain one. */
   notIdentified(failure: Failure): void {
     this.#wantsIdentity = false
     for (const queue of [...this.#active]) {
@@ -232,14 +232,14 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Everybody is told the failure; what is on its way is waited for, but not sent again. */
+  /** Fails all records. In-flight batches stay until their response arrives but are not retried. */
   abandonAll(failure: Failure): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.batches()) this.#giveUp(queue, batch, failure)
     }
   }
 
-  /** Leaves out batches that were never sent and that nobody waits for any more. */
+  /** Drops unsent batches whose owners have all stopped waiting. */
   dropUnwanted(isGone: (owner: T) => boolean): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.unsent()) {
@@ -250,14 +250,14 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Hands over what happened to records since the last call. */
+  /** Returns and clears the settlements since the last call. */
   takeSettlements(): readonly Settlement<S, T>[] {
     const settlements = this.#settlements
     if (settlements.length > 0) this.#settlements = []
     return settlements
   }
 
-  /** Hands over the topics with partitions that something could go to if they had a leader. */
+  /** Returns and clears the topics that have a batch ready for a leaderless partition. */
   takeLeaderless(): readonly string[] {
     if (this.#leaderless.size === 0) return []
     const topics = [...this.#leaderless]
@@ -310,7 +310,7 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Whoever gave the records is told now; the batch stays while it is on its way. */
+  /** Fails the batch's records now. An in-flight batch stays queued until its request completes. */
   #giveUp(queue: PartitionQueue<S, T>, batch: Batch<S, T>, failure: Failure): void {
     if (batch.state !== 'inFlight') {
       this.#fail(queue, batch, failure)
@@ -327,13 +327,13 @@ export class Accumulator<S extends RecordSink, T> {
     else this.#settle(queue, batch, { kind: 'failed', failure })
   }
 
-  /** In two halves, and what comes later stays below the size that was refused. */
+  /** Splits an oversized batch in two, and limits later batches to half its size. */
   #split(queue: PartitionQueue<S, T>, batch: Batch<S, T>): void {
     queue.maxBatchBytes = Math.min(queue.maxBatchBytes, Math.ceil(batch.sink.sizeInBytes / 2))
     this.#replace(queue, batch, halvesOf(batch.recordCount), true)
   }
 
-  /** The records that the broker named fail; the others are sent without them. */
+  /** Fails the records that the broker rejected and resends the others. */
   #reject(queue: PartitionQueue<S, T>, batch: Batch<S, T>, answer: BatchAnswer): void {
     const rejected = new Map<number, string | undefined>()
     for (const { index, message } of answer.recordErrors) rejected.set(index, message)
@@ -385,5 +385,5 @@ export class Accumulator<S extends RecordSink, T> {
   }
 }
 
-/** Acknowledged by the acknowledgement of what came after it. */
+/** The outcome of a batch known to be stored only from a later batch's acknowledgement. */
 const storedSomewhere = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

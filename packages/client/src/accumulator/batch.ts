@@ -1,38 +1,38 @@
-// Records of one partition that travel, are numbered, retried and answered together. The bytes are
-// made by whoever drives the accumulator; here is what decides about them.
+// A batch: records of one partition that are sequenced, sent, retried and acknowledged together.
+// This is its delivery state; the accumulator's driver builds the bytes.
 
 import type { CompressionName } from '@klamm/protocol/batch-header'
 import type { Failure } from './reactions.ts'
 
 export type Acks = 'all' | 1 | 0
 
-/** Records share a batch only when they are to be sent alike. */
+/** Records share a batch only if these settings are equal. */
 export interface BatchSettings {
   readonly acks: Acks
   readonly compression: CompressionName
 }
 
-/** What records are written into while they arrive. */
+/** The buffer to which a batch's records are appended. */
 export interface RecordSink {
   readonly recordCount: number
   /** Uncompressed, header included. */
   readonly sizeInBytes: number
-  /** Memory it takes, room for more records included. */
+  /** Allocated memory, including spare capacity. */
   readonly heldBytes: number
-  /** How much more it takes with another record of at most so many bytes. */
+  /** The additional memory needed to append a record of at most `recordBytes`. */
   growthFor(recordBytes: number): number
 }
 
-/** Under which name a partition's batches are numbered. */
+/** The producer id and epoch under which a partition's batches are sequenced. */
 export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
 }
 
 /**
- * - `open`: takes records. `closed`: full, not sent yet.
- * - `inFlight`: sent, not answered. `waiting`: to be sent again.
- * - `settled`: over.
+ * - `open`: accepts records. `closed`: full, not sent yet.
+ * - `inFlight`: awaiting a response. `waiting`: awaiting a retry.
+ * - `settled`: acknowledged, failed or replaced.
  */
 export type BatchState = 'open' | 'closed' | 'inFlight' | 'waiting' | 'settled'
 
@@ -46,33 +46,33 @@ export type Ambiguity = 'timeout' | 'failure' | 'split'
 
 export interface BatchOptions {
   readonly settings: BatchSettings
-  /** Whether it is numbered, so that brokers tell repetitions apart. */
+  /** Whether the batch gets a sequence number, so that brokers can detect duplicates. */
   readonly isIdempotent: boolean
   readonly createdAtMs: number
-  /** When whoever gave the oldest record stops waiting. */
+  /** The delivery deadline of the oldest record. */
   readonly deadlineMs: number
 }
 
-/** `S` is what holds the records, `T` stands for whoever waits for them. */
+/** `S` is the record buffer; `T` is the owner that waits for a record's outcome. */
 export class Batch<S extends RecordSink, T> {
   readonly sink: S
   readonly settings: BatchSettings
   readonly isIdempotent: boolean
   readonly createdAtMs: number
   readonly deadlineMs: number
-  /** Who gave each record, and the place it has there. Two arrays: nothing is made per record. */
+  /** Each record's owner and its index there. Parallel arrays avoid an allocation per record. */
   readonly owners: T[] = []
   readonly places: number[] = []
   state: BatchState = 'open'
   identity: ProducerIdentity | undefined = undefined
   /** Sequence of the first record; -1 before it has one. */
   baseSequence = -1
-  /** Rises with each new number: bytes made for another numbering have to be made anew. */
+  /** Incremented with each new sequence, so that already encoded bytes get restamped. */
   numbering = 0
   attempts = 0
-  /** Not sent again before. */
+  /** Earliest time of the next attempt. */
   retryAtMs = 0
-  /** Of the leader it was last sent to; -1 when unknown. */
+  /** Epoch of the leader that it was last sent to; -1 if unknown. */
   leaderEpoch = -1
   /** An attempt under its current sequence may have been stored, or may still be. */
   mayBeStored = false
@@ -84,13 +84,13 @@ export class Batch<S extends RecordSink, T> {
   isFollowed = false
   /** The acknowledgement of a later batch proves that this one is committed. */
   isStored = false
-  /** A batch before it was given up: the broker may or may not expect its sequence. */
+  /** An earlier batch was dropped, so the broker may or may not expect this sequence. */
   followsGap = false
-  /** Whoever gave the records has been told already. */
+  /** The owners have already been given a failure. */
   isAbandoned = false
-  /** Why the last attempt did not end well. */
+  /** Why the last attempt failed. */
   lastFailure: Failure | undefined = undefined
-  /** Memory that is counted for it. */
+  /** Bytes charged to `Memory` for this batch. */
   countedBytes = 0
 
   constructor(sink: S, options: BatchOptions) {
@@ -105,7 +105,7 @@ export class Batch<S extends RecordSink, T> {
     return this.owners.length
   }
 
-  /** The record just written to the sink belongs to `owner`, who knows it as number `place`. */
+  /** Registers the owner of the record just appended; `place` is its index in `owner`. */
   add(owner: T, place: number): void {
     this.owners.push(owner)
     this.places.push(place)

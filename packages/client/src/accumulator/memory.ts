@@ -1,15 +1,15 @@
-// How much memory the batches of one producer take, and whether there is room for more.
+// Accounts for the memory of a producer's batches against the buffer limit.
 
 import { assert } from '@klamm/base'
 import type { Batch, RecordSink } from './batch.ts'
 
 /**
- * A new batch begins with as much memory as the last one of its partition took, as long as this
- * share of all memory is not taken. What is left goes to records that are there.
+ * A new batch preallocates the size of its partition's previous batch only while usage is below
+ * this fraction of the limit. The rest is reserved for actual records.
  */
 const shareToExpect = 0.5
 
-/** Always true: `usedBytes` is what the batches that are not settled hold. */
+/** Invariant: `usedBytes` is the memory held by unsettled batches. */
 export class Memory {
   readonly #limitBytes: number
   #usedBytes = 0
@@ -22,28 +22,28 @@ export class Memory {
     return this.#usedBytes
   }
 
-  /** Anything has room while there is nothing else. */
+  /** An empty buffer accepts any size. */
   hasRoom(bytes: number): boolean {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#limitBytes
   }
 
-  /** With how much a batch begins that is likely to take `likelyBytes`, and surely `leastBytes`. */
+  /** The initial capacity of a batch: `likelyBytes` if memory allows, and at least `leastBytes`. */
   toBeginWith(likelyBytes: number, leastBytes: number): number {
     const freeBytes = Math.floor(shareToExpect * this.#limitBytes) - this.#usedBytes
     return Math.max(leastBytes, Math.min(likelyBytes, freeBytes))
   }
 
-  /** The batch was made or has grown. */
+  /** Accounts for a batch that was created or has grown. */
   count(batch: Batch<RecordSink, unknown>): void {
     const { heldBytes } = batch.sink
     this.#usedBytes += heldBytes - batch.countedBytes
     batch.countedBytes = heldBytes
   }
 
-  /** The batch is over. */
+  /** Releases the memory of a settled batch. */
   release(batch: Batch<RecordSink, unknown>): void {
     this.#usedBytes -= batch.countedBytes
     batch.countedBytes = 0
-    assert(this.#usedBytes >= 0, 'no more is given back than was taken')
+    assert(this.#usedBytes >= 0, 'used memory must not be negative')
   }
 }

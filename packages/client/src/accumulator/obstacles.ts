@@ -1,15 +1,15 @@
-// What a record waited for when its time was over, for the error that its sender gets.
+// Explains what an expired record was waiting for, for its delivery timeout error.
 
 import type { Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import type { Failure } from './reactions.ts'
 import type { LeaderView } from './shipping.ts'
 
-const unanswered: Failure = { code: 'ERR_REQUEST_TIMEOUT', message: 'there is no answer yet' }
+const unanswered: Failure = { code: 'ERR_REQUEST_TIMEOUT', message: 'no response yet' }
 
 const behindOthers: Failure = {
   code: 'ERR_REQUEST_TIMEOUT',
-  message: 'there is no answer yet to what was sent before it',
+  message: 'waiting for the response to an earlier request',
 }
 
 /** `identityFailure`: why the producer has no id, if it has none. */

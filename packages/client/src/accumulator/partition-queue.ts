@@ -1,5 +1,5 @@
-// The batches of one partition, in order, and their sequence numbers. What keeps the records of an
-// idempotent producer in order and single, whatever is lost or refused, is decided here (KIP-98,
+// The batches of one partition, in order, and their sequence numbers. Keeps an idempotent
+// producer's records ordered and free of duplicates despite lost or rejected requests (KIP-98,
 // KIP-360).
 //
 // A batch gets its sequence when it is first sent and keeps it, so that a broker recognizes a
@@ -12,25 +12,25 @@ import { addToSequence } from '@klamm/protocol/batch-header'
 import type { Batch, BatchSettings, ProducerIdentity, RecordSink } from './batch.ts'
 import { nextRetry, noteAcknowledged, noteUnknownOutcome } from './renumbering.ts'
 
-/** Under which conditions a batch may go out now. */
+/** The conditions that decide whether a batch may be sent now. */
 export interface SendRules {
   /** How long a batch waits for more records, in ms. */
   readonly lingerMs: number
-  /** Whether it waits also while nothing of its partition is on its way. */
+  /** Whether a batch also lingers while its partition has nothing in flight. */
   readonly lingersWhenIdle: boolean
-  /** Nothing waits for more records: somebody flushes, closes or has no room. */
+  /** Disables lingering, during a flush or close or while the buffer is full. */
   readonly isUrgent: boolean
-  /** Batches of one partition on their way; brokers remember five per producer. */
+  /** Maximum in-flight batches per partition; brokers remember five per producer. */
   readonly maxInFlight: number
-  /** What new numbers begin with; undefined until there is one. */
+  /** The producer id and initial epoch for new sequences; undefined until obtained. */
   readonly identity: ProducerIdentity | undefined
 }
 
 const maxProducerEpoch = 0x7fff
 
 /**
- * How long after its last answer a leader is sure to know the producer, in ms. Brokers forget one
- * that was silent for `producer.id.expiration.ms`, a day by default.
+ * How long after its last acknowledgement a leader is assumed to know the producer, in ms. Brokers
+ * expire an idle producer after `producer.id.expiration.ms`, a day by default.
  */
 const provenForMs = 60_000
 
@@ -42,27 +42,31 @@ interface Proof {
 const unproven: Proof = { atMs: Number.NEGATIVE_INFINITY, leaderEpoch: -1 }
 
 /**
- * Always true: `#started` are the batches that were sent at least once, by sequence; of these the
- * ones in flight are `#inFlight`, the others wait; those in `#fresh` have no numbers.
+ * Invariant: `#started` holds the batches sent at least once, in sequence order; `#inFlight` of
+ * them are in flight and the rest await a retry. Batches in `#fresh` have no sequence yet.
  */
 export class PartitionQueue<S extends RecordSink, T> {
   readonly topic: string
   readonly partition: number
-  /** Batches of this partition are kept below, in bytes: learned from what a broker refused. */
+  /**
+   * Batch size limit of this partition, in bytes; lowered when a broker rejects a batch as too
+   * large.
+   */
   maxBatchBytes: number
-  /** Uncompressed size of the last batch sent, in bytes: what the next is likely to take. */
+  /** Uncompressed size of the last batch sent, in bytes; the estimate for the next one. */
   lastBatchBytes = 0
   readonly #started: Batch<S, T>[] = []
   readonly #fresh: Batch<S, T>[] = []
   #inFlight = 0
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
-  /** The last batch that was started was given up. */
+  /** The most recently started batch was dropped. */
   #nextFollowsGap = false
   /**
-   * When a leader last accepted a batch under this identity, and in which epoch. Without that, one
-   * at a time: a log that knows nothing of a producer may take any sequence for the first, and then
-   * the true first batch, refused for another reason, would be too late for ever (KAFKA-14920).
+   * When a leader last accepted a batch under this identity, and in which epoch. Without this
+   * proof, only one batch is in flight: a log without producer state accepts any first sequence,
+   * and an earlier batch that was rejected for another reason could then never be appended
+   * (KAFKA-14920).
    */
   #proof: Proof = unproven
 
@@ -76,7 +80,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     return this.#started.length === 0 && this.#fresh.length === 0
   }
 
-  /** Of the records that are here, uncompressed. */
+  /** Uncompressed size of all queued and in-flight batches. */
   get sizeInBytes(): number {
     let bytes = 0
     for (const { sink } of this.#started) bytes += sink.sizeInBytes
@@ -88,22 +92,22 @@ export class PartitionQueue<S extends RecordSink, T> {
     return this.#inFlight > 0
   }
 
-  /** Its epochs here are raised as far as they go: only another producer id helps. */
+  /** Whether the epoch must be raised but is at its maximum, so a new producer id is needed. */
   hasUsedUp(current: ProducerIdentity | undefined): boolean {
     const own = this.#identity
     if (own === undefined || own.producerId !== current?.producerId) return false
     return own.producerEpoch === maxProducerEpoch && this.#needsNumbers
   }
 
-  /** Something here cannot be numbered for want of a producer id. */
+  /** Whether the next batch needs a producer id to get its sequence. */
   get waitsForIdentity(): boolean {
     if (this.#needsNumbers && this.#started.length > 0) return this.#inFlight === 0
     return this.#started.length === 0 && this.#fresh[0]?.isIdempotent === true
   }
 
   /**
-   * The batch that takes a record of at most `recordBytes` to be sent like this, if any does. None
-   * whose time is over before `leastDeadlineMs`.
+   * Returns the open batch if it has the same settings, room for `recordBytes`, and a deadline no
+   * earlier than `leastDeadlineMs`. Otherwise closes it.
    */
   openFor(
     recordBytes: number,
@@ -125,8 +129,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * The batch that is to be sent now; undefined when none may. `leaderEpoch` is that of whom it
-   * would go to: a new leader need not be waited for.
+   * Returns the batch to send now, if any. `leaderEpoch` is the current leader's: a retry to a new
+   * leader skips the backoff.
    */
   next(nowMs: number, rules: SendRules, leaderEpoch: number): Batch<S, T> | undefined {
     const head = this.#started[0]
@@ -135,7 +139,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     return this.#nextFresh(head, nowMs, rules, leaderEpoch)
   }
 
-  /** `next` is on its way. */
+  /** Marks the batch returned by `next` as in flight. */
   start(batch: Batch<S, T>, leaderEpoch: number): void {
     if (batch === this.#fresh[0]) {
       this.#fresh.shift()
@@ -151,7 +155,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#check()
   }
 
-  /** It is in the log. */
+  /** Removes an acknowledged batch. */
   stored(batch: Batch<S, T>, nowMs: number): void {
     this.#landed(batch)
     if (batch.identity !== undefined && batch.identity === this.#identity) {
@@ -161,7 +165,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#remove(batch)
   }
 
-  /** It has to be sent again. */
+  /** Schedules a retry of the batch. */
   retry(batch: Batch<S, T>, retryAtMs: number): void {
     this.#landed(batch)
     batch.state = 'waiting'
@@ -178,13 +182,13 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (batch === this.#started[0]) batch.followsGap = true
   }
 
-  /** The topic was made anew: its log knows nothing of this producer. */
+  /** The topic was re-created, so its log has no state for this producer. */
   renewed(): void {
     this.#proof = unproven
     if (this.#identity !== undefined && this.#started.length === 0) this.#nextFollowsGap = true
   }
 
-  /** Nobody waits for it any more, or it cannot be stored: what follows comes after a gap. */
+  /** Removes a failed or abandoned batch. If it had a sequence, the next batch follows a gap. */
   drop(batch: Batch<S, T>, hasTimedOut = false): void {
     if (batch.state === 'inFlight') this.#landed(batch)
     batch.state = 'settled'
@@ -201,8 +205,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * The same records in smaller batches, with the same sequences as long as none is missing;
-   * `parts` are not empty.
+   * Replaces a batch with smaller ones, which keep its sequences if no record is missing
+   * (`isComplete`). `parts` must not be empty.
    */
   replace(batch: Batch<S, T>, parts: readonly Batch<S, T>[], isComplete: boolean): void {
     this.#landed(batch)
@@ -216,13 +220,13 @@ export class PartitionQueue<S extends RecordSink, T> {
       part.baseSequence = sequence
       sequence = addToSequence(sequence, part.recordCount)
     }
-    const first = present(parts[0], 'a batch is replaced by something')
+    const first = present(parts[0], 'parts must not be empty')
     first.followsGap = batch.isIdempotent && (batch.followsGap || !isComplete)
     this.#started.splice(this.#started.indexOf(batch), 1, ...parts)
     this.#check()
   }
 
-  /** Visits the batches whose time has passed, oldest first; they may be dropped meanwhile. */
+  /** Returns the expired batches, oldest first, as a copy so that the caller can drop them. */
   overdue(nowMs: number): Batch<S, T>[] {
     const late = this.#started.filter(batch => batch.deadlineMs <= nowMs && !batch.isAbandoned)
     for (const batch of this.#fresh) {
@@ -232,17 +236,17 @@ export class PartitionQueue<S extends RecordSink, T> {
     return late
   }
 
-  /** Everything that is here, in order. */
+  /** Returns all batches, in order. */
   batches(): Batch<S, T>[] {
     return [...this.#started, ...this.#fresh]
   }
 
-  /** What has never been sent. */
+  /** Returns the batches that have never been sent. */
   unsent(): Batch<S, T>[] {
     return [...this.#fresh]
   }
 
-  /** When time alone changes something: a wait ends or a deadline passes. Infinity for never. */
+  /** The next time at which a linger, backoff or deadline expires; Infinity if none. */
   wakeAtMs(nowMs: number, lingerMs: number): number {
     let atMs = Number.POSITIVE_INFINITY
     for (const batch of this.#started) {
@@ -288,8 +292,8 @@ export class PartitionQueue<S extends RecordSink, T> {
     const isProven = provenEpoch === leaderEpoch && nowMs - atMs <= provenForMs
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
-    // One that follows a gap may be refused, and those behind it with it. One that is repeated has
-    // to be among the last five that the broker has, or it is not recognised.
+    // A batch after a gap may be rejected, along with those behind it. A retried batch must be
+    // among the last five that the broker remembers, or it is not recognized as a duplicate.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }
@@ -323,7 +327,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     return true
   }
 
-  /** Begins at sequence 0 again. False when the producer id is used up. */
+  /** Restarts at sequence 0 with a new epoch or producer id. False if the epochs are exhausted. */
   #raiseEpoch(current: ProducerIdentity): boolean {
     const own = this.#identity
     if (own === undefined || own.producerId !== current.producerId) this.#identity = current
@@ -346,14 +350,14 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #landed(batch: Batch<S, T>): void {
-    assert(batch.state === 'inFlight', 'what is answered was sent', () => this.#name)
+    assert(batch.state === 'inFlight', 'a completed batch must be in flight', () => this.#name)
     this.#inFlight -= 1
   }
 
-  /** Takes it out of those that were started; returns the one after it. */
+  /** Removes the batch from `#started` and returns the one after it. */
   #remove(batch: Batch<S, T>): Batch<S, T> | undefined {
     const index = this.#started.indexOf(batch)
-    assert(index >= 0, 'a batch is in its queue', () => this.#name)
+    assert(index >= 0, 'the batch must be in its queue', () => this.#name)
     batch.state = 'settled'
     this.#started.splice(index, 1)
     this.#check()
@@ -361,8 +365,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #check(): void {
-    assert(this.#inFlight >= 0, 'no batch is answered twice', () => this.#name)
-    assert(this.#inFlight <= this.#started.length, 'what is in flight was started')
+    assert(this.#inFlight >= 0, 'a batch must not complete twice', () => this.#name)
+    assert(this.#inFlight <= this.#started.length, 'in-flight batches must have been started')
   }
 
   get #name(): string {

@@ -1,8 +1,8 @@
-// Taking batches apart: which records go on together when a broker does not take them all.
+// Splits batches when a broker rejects them as too large or rejects some of their records.
 
 import { Batch, type RecordSink } from './batch.ts'
 
-/** How the bytes of batches come to be. */
+/** Creates record buffers. */
 export interface Sinks<S extends RecordSink, T> {
   open(expectedBytes: number): S
   /** A new sink with the records of a batch at these indexes, in this order. */
@@ -26,13 +26,13 @@ export function partOf<S extends RecordSink, T>(
   return part
 }
 
-/** The indexes of the first and the second half of so many records. */
+/** The indexes of the first and the second half of `count` records. */
 export function halvesOf(count: number): readonly (readonly number[])[] {
   const half = Math.ceil(count / 2)
   return [indexesFrom(0, half), indexesFrom(half, count)]
 }
 
-/** The indexes of so many records but those of the map. */
+/** The indexes of `count` records, except the keys of `without`. */
 export function othersOf(count: number, without: ReadonlyMap<number, unknown>): readonly number[] {
   return indexesFrom(0, count).filter(index => !without.has(index))
 }

@@ -1,23 +1,23 @@
-// What to do about every answer that a Produce request can get, as one table; and which answers
-// leave it open whether the records were stored.
+// Maps each Produce error to the producer's reaction, and lists the errors after which the records
+// are certainly not stored.
 
 import { type ErrorName, isInvalidMetadata, isRetriable } from '@klamm/protocol/errors'
 
-/** A name of the protocol's, or of what went wrong on this side. */
+/** A Kafka error name or a client-side error code. */
 export type FailureCode = ErrorName | `ERR_${string}`
 
 /** Why records were not acknowledged. */
 export interface Failure {
   readonly code: FailureCode
-  /** What the broker said of it. */
+  /** The error message, if any. */
   readonly message: string | undefined
-  /** What it was caused by on this side. */
+  /** The underlying client-side error. */
   readonly cause?: unknown
-  /** How the last attempt had ended, when time was up. */
+  /** For a delivery timeout: the last attempt's failure. */
   readonly before?: Failure | undefined
 }
 
-/** What a broker said of one batch. */
+/** The broker's response for one batch. */
 export interface BatchAnswer {
   readonly error: ErrorName
   readonly baseOffset: number
@@ -29,21 +29,21 @@ export interface BatchAnswer {
 
 /**
  * - `stored`: acknowledged.
- * - `retry`: send it again, after a while.
+ * - `retry`: resend after a backoff.
  * - `outOfSequence`: the broker expects another sequence; see PartitionQueue.
- * - `split`: too many records at once.
- * - `newProducerId`: somebody else uses the producer id, another one is needed.
- * - `fail`: trying again cannot help.
+ * - `split`: the batch is too large.
+ * - `newProducerId`: the producer id or epoch is no longer valid; obtain a new id.
+ * - `fail`: not retriable.
  */
 export type Reaction = 'stored' | 'retry' | 'outOfSequence' | 'split' | 'newProducerId' | 'fail'
 
-/** Everything else is tried again if Kafka's table calls it retriable, and fails otherwise. */
+/** Unlisted errors are retried if Kafka marks them retriable, and fail otherwise. */
 const special: Readonly<Partial<Record<ErrorName, Reaction>>> = {
   NONE: 'stored',
-  // The broker has it and forgot where.
+  // The broker has stored the batch but no longer knows its offset.
   DUPLICATE_SEQUENCE_NUMBER: 'stored',
   OUT_OF_ORDER_SEQUENCE_NUMBER: 'outOfSequence',
-  // The broker knows nothing of this producer (any more): it will take a new epoch from 0 on.
+  // The broker has no state for this producer; it will accept a new epoch starting at sequence 0.
   UNKNOWN_PRODUCER_ID: 'outOfSequence',
   MESSAGE_TOO_LARGE: 'split',
   RECORD_LIST_TOO_LARGE: 'split',
@@ -55,14 +55,14 @@ export function reactionTo(error: ErrorName): Reaction {
   return special[error] ?? (isRetriable(error) ? 'retry' : 'fail')
 }
 
-/** Whether the leader is worth asking for before the next attempt. */
+/** Whether to refresh metadata before the next attempt. */
 export function callsForMetadata(error: ErrorName): boolean {
   return isInvalidMetadata(error)
 }
 
 /**
- * Answers given before anything is appended: this attempt was not stored. All others may come from
- * a leader that has appended and then lost its leadership, its replicas or its patience.
+ * Errors returned before the append, so this attempt was not stored. Any other may come from a
+ * leader that appended and then lost its leadership or replicas, or timed out.
  */
 const beforeAppend: ReadonlySet<ErrorName> = new Set([
   'CORRUPT_MESSAGE',

@@ -1,14 +1,14 @@
-// What became of records, for whoever waits for them.
+// The final outcome of a batch's records, to be reported to their owners.
 
 import type { Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import type { Failure, FailureCode } from './reactions.ts'
 
 export type Outcome =
-  /** -1 as offset: the broker does not say. -1 as time: that of the records counts. */
+  /** An offset of -1 is unknown. A time of -1 means that the records keep their own timestamps. */
   | { readonly kind: 'stored'; readonly baseOffset: number; readonly logAppendTimeMs: number }
   | { readonly kind: 'failed'; readonly failure: Failure }
-  /** Only these records of the batch, by index, each with what was wrong; the others go on. */
+  /** Only these records failed, listed by index with the reason; the others are resent. */
   | {
       readonly kind: 'rejected'
       readonly code: FailureCode

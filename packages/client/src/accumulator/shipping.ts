@@ -1,4 +1,4 @@
-// Which batches travel together, and how much is on its way to each broker.
+// Groups batches into Produce requests, and limits the requests in flight to each broker.
 
 import { assert } from '@klamm/base'
 import type { Acks, Batch, RecordSink } from './batch.ts'
@@ -12,7 +12,7 @@ export interface Shipment<S extends RecordSink, T> {
   bytes: number
 }
 
-/** Who leads a partition, as far as is known. */
+/** Looks up partition leaders in the cached metadata. */
 export interface LeaderView {
   leaderOf(
     topic: string,
@@ -23,7 +23,7 @@ export interface LeaderView {
 export interface ShippingLimits {
   /** Batches of several partitions share a request up to this size. */
   readonly maxRequestBytes: number
-  /** Requests on their way to one broker. */
+  /** Maximum in-flight requests per broker. */
   readonly maxInFlight: number
 }
 
@@ -32,7 +32,7 @@ interface BrokerState {
   mutedUntilMs: number
 }
 
-/** Always true: a broker has at most `maxInFlight` shipments. */
+/** Invariant: a broker has at most `maxInFlight` shipments. */
 export class Shipping<S extends RecordSink, T> {
   readonly #limits: ShippingLimits
   readonly #brokers = new Map<number, BrokerState>()
@@ -41,14 +41,14 @@ export class Shipping<S extends RecordSink, T> {
     this.#limits = limits
   }
 
-  /** Until when the broker wants nothing; in the past when it takes what comes. */
+  /** When the broker's throttling ends; in the past if it is not throttling. */
   mutedUntilMs(brokerId: number): number {
     return this.#broker(brokerId).mutedUntilMs
   }
 
   /**
-   * Where the batch travels: with others that leave now when there is room, else by itself.
-   * Undefined when enough is on its way to that broker.
+   * Returns the shipment for the batch: one in `leaving` that has room, or else a new one. Returns
+   * undefined if the broker is at its in-flight limit.
    */
   place(
     batch: Batch<S, T>,
@@ -69,12 +69,12 @@ export class Shipping<S extends RecordSink, T> {
     return shipment
   }
 
-  /** Its request is over, whatever came of it. */
+  /** Frees the shipment's in-flight slot once its request has succeeded or failed. */
   done({ brokerId }: Shipment<S, T>, mutedUntilMs: number): void {
     const broker = this.#broker(brokerId)
     broker.inFlight -= 1
     broker.mutedUntilMs = Math.max(broker.mutedUntilMs, mutedUntilMs)
-    assert(broker.inFlight >= 0, 'a shipment is over once')
+    assert(broker.inFlight >= 0, 'a shipment must complete only once')
   }
 
   #broker(brokerId: number): BrokerState {

@@ -207,6 +207,7 @@ function descriptionOf({ name, topicId, isInternal, partitions }: TopicInfo): To
 const unknownTopic = 'UNKNOWN_TOPIC_OR_PARTITION'
 
 function topicError(name: string, code: ErrorName): KafkaError {
-  const what = code === unknownTopic ? `topic ${name} does not exist` : `describing ${name}: ${code}`
+  const what =
+    code === unknownTopic ? `topic ${name} does not exist` : `describing ${name}: ${code}`
   return new KafkaError(code, what, { topic: name })
 }

@@ -173,7 +173,10 @@ export function deleteTopics<O extends ManyOptions>(
   { topics }: DeleteTopicsRequest,
   options?: O,
 ): Promise<Results<O, string, string>> {
-  const settings = { name: (name: string) => `deleting ${name}`, isRetriable: isRetriableByController }
+  const settings = {
+    name: (name: string) => `deleting ${name}`,
+    isRetriable: isRetriableByController,
+  }
   const names = [...new Set(topics)]
   return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
     const timeoutMs = remainingMs()
@@ -215,7 +218,10 @@ export function createPartitions<O extends ManyOptions>(
   options?: O,
 ): Promise<Results<O, string, string>> {
   const byName = new Map(topicPartitions.map(each => [each.topic, each]))
-  const settings = { name: (name: string) => `partitions of ${name}`, isRetriable: isRetriableByController }
+  const settings = {
+    name: (name: string) => `partitions of ${name}`,
+    isRetriable: isRetriableByController,
+  }
   const names = [...byName.keys()]
   return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
     const timeoutMs = remainingMs()

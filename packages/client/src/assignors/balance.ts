@@ -69,7 +69,10 @@ function ownersOf(
   subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
   partitionCounts: ReadonlyMap<string, number>,
 ): Map<string, Map<number, MemberLoad>> {
-  const claims = new Map<string, Map<number, { load: MemberLoad | undefined; generationId: number }>>()
+  const claims = new Map<
+    string,
+    Map<number, { load: MemberLoad | undefined; generationId: number }>
+  >()
   for (const load of loads) {
     const { owned, generationId } = load.member
     for (const { topic, partition } of listOf(owned)) {
@@ -134,7 +137,10 @@ function give(load: MemberLoad, topic: string, partition: number): void {
 function take(load: MemberLoad, topic: string): number {
   const held = load.held.get(topic)
   const partition = held?.pop()
-  assert(held !== undefined && partition !== undefined, 'the member must hold a partition of the topic')
+  assert(
+    held !== undefined && partition !== undefined,
+    'the member must hold a partition of the topic',
+  )
   if (held.length === 0) load.held.delete(topic)
   load.count -= 1
   return partition

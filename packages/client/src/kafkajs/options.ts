@@ -120,7 +120,8 @@ function networkOf(config: KafkaConfig): Pick<KafkaOptions, 'env' | 'ssl'> {
   const { socketFactory, ssl, env = {} } = config
   if (socketFactory === undefined) return { env, ...(ssl === undefined ? {} : { ssl }) }
   const network = socketsBy((address, onConnect) => {
-    if (address.kind !== 'tcp') throw new KafkaJSNonRetriableError('socketFactory does not support unix: addresses')
+    if (address.kind !== 'tcp')
+      throw new KafkaJSNonRetriableError('socketFactory does not support unix: addresses')
     const { host, port } = address
     // KafkaJS passes the `ssl` option through unchanged, despite its types.
     return socketFactory({ host, port, ssl: (ssl ?? null) as TlsConnectOptions, onConnect })

@@ -163,7 +163,8 @@ export class Channel {
   #flush(): void {
     this.#throttleTimer?.cancel()
     this.#throttleTimer = undefined
-    if (this.#queue.length === 0 || this.#isReauthenticating || this.#connection?.isCongested) return
+    if (this.#queue.length === 0 || this.#isReauthenticating || this.#connection?.isCongested)
+      return
     const waitMs = this.#throttledMs
     if (waitMs > 0) {
       this.#throttleTimer = this.#options.env.clock.setTimer(waitMs, () => this.#flush())

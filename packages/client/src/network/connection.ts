@@ -148,7 +148,10 @@ export class Connection {
    * caller that awaited the response would otherwise miss the close.
    */
   demandOpen(): void {
-    if (this.#isClosed) throw this.#failure ?? new NetworkError('closed', 'the broker closed the connection immediately')
+    if (this.#isClosed)
+      throw (
+        this.#failure ?? new NetworkError('closed', 'the broker closed the connection immediately')
+      )
   }
 
   /** Writes the request now. Errors fail the call instead of being thrown. */

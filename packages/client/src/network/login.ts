@@ -52,7 +52,10 @@ export class Login {
     }
     if (errorCode !== errorCodes.NONE) {
       const offered = `it offers ${mechanisms.join(', ') || 'none'}`
-      throw new KafkaError(errorNameOf(errorCode), `the broker does not accept SASL mechanism ${mechanism}: ${offered}`)
+      throw new KafkaError(
+        errorNameOf(errorCode),
+        `the broker does not accept SASL mechanism ${mechanism}: ${offered}`,
+      )
     }
     let lifetimeMs = 0
     const send: SendToken = async token => {

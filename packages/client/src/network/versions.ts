@@ -31,7 +31,9 @@ export class Versions {
     const range = this.#ranges.get(schema.key)
     const [ourMin, ourMax] = schema.versions
     const theirs =
-      range === undefined ? 'no version of it' : `versions ${range.minVersion} to ${range.maxVersion}`
+      range === undefined
+        ? 'no version of it'
+        : `versions ${range.minVersion} to ${range.maxVersion}`
     const most = Math.min(ourMax, limit ?? ourMax)
     throw new KafkaError(
       'ERR_UNSUPPORTED_VERSION',

@@ -1,5 +1,5 @@
-// The bytes of one batch: a builder while records arrive, the finished batch from the first time it
-// is sent on. Kept for repetitions; numbered anew, or taken apart, when the accumulator says so.
+// The encoded form of one batch: a builder while records arrive, finished bytes once it is sent.
+// The bytes are kept for retries, and restamped or split when the accumulator requires it.
 
 import { assert, present } from '@klamm/base'
 import {
@@ -13,7 +13,7 @@ import {
 import type { Batch, RecordSink } from '../accumulator/batch.ts'
 import type { Sinks } from '../accumulator/parts.ts'
 
-/** A builder begins with at least so much room. */
+/** Minimum initial capacity of a builder. */
 const minInitialBytes = 512
 
 export class BatchBytes implements RecordSink {
@@ -42,17 +42,17 @@ export class BatchBytes implements RecordSink {
     return this.#heldBytes
   }
 
-  /** As it travels, compressed if it is; 0 before it was first sent. */
+  /** Size on the wire, after compression; 0 until first sent. */
   get sentBytes(): number {
     return this.#finished?.length ?? 0
   }
 
   growthFor(recordBytes: number): number {
-    return present(this.#builder, 'a batch that was sent takes no records').growthFor(recordBytes)
+    return present(this.#builder, 'cannot append to a sent batch').growthFor(recordBytes)
   }
 
   append(record: NewRecord): void {
-    const builder = present(this.#builder, 'a batch that was sent takes no records')
+    const builder = present(this.#builder, 'cannot append to a sent batch')
     builder.append(record)
     this.#recordCount += 1
     this.#sizeInBytes = builder.sizeInBytes
@@ -60,12 +60,12 @@ export class BatchBytes implements RecordSink {
   }
 
   /**
-   * As it is to be sent now. What was returned before may still be on its way into a socket, so it
-   * is copied before it is numbered anew.
+   * Returns the bytes to send. A socket may still be writing the previously returned bytes, so they
+   * are copied before being stamped with a new sequence.
    */
   finish({ settings, identity, baseSequence, numbering }: Batch<BatchBytes, unknown>): Uint8Array {
     if (this.#finished === undefined) {
-      const builder = present(this.#builder, 'a batch is built once')
+      const builder = present(this.#builder, 'a batch must be built only once')
       this.#builder = undefined
       this.#finished = builder.build({
         compression: settings.compression,
@@ -83,7 +83,7 @@ export class BatchBytes implements RecordSink {
 
   /** The records at these indexes, ascending, in a batch of their own. */
   pick(indexes: readonly number[]): BatchBytes {
-    const finished = present(this.#finished, 'only what was sent is taken apart')
+    const finished = present(this.#finished, 'only a sent batch can be split')
     const share = indexes.length / this.#recordCount
     const picked = new BatchBytes(Math.ceil(this.#sizeInBytes * share))
     const cursor = openRecords(finished, readBatchHeader(finished), this.#sizeInBytes)
@@ -94,7 +94,7 @@ export class BatchBytes implements RecordSink {
       const { key, value, timestamp } = cursor
       picked.append({ key, value, timestamp, headers: cursor.headers() })
     }
-    assert(at === indexes.length, 'every record that is picked is there')
+    assert(at === indexes.length, 'every picked index must be in the batch')
     return picked
   }
 }

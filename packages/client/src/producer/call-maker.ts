@@ -1,5 +1,4 @@
-// Messages as a program gives them to calls of bytes: everything that can be wrong with them is
-// found here, before anything of them is sent.
+// Validates and serializes the messages of a `send` into a `SendCall`, before any of them is sent.
 
 import { KafkaError } from '../errors.ts'
 import type { SerdeContext } from '../serde/serde.ts'
@@ -32,15 +31,17 @@ export class CallMaker<K, V> {
     given: SendSettings,
     { nowMs, wallMs, onOver }: CallMoment,
   ): SendCall {
-    if (typeof topic !== 'string' || topic === '') throw invalid('a topic is a name', '')
-    if (!Array.isArray(messages)) throw invalid(`the messages for ${topic} are no array`, topic)
+    if (typeof topic !== 'string' || topic === '') {
+      throw invalid('topic must be a non-empty string', '')
+    }
+    if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`, topic)
     const { deliveryTimeoutMs, settings: own } = this.#options
     const settings = settingsOf(given, own)
     const call = new SendCall(
       {
         topic,
         settings,
-        // Numbers of records whose fate nobody tells would lead to gaps.
+        // Without acks=all, records can be lost unnoticed, which would leave sequence gaps.
         isIdempotent: this.#options.isIdempotent && settings.acks === 'all',
         deliveryTimeoutMs,
         deadlineMs: nowMs + deliveryTimeoutMs,
@@ -64,18 +65,21 @@ export class CallMaker<K, V> {
   ): void {
     const { topic } = call
     if (typeof message !== 'object' || message === null) {
-      throw invalid(`a message for ${topic} is no object`, topic)
+      throw invalid(`a message for ${topic} must be an object`, topic)
     }
     const { partition, timestamp } = message
-    // To take what was forgotten for null would delete the key from a compacted topic.
+    // Treating a forgotten value as null would delete the key from a compacted topic.
     if (message.value === undefined) {
-      throw invalid(`a message for ${topic} has no value; null is a tombstone`, topic)
+      throw invalid(`a message for ${topic} must have a value; use null for a tombstone`, topic)
     }
     if (partition !== undefined && partition !== null && !isIndex(partition)) {
-      throw invalid(`a partition of ${topic} is a number from 0 on, not ${partition}`, topic)
+      throw invalid(`partition of ${topic} must be a non-negative integer, got ${partition}`, topic)
     }
     if (timestamp !== undefined && !isTimestamp(timestamp)) {
-      throw invalid(`a timestamp is in ms since 1970, not ${String(timestamp)}`, topic)
+      throw invalid(
+        `timestamp must be a non-negative integer (ms since the epoch), got ${String(timestamp)}`,
+        topic,
+      )
     }
     const key = fieldBytes(message.key, this.#serializers.key, keyContext)
     const value = fieldBytes(message.value, this.#serializers.value, valueContext)
@@ -83,8 +87,8 @@ export class CallMaker<K, V> {
     call.add(key, value, partition ?? -1, headerList(message.headers, topic), timestamp)
     const { maxBufferedBytes } = this.#options
     if (call.bytes - before <= maxBufferedBytes) return
-    const problem = `a record of ${call.bytes - before} bytes for ${topic} does not fit`
-    throw new KafkaError('MESSAGE_TOO_LARGE', `${problem} maxBufferedBytes, ${maxBufferedBytes}`, {
+    const problem = `a record of ${call.bytes - before} bytes for ${topic} exceeds`
+    throw new KafkaError('MESSAGE_TOO_LARGE', `${problem} maxBufferedBytes (${maxBufferedBytes})`, {
       topic,
     })
   }
@@ -94,7 +98,7 @@ function isIndex(value: unknown): boolean {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= 0x7fff_ffff
 }
 
-/** What the record format can hold exactly, relative to any other. */
+/** The range in which the record format holds the delta between any two timestamps exactly. */
 function isTimestamp(value: unknown): boolean {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= 2 ** 51
 }

@@ -1,4 +1,4 @@
-// Who waits for the calls that were made before a certain moment.
+// Tracks flushes, each of which waits for the sends that started before it.
 
 /** Calls made between two flushes. */
 export interface Generation {
@@ -6,16 +6,16 @@ export interface Generation {
   readonly waiters: (() => void)[]
 }
 
-/** Always true: every generation but the last is waited for by somebody. */
+/** Invariant: every generation except the last has a waiter. */
 export class Flushes {
   #generations: Generation[] = [{ open: 0, waiters: [] }]
 
-  /** Somebody waits for calls to be over. */
+  /** True while a flush is waiting. */
   get isFlushing(): boolean {
     return this.#generations.length > 1
   }
 
-  /** A call begins; hand what this returns to `ended`. */
+  /** Registers a call; pass the result to `ended` when it settles. */
   begun(): Generation {
     const last = this.#generations[this.#generations.length - 1] as Generation
     last.open += 1
@@ -33,14 +33,16 @@ export class Flushes {
     }
   }
 
-  /** `done` is called once every call that has begun is over; at once when all are. */
+  /**
+   * Calls `done` once all calls started so far have settled; synchronously if they already have.
+   */
   flush(done: () => void): void {
     const last = this.#generations[this.#generations.length - 1] as Generation
     if (last.open === 0 && !this.isFlushing) {
       done()
       return
     }
-    // Without calls of its own it ends together with the one before it.
+    // With no calls since the previous flush, this one completes together with it.
     const waited = last.open > 0 ? last : (this.#generations.at(-2) as Generation)
     waited.waiters.push(done)
     if (waited === last) this.#generations.push({ open: 0, waiters: [] })

@@ -1,5 +1,5 @@
-// Where a producer gets its id from: any broker, asked when the first records need numbers, and
-// again when an id is used up or somebody else's.
+// Obtains a producer id from any broker, when the first records need sequence numbers and again
+// when the id is exhausted or fenced.
 
 import { Backoff } from '@klamm/base'
 import { errorCodes, errorNameOf, InitProducerId } from '@klamm/protocol'
@@ -10,7 +10,7 @@ import { shareForOneBroker } from '../limits.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { SendCall } from './send-call.ts'
 
-/** Kafka ignores the time-out of a producer without transactions. */
+/** Kafka ignores the transaction timeout of a non-transactional producer. */
 const newProducer = {
   transactionalId: null,
   transactionTimeoutMs: 0x7fff_ffff,
@@ -21,7 +21,7 @@ const newProducer = {
 export interface IdentificationOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
-  /** There is an id, or it is certain that there will be none. */
+  /** Called when the background attempts end, with or without an id. */
   readonly onOver: () => void
 }
 
@@ -37,7 +37,7 @@ export class Identification {
     this.#onOver = onOver
   }
 
-  /** Asks once. Rejects with KafkaError. */
+  /** Sends one InitProducerId request. Rejects with KafkaError. */
   async ask(signal: AbortSignal): Promise<void> {
     const { brokers, options } = this.#core
     const timeoutMs = options.requestTimeoutMs * shareForOneBroker
@@ -51,10 +51,10 @@ export class Identification {
       return
     }
     const name = errorNameOf(errorCode)
-    throw new KafkaError(name, `no producer id was given: ${name}`)
+    throw new KafkaError(name, `failed to obtain a producer id: ${name}`)
   }
 
-  /** Asks in the background until there is an answer, or nobody needs one any more. */
+  /** Retries in the background until it succeeds, fails permanently, or no records are left. */
   start(): void {
     if (this.#isAsking) return
     this.#isAsking = true
@@ -80,7 +80,7 @@ export class Identification {
         if (!KafkaError.is(error)) throw error
         const { code, message, retriable } = error
         const failure = { code, message: hintFor(code, message), cause: error }
-        // What cannot be read this time may have been damaged under way.
+        // A malformed response may be transient corruption, so retry.
         if (!retriable && code !== 'ERR_PROTOCOL') {
           this.#accumulator.notIdentified(failure)
           return
@@ -94,5 +94,5 @@ export class Identification {
 
 function hintFor(code: KafkaErrorCode, message: string): string {
   if (code !== 'ERR_UNSUPPORTED_VERSION' && code !== 'CLUSTER_AUTHORIZATION_FAILED') return message
-  return `${message}; \`idempotent: false\` does without a producer id`
+  return `${message}; set \`idempotent: false\` to send without a producer id`
 }

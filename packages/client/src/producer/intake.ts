@@ -1,5 +1,5 @@
-// Calls on their way into the accumulator: first they wait for their topic to be known, then for
-// room, each time in the order they were made. Here records become part of batches.
+// Moves the records of `send` calls into the accumulator's batches. Calls wait first for topic
+// metadata and then for buffer space, in call order.
 
 import type { NewRecord } from '@klamm/protocol'
 import type { Accumulator } from '../accumulator/accumulator.ts'
@@ -19,7 +19,7 @@ export interface IntakeOptions {
   readonly core: ClientCore
   readonly accumulator: Accumulator<BatchBytes, SendCall>
   readonly options: ResolvedProducerOptions
-  /** Records came in, or leaders changed: something may go out. */
+  /** Called when records arrive or leaders change, so that a batch may be ready to send. */
   readonly onReady: () => void
 }
 
@@ -30,13 +30,13 @@ export class Intake implements Disposable {
   readonly #onReady: () => void
   readonly #placement: Placement
   readonly #topics = new Map<string, TopicState>()
-  /** Placed calls that wait for room, oldest first. */
+  /** Partitioned calls that wait for buffer space, oldest first. */
   readonly #queue: SendCall[] = []
   readonly #watch: Watch
   readonly #record: Scratch = { key: null, value: null, headers: undefined, timestamp: -1 }
-  /** Of calls that are not in the accumulator yet. */
+  /** Size of the calls that are not in the accumulator yet. */
   #waitingBytes = 0
-  /** Nobody's time is over before. */
+  /** No waiting call expires before this time. */
   #overdueAtMs = Number.POSITIVE_INFINITY
 
   constructor({ core, accumulator, options, onReady }: IntakeOptions) {
@@ -52,12 +52,12 @@ export class Intake implements Disposable {
     })
   }
 
-  /** Calls wait for room: what is there should go out without waiting for more. */
+  /** True while calls wait for buffer space; batches should then be sent without lingering. */
   get isFull(): boolean {
     return this.#queue.length > 0
   }
 
-  /** The earliest deadline of those that wait here. Infinity when nobody does. */
+  /** The earliest deadline of the waiting calls; Infinity if there are none. */
   get wakeAtMs(): number {
     let atMs = this.#queue[0]?.deadlineMs ?? Number.POSITIVE_INFINITY
     for (const { waiting } of this.#topics.values()) {
@@ -67,7 +67,7 @@ export class Intake implements Disposable {
     return atMs
   }
 
-  /** Whether a call of this size would be refused now. */
+  /** Whether a call of this size would be rejected with ERR_BUFFER_FULL. */
   refuses(bytes: number): boolean {
     if (this.#options.onFull === 'wait') return false
     const bufferedBytes = this.#accumulator.bufferedBytes + this.#waitingBytes
@@ -81,7 +81,7 @@ export class Intake implements Disposable {
     else this.#place(call, topic, info)
   }
 
-  /** Lets in what there is room for. */
+  /** Moves waiting records into the accumulator while there is buffer space. */
   admit(): void {
     let isNew = false
     for (;;) {
@@ -99,12 +99,12 @@ export class Intake implements Disposable {
     if (isNew) this.#onReady()
   }
 
-  /** Calls whose time is over fail, as far as they are still here. */
+  /** Fails the records of expired calls that have not reached the accumulator. */
   giveUpOverdue(nowMs: number): void {
-    // Looked at one by one, all would be for each record that comes: thousands may wait.
+    // Avoid scanning the waiting calls, possibly thousands, for every new record.
     if (nowMs < this.#overdueAtMs) return
-    for (const { waiting, trouble } of this.#topics.values()) giveUp(waiting, nowMs, trouble)
-    giveUp(this.#queue, nowMs, noRoom)
+    for (const { waiting, trouble } of this.#topics.values()) expire(waiting, nowMs, trouble)
+    expire(this.#queue, nowMs, bufferFull)
     this.dropOver()
     this.#overdueAtMs = Number.POSITIVE_INFINITY
     for (const call of this.#calls()) this.#expect(call)
@@ -115,7 +115,7 @@ export class Intake implements Disposable {
     this.dropOver()
   }
 
-  /** Forgets calls that are over. */
+  /** Removes finished calls. */
   dropOver(): void {
     for (const { waiting } of this.#topics.values()) this.#removeOver(waiting)
     this.#removeOver(this.#queue)
@@ -167,11 +167,11 @@ export class Intake implements Disposable {
     this.#queue.push(call)
     this.#expect(call)
     this.#waitingBytes += call.bytes
-    // Room is made by sending at once what waits for company.
+    // Wake the sender, which frees buffer space by sending lingering batches immediately.
     this.#onReady()
   }
 
-  /** As many of its records as there is room for. */
+  /** Appends as many of the call's records as the buffer has space for. */
   #write(call: SendCall): void {
     const accumulator = this.#accumulator
     const topic = this.#topic(call.topic)
@@ -200,20 +200,24 @@ export class Intake implements Disposable {
     this.#onReady()
     if (topic.isAsking) return
     topic.isAsking = true
-    this.#core.scope.spawn(`metadata of ${topic.name}`, signal => this.#ask(topic, signal))
+    this.#core.scope.spawn(`metadata of ${topic.name}`, signal =>
+      this.#fetchMetadata(topic, signal),
+    )
   }
 
-  /** Until nobody waits: whoever came meanwhile may want a partition that is not known yet. */
-  async #ask(topic: TopicState, signal: AbortSignal): Promise<void> {
+  /**
+   * Fetches metadata until no call waits: a newer call may need a partition that is not known yet.
+   */
+  async #fetchMetadata(topic: TopicState, signal: AbortSignal): Promise<void> {
     while (topic.waiting.length > 0) {
       let info: TopicInfo
       try {
         info = await this.#find(topic, signal)
       } catch (error) {
-        // Who waits gives up when his own time is over: others may just have come.
-        if (isPassing(error)) continue
+        // Keep trying: each call expires at its own deadline, and some may have just arrived.
+        if (isTransient(error)) continue
         topic.isAsking = false
-        this.#refuse(topic, error)
+        this.#failWaiting(topic, error)
         return
       }
       topic.trouble = undefined
@@ -231,7 +235,7 @@ export class Intake implements Disposable {
     }
     const options = { signal, allowAutoTopicCreation, onRetry }
     if (metadata.cached(topic.name) === undefined) return metadata.topic(topic.name, options)
-    // It is known and yet too small for somebody.
+    // The topic is cached but lacks a partition that a call needs, so bypass the cache.
     const [fresh] = await metadata.topics([topic.name], options)
     return fresh ?? metadata.topic(topic.name, options)
   }
@@ -250,7 +254,7 @@ export class Intake implements Disposable {
     topic.isAsking = topic.waiting.length > 0
   }
 
-  #refuse(topic: TopicState, cause: unknown): void {
+  #failWaiting(topic: TopicState, cause: unknown): void {
     const calls = topic.waiting.splice(0)
     for (const call of calls) {
       this.#waitingBytes -= call.bytes
@@ -259,18 +263,18 @@ export class Intake implements Disposable {
   }
 }
 
-const noRoom: Failure = { code: 'ERR_BUFFER_FULL', message: 'there was no room for it' }
+const bufferFull: Failure = { code: 'ERR_BUFFER_FULL', message: 'the producer buffer was full' }
 
-/** Those whose time is over fail; `before` is what they waited for. */
-function giveUp(calls: readonly SendCall[], nowMs: number, before: Failure | undefined): void {
+/** Fails the expired calls; `before` is what they were waiting for. */
+function expire(calls: readonly SendCall[], nowMs: number, before: Failure | undefined): void {
   for (const call of calls) {
     if (call.deadlineMs > nowMs) continue
     call.failRest({ code: 'ERR_DELIVERY_TIMEOUT', message: undefined, before })
   }
 }
 
-/** Whether the topic may be known after another while. That it does not exist is an answer. */
-function isPassing(error: unknown): boolean {
+/** Whether a metadata error is transient. An unknown topic is final. */
+function isTransient(error: unknown): boolean {
   return KafkaError.is(error) && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION'
 }
 
@@ -278,7 +282,7 @@ function failureOf(error: KafkaError): Failure {
   return { code: error.code, message: error.message, cause: error }
 }
 
-/** Nothing of it is left to be handed over. */
+/** Whether the call has no records left to append. */
 function isDone(call: SendCall): boolean {
   return call.isOver || call.next === call.count
 }
@@ -286,14 +290,17 @@ function isDone(call: SendCall): boolean {
 function noPartition({ topic, partitions }: SendCall, info: TopicInfo): KafkaError {
   const { length } = info.partitions
   const partition = Math.max(...partitions)
-  const message = `${topic} has ${length} partitions, there is no partition ${partition}`
+  const message = `${topic} has ${length} partitions; partition ${partition} does not exist`
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message, { topic, partition })
 }
 
-/** One per call, each with the stack of nobody else. */
+/** Creates a separate error for each call, so that callers do not share one. */
 function topicError(topic: string, cause: unknown): KafkaError {
   if (!KafkaError.is(cause)) {
-    return new KafkaError('ERR_CONNECTION', `nothing is known of ${topic}`, { topic, cause })
+    return new KafkaError('ERR_CONNECTION', `failed to fetch the metadata of ${topic}`, {
+      topic,
+      cause,
+    })
   }
   const { code, message, retriable } = cause
   return new KafkaError(code, message, { topic, retriable, cause })

@@ -1,11 +1,11 @@
-// What a program gives to a producer and gets back, in KafkaJS's words.
+// The producer's argument and result types, which use KafkaJS's names.
 
 import type { CompressionName } from '@klamm/protocol'
 import type { Acks } from '../accumulator/batch.ts'
 
 /**
- * What a key or value may be when the producer has no serializer for it. Bytes are copied only when
- * their record joins a batch: they must not change before the `send` has settled.
+ * A key or value for a producer without a serializer. Bytes are copied only when the record is
+ * added to a batch, so they must not be modified until the `send` settles.
  */
 export type RawData = string | Uint8Array
 
@@ -13,26 +13,26 @@ export type RawData = string | Uint8Array
 export type HeaderValue = RawData | null | undefined
 
 /**
- * By name, or as pairs where order across names matters. Text is sent as UTF-8; undefined leaves
- * the header out.
+ * An object, or name-value pairs if the order across names matters. Strings are sent as UTF-8; a
+ * header with an undefined value is omitted.
  */
 export type ProducerHeaders =
   | { readonly [name: string]: HeaderValue | readonly HeaderValue[] }
   | Iterable<readonly [name: string, value: HeaderValue]>
 
 export interface ProducerMessage<K = RawData, V = RawData> {
-  /** Records with the same key go to the same partition. None when left out. */
+  /** By default, records with the same key go to the same partition. Omit for no key. */
   readonly key?: K | null | undefined
   /** Null is a tombstone: it deletes the key from a compacted topic. */
   readonly value: V | null
   readonly headers?: ProducerHeaders | undefined
-  /** Where it goes, whatever its key; the partitioner decides when left out. */
+  /** An explicit partition, regardless of the key. Default: chosen by the partitioner. */
   readonly partition?: number | undefined
-  /** In ms since 1970; the time of the call when left out. */
+  /** In ms since the epoch. Default: the time of the call. */
   readonly timestamp?: number | undefined
 }
 
-/** How the records of one call are sent, when otherwise than by the producer's options. */
+/** Per-call overrides of the producer's options. */
 export interface SendSettings {
   readonly acks?: Acks | -1 | undefined
   readonly compression?: CompressionName | undefined
@@ -63,16 +63,18 @@ export interface SingleRecord<K = RawData, V = RawData>
 export interface RecordMetadata {
   readonly topic: string
   readonly partition: number
-  /** -1 when the broker does not say: with acks 0, or for a duplicate it has no details of. */
+  /** -1 if unknown: with acks 0, or for a duplicate whose offset the broker no longer knows. */
   readonly offset: number
-  /** In ms: the record's own, or the broker's when the topic uses the time of the append. */
+  /**
+   * In ms since the epoch: the record's timestamp, or the broker's if the topic uses LogAppendTime.
+   */
   readonly timestamp: number
 }
 
 export interface SendOptions {
   /**
-   * Aborts the wait: the promise rejects with ERR_ABORTED. Records that were not sent yet are left
-   * out; those that are on their way may be stored all the same.
+   * Aborts the wait: the promise rejects with ERR_ABORTED. Unsent records are dropped unless they
+   * share a batch with other sends; records in flight may still be stored.
    */
   readonly signal?: AbortSignal | undefined
 }

@@ -1,5 +1,5 @@
-// Gives the records of a call their partitions, all of them or none: a partitioner that answers
-// nonsense for one record must not leave half of a call behind.
+// Assigns partitions to a call's records, all or none: an invalid result from the partitioner for
+// one record must not leave the call partly sent.
 
 import { KafkaError } from '../errors.ts'
 import type { Partitioner, RecordToPlace } from '../partitioners/partitioner.ts'
@@ -9,12 +9,12 @@ import type { TopicState } from './topic-state.ts'
 type Scratch = { -readonly [K in keyof RecordToPlace]: RecordToPlace[K] }
 
 /**
- * Undefined when all have their place; else why they cannot: `unknownPartition` when one was asked
- * for that the topic is not known to have.
+ * `place` returns undefined on success, the partitioner's error, or `unknownPartition` if a record
+ * names a partition that is not in the cached metadata.
  */
 export class Placement {
   readonly #partitioner: Partitioner
-  /** Used for every record, so that none is made per record. */
+  /** Reused to avoid an allocation per record. */
   readonly #record: Scratch = {
     topic: '',
     key: null,
@@ -59,7 +59,7 @@ export class Placement {
     }
     if (isPartition(partition, topic.count)) return partition
     const range = `0 to ${topic.count - 1}`
-    return this.#error(call, `the partitioner gave ${String(partition)}, not one of ${range}`)
+    return this.#error(call, `the partitioner must return ${range}, got ${String(partition)}`)
   }
 
   #error({ topic }: SendCall, problem: string, cause?: unknown): KafkaError {

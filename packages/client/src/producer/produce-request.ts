@@ -1,4 +1,4 @@
-// A shipment as a Produce request, and the answers in its response.
+// Builds the Produce request for a shipment, and matches the response to its batches.
 
 import { zeroUuid } from '@klamm/base'
 import { errorNameOf, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
@@ -14,7 +14,7 @@ export interface Outgoing {
   readonly body: ProduceRequest
   /** 12 when the id of some topic is unknown: version 13 names topics by id alone. */
   readonly maxVersion: number | undefined
-  /** What of the shipment an answer is about, by name or id. */
+  /** Finds the batch that a partition response refers to, by topic name or id. */
   find(name: string, topicId: string, partition: number): Item | undefined
 }
 
@@ -60,7 +60,7 @@ export function produceRequest(
   }
 }
 
-/** One per batch of the shipment; without an answer when the response does not mention it. */
+/** Returns one entry per batch; `answer` is undefined if the response omits its partition. */
 export function answersOf(
   { batches }: Shipment<BatchBytes, SendCall>,
   { responses }: ProduceResponse,

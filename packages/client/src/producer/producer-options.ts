@@ -1,4 +1,4 @@
-// What a producer is made with, and what is true when something is left out.
+// Producer options and their defaults.
 
 import type { CompressionName } from '@klamm/protocol'
 import type { Acks } from '../accumulator/batch.ts'
@@ -7,49 +7,52 @@ import type { Partitioner, PartitionFunction } from '../partitioners/partitioner
 import type { Serializer } from '../serde/serde.ts'
 
 export interface ProducerOptions<K, V> {
-  /** Text or bytes as they are when left out. */
+  /** Serializers for keys and values. Default: strings are sent as UTF-8, bytes unchanged. */
   readonly key?: Serializer<K> | undefined
   readonly value?: Serializer<V> | undefined
   /**
-   * Who must have a record before it counts as sent: `all` in-sync replicas (-1), the leader alone
-   * (1), nobody (0: nothing is known of it). `all` when left out.
+   * The acknowledgement required for a send to succeed: `all` or -1 (all in-sync replicas), 1 (the
+   * leader only) or 0 (none, so failures go unnoticed). Default: `all`.
    */
   readonly acks?: Acks | -1 | undefined
   /**
-   * Whether the brokers tell repeated batches apart, so that a record is stored once and in order
-   * whatever has to be tried again. True when left out, and acks is `all`; needs acks `all`.
+   * Lets brokers detect duplicate batches, so that records are stored once and in order despite
+   * retries. Requires acks `all`, and is then enabled by default.
    */
   readonly idempotent?: boolean | undefined
-  /** `none` when left out. */
+  /** Compression codec for batches. Default: `none`. */
   readonly compression?: CompressionName | undefined
   /**
-   * How long a batch waits for more records, in ms. When left out: not at all while nothing of its
-   * partition is on its way, and up to 5 ms otherwise, so that a single send is not held up and
-   * many still share batches.
+   * How long a batch waits for more records, in ms. By default it is sent immediately if its
+   * partition has nothing in flight and waits up to 5 ms otherwise, so that a single send is not
+   * delayed and concurrent sends still share batches.
    */
   readonly lingerMs?: number | undefined
-  /** A batch of one partition is sent at this size, uncompressed; 1 MiB when left out. */
+  /** A partition's batch is sent when it reaches this uncompressed size. Default: 1 MiB. */
   readonly batchBytes?: number | undefined
-  /** Records that are accepted and not yet answered, in bytes; 64 MiB when left out. */
+  /** Memory limit for records that are not yet acknowledged, in bytes. Default: 64 MiB. */
   readonly maxBufferedBytes?: number | undefined
   /**
-   * With no room left, `send` waits its turn, or rejects with ERR_BUFFER_FULL. `wait` when left
-   * out.
+   * What `send` does when the buffer is full: `wait` for space (default), or `throw`
+   * ERR_BUFFER_FULL.
    */
   readonly onFull?: 'wait' | 'throw' | undefined
   /**
-   * How long after its `send` a record may still be tried, in ms; 2 min when left out. Waiting for
-   * the topic and for room counts.
+   * Time limit for delivering a record, in ms from its `send`, including retries and waiting for
+   * metadata or buffer space. Default: 2 min.
    */
   readonly deliveryTimeoutMs?: number | undefined
-  /** Requests on their way to one broker; at most 5 with idempotence; 5 when left out. */
+  /** Maximum in-flight requests per broker; at most 5 with idempotence. Default: 5. */
   readonly maxInFlight?: number | undefined
   /**
-   * `murmur2`: by key as Java's client and KafkaJS do, without key a share of bytes per partition
-   * (KIP-794). `sticky`: as if there were no keys. `roundRobin`: each record to the next partition.
-   * `kafkajsLegacy`: by key as KafkaJS 1 did. Or one's own. `murmur2` when left out.
+   * A custom partitioner, or one of:
+   * - `murmur2` (default): hashes the key as the Java client and KafkaJS do; keyless records use
+   *   the sticky partitioner (KIP-794).
+   * - `sticky`: the sticky partitioner for all records, ignoring keys.
+   * - `roundRobin`: each record to the next partition.
+   * - `kafkajsLegacy`: hashes the key as KafkaJS 1 did.
    */
   readonly partitioner?: PartitionerName | Partitioner | PartitionFunction | undefined
-  /** Whether the broker may create a topic that does not exist; true when left out. */
+  /** Whether the broker may create a topic that does not exist. Default: true. */
   readonly allowAutoTopicCreation?: boolean | undefined
 }

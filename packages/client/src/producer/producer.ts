@@ -1,5 +1,5 @@
-// What a program sends records with. Takes messages, makes calls of them, and hands these to the
-// intake; the sender does the rest.
+// The public producer. It turns messages into `SendCall`s and submits them to the intake; the
+// sender delivers them.
 
 import { Deadline, once } from '@klamm/base/env'
 import { Accumulator } from '../accumulator/accumulator.ts'
@@ -27,7 +27,7 @@ import type { SendCall } from './send-call.ts'
 import { Sender } from './sender.ts'
 
 export interface CloseOptions {
-  /** How long records that were accepted may still be tried, in ms; 30 s when left out. */
+  /** How long to keep delivering pending records, in ms. Default: 30 s. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -35,8 +35,8 @@ export interface CloseOptions {
 const maxRequestBytes = 1024 * 1024
 
 /**
- * Records of one partition are stored in the order of the calls. Every promise of a `send` settles:
- * by an acknowledgement, an error, the delivery time-out, or `close`.
+ * Sends records to topics. Records of one partition are stored in call order. Every `send` promise
+ * settles: on acknowledgement, an error, the delivery timeout, or `close`.
  */
 export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #core: ClientCore
@@ -49,7 +49,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   #closeTimeoutMs = 30_000
   readonly #close = once(() => this.#shutDown())
 
-  /** Takes over the core, and connects to nothing yet. Throws ERR_INVALID_ARGUMENT. */
+  /** Takes ownership of the core. Does not connect. Throws ERR_INVALID_ARGUMENT. */
   constructor(core: ClientCore, given: ProducerOptions<K, V> = {}) {
     const { env, options: coreOptions } = core
     const options = resolveProducerOptions(given, env.random.fork('producer'))
@@ -72,8 +72,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Reaches the cluster now rather than with the first `send`, which does it as well and waits for
-   * brokers that are not there yet. Rejects with ERR_CONNECTION when none can be reached now.
+   * Connects now; rejects with ERR_CONNECTION if no broker is reachable. Optional: the first `send`
+   * connects too, and waits for brokers to become available.
    */
   async connect({ signal }: SendOptions = {}): Promise<void> {
     this.#throwIfClosed()
@@ -88,10 +88,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Sends messages to one topic. Resolves with where each was stored, in the order of the messages,
-   * once all are acknowledged. Rejects, once the fate of all is known, with the error of the first
-   * that failed; the others may be stored. ERR_SERIALIZATION, ERR_INVALID_ARGUMENT and
-   * ERR_BUFFER_FULL say that nothing was sent.
+   * Sends messages to one topic. Resolves with each message's partition and offset, in message
+   * order, once all are acknowledged. If any fails, rejects with the first failure after all have
+   * settled; the others may be stored. After ERR_SERIALIZATION, ERR_INVALID_ARGUMENT or
+   * ERR_BUFFER_FULL nothing was sent.
    */
   send(record: ProducerRecord<K, V>, options: SendOptions = {}): Promise<RecordMetadata[]> {
     try {
@@ -102,7 +102,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     }
   }
 
-  /** The same for several topics. The results are in the order of topics, then messages. */
+  /** Like `send`, for several topics. Results are ordered by topic, then by message, as given. */
   async sendBatch(
     batch: ProducerBatch<K, V>,
     options: SendOptions = {},
@@ -122,8 +122,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Sends one message, for programs that send many and look at each result. Take care of its
-   * rejection: unlike those of `send` it is easily forgotten, and Node ends a program for it.
+   * Sends one message and resolves with its own result. Always handle the promise: it is easy to
+   * forget when sending many, and an unhandled rejection terminates the process.
    */
   enqueue(record: SingleRecord<K, V>, options: SendOptions = {}): Promise<RecordMetadata> {
     return this.send(
@@ -133,8 +133,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Sends everything without waiting for more, and resolves once the fate of every record that was
-   * handed over before is known. What failed is told by the promise of its `send` alone.
+   * Sends all buffered records without lingering, and resolves once every earlier send has settled.
+   * Failures are reported only by the promises of those sends.
    */
   flush({ signal }: SendOptions = {}): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
@@ -150,8 +150,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   /**
-   * Accepts nothing more, delivers what it can within the time, and closes the connections. What is
-   * left then rejects with ERR_CLOSED. Calling it again waits for the same end.
+   * Stops accepting records, delivers pending ones until the timeout, and closes the connections.
+   * Sends still pending then reject with ERR_CLOSED. Repeated calls wait for the same shutdown.
    */
   close({ timeoutMs }: CloseOptions = {}): Promise<void> {
     if (timeoutMs !== undefined && !this.#isClosed) this.#closeTimeoutMs = timeoutMs
@@ -198,7 +198,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     call: SendCall,
     signal: AbortSignal | undefined,
   ): Promise<RecordMetadata[]> {
-    // Refused together with one before it.
+    // Already rejected together with an earlier call of the same `sendBatch`.
     if (call.isOver) return call.promise
     call.generation = this.#flushes.begun()
     if (signal !== undefined) this.#listen(call, signal)
@@ -207,7 +207,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     if (bytes > 0 && this.#intake.refuses(bytes)) {
       const { maxBufferedBytes } = this.#options
       for (const one of together) {
-        const message = `${maxBufferedBytes} bytes of records wait for their acknowledgement`
+        const message = `the producer buffer is full (maxBufferedBytes: ${maxBufferedBytes})`
         one.end(new KafkaError('ERR_BUFFER_FULL', message, { topic: one.topic, retriable: true }))
       }
     } else if (!call.isOver) this.#intake.submit(call)
@@ -252,7 +252,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     await this.#core[Symbol.asyncDispose]()
   }
 
-  /** Nobody is left waiting: what is on its way may be stored or not. */
+  /** Fails all pending sends; records in flight may or may not be stored. */
   #abandon(): void {
     this.#isClosed = true
     this.#sender.abandon({ code: 'ERR_CLOSED', message: 'the producer was closed' })

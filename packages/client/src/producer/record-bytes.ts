@@ -1,4 +1,4 @@
-// Keys, values and headers of messages as bytes, and what a record takes in a batch.
+// Converts keys, values and headers to bytes, and estimates a record's size in a batch.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
@@ -7,10 +7,7 @@ import { serialized } from '../serde/apply.ts'
 import type { SerdeContext, Serializer } from '../serde/serde.ts'
 import type { HeaderValue, ProducerHeaders, RawData } from './messages.ts'
 
-/**
- * Length, attributes, two deltas, three lengths: at most so many bytes of a record besides what it
- * says.
- */
+/** Maximum per-record overhead: length, attributes, two deltas and three length fields. */
 const maxOverheadBytes = 5 + 1 + 8 + 5 + 5 + 5 + 5
 const maxHeaderOverheadBytes = 5 + 5
 
@@ -51,7 +48,7 @@ export function headerList(
   return list.length === 0 ? undefined : list
 }
 
-/** What a record adds to a batch, uncompressed; some bytes more than it does. */
+/** An upper bound on a record's uncompressed size in a batch. */
 export function recordBytesBound(
   key: Uint8Array | null,
   value: Uint8Array | null,
@@ -75,13 +72,17 @@ function addHeader(
 ): void {
   if (value === undefined) return
   if (typeof key !== 'string') {
-    throw new KafkaError('ERR_INVALID_ARGUMENT', `a header of ${topic} has no name`, { topic })
+    throw new KafkaError('ERR_INVALID_ARGUMENT', `header names for ${topic} must be strings`, {
+      topic,
+    })
   }
   if (value === null || value instanceof Uint8Array) list.push({ key, value })
   else if (typeof value === 'string') list.push({ key, value: Buffer.from(value) })
   else {
     const problem = `the header ${key} of a record of ${topic} is ${kindOf(value)}`
-    throw new KafkaError('ERR_INVALID_ARGUMENT', `${problem}, not text or bytes`, { topic })
+    throw new KafkaError('ERR_INVALID_ARGUMENT', `${problem}; it must be a string or bytes`, {
+      topic,
+    })
   }
 }
 

@@ -1,4 +1,4 @@
-// The options of a producer with nothing left out and everything checked.
+// Validates producer options and applies their defaults.
 
 import type { Random } from '@klamm/base'
 import { type CompressionName, compressionNames } from '@klamm/protocol'
@@ -26,7 +26,9 @@ export interface ResolvedProducerOptions {
 /** How many batches of a producer a broker remembers per partition (KIP-98). */
 const maxIdempotentInFlight = 5
 
-/** What goes to one partition in a row without a key, in bytes: a batch worth sending. */
+/**
+ * Bytes of keyless records sent to one partition before switching: enough for an efficient batch.
+ */
 const stickyRunBytes = 64 * 1024
 
 /** Throws ERR_INVALID_ARGUMENT. */
@@ -37,15 +39,19 @@ export function resolveProducerOptions<K, V>(
   const acks = acksOf(options.acks ?? 'all')
   const isIdempotent = options.idempotent ?? acks === 'all'
   if (isIdempotent && acks !== 'all') {
-    throw invalid(`idempotence needs the acknowledgement of all replicas, not acks ${acks}`)
+    throw invalid(`acks must be 'all' with idempotence, got ${acks}`)
   }
   const maxInFlight = integer('maxInFlight', options.maxInFlight ?? 5, 1)
   if (isIdempotent && maxInFlight > maxIdempotentInFlight) {
-    throw invalid(`maxInFlight is at most ${maxIdempotentInFlight} with idempotence`)
+    throw invalid(
+      `maxInFlight must be at most ${maxIdempotentInFlight} with idempotence, got ${maxInFlight}`,
+    )
   }
   const batchBytes = integer('batchBytes', options.batchBytes ?? 1024 * 1024, 1)
   const { onFull = 'wait' } = options
-  if (onFull !== 'wait' && onFull !== 'throw') throw invalid(`onFull is wait or throw`)
+  if (onFull !== 'wait' && onFull !== 'throw') {
+    throw invalid(`onFull must be 'wait' or 'throw', got ${String(onFull)}`)
+  }
   return {
     settings: { acks, compression: compressionOf(options.compression ?? 'none') },
     isIdempotent,
@@ -61,7 +67,7 @@ export function resolveProducerOptions<K, V>(
   }
 }
 
-/** What one call says, and the producer's own where it says nothing. */
+/** Merges a call's overrides with the producer's settings. */
 export function settingsOf(call: SendSettings, own: BatchSettings): BatchSettings {
   if (call.acks === undefined && call.compression === undefined) return own
   return {
@@ -73,12 +79,12 @@ export function settingsOf(call: SendSettings, own: BatchSettings): BatchSetting
 function acksOf(acks: Acks | -1): Acks {
   if (acks === -1) return 'all'
   if (acks === 'all' || acks === 1 || acks === 0) return acks
-  throw invalid(`acks is all (-1), 1 or 0, not ${String(acks)}`)
+  throw invalid(`acks must be 'all' (-1), 1 or 0, got ${String(acks)}`)
 }
 
 function compressionOf(name: CompressionName): CompressionName {
   if (compressionNames.includes(name)) return name
-  throw invalid(`compression is one of ${compressionNames.join(', ')}, not ${String(name)}`)
+  throw invalid(`compression must be one of ${compressionNames.join(', ')}, got ${String(name)}`)
 }
 
 function partitionerOf(
@@ -91,17 +97,21 @@ function partitionerOf(
   const name = given ?? 'murmur2'
   const named = typeof name === 'string' ? partitionerNamed(name, runBytes, random) : undefined
   if (named !== undefined) return named
-  throw invalid(`there is no partitioner ${String(name)}`)
+  throw invalid(
+    `partitioner must be murmur2, sticky, roundRobin, kafkajsLegacy or a custom partitioner, got ${String(name)}`,
+  )
 }
 
 function integer(name: string, value: number, least: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value
-  throw invalid(`${name} is an integer of at least ${least}, not ${String(value)}`)
+  throw invalid(`${name} must be an integer of at least ${least}, got ${String(value)}`)
 }
 
 function milliseconds(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value
-  throw invalid(`${name} is a number of milliseconds of at least ${least}, not ${String(value)}`)
+  throw invalid(
+    `${name} must be a number of milliseconds of at least ${least}, got ${String(value)}`,
+  )
 }
 
 function invalid(problem: string): KafkaError {

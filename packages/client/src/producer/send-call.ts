@@ -1,5 +1,5 @@
-// One `send` for one topic: its records on the way in, and what became of each. One promise per
-// call, nothing made per record but what the caller is given back.
+// One `send` to one topic: its records and their outcomes. There is one promise per call, and the
+// only per-record allocation is the result.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
@@ -28,8 +28,8 @@ interface FailedAt {
 }
 
 /**
- * Always true: records below `next` were handed to the accumulator; `#open` of all are not settled;
- * once the call is over nothing changes its promise.
+ * Invariant: records before `next` were passed to the accumulator; `#open` records are unsettled;
+ * once the call is over, its result does not change.
  */
 export class SendCall implements CallFrame {
   readonly topic: string
@@ -43,14 +43,17 @@ export class SendCall implements CallFrame {
   /** Sparse: most records have none. */
   headers: (readonly RecordHeader[])[] | undefined
   timestamps: number[] | undefined
-  /** As asked for, -1 where the partitioner decides; where they go once the call is placed. */
+  /**
+   * The requested partitions (-1 to use the partitioner), replaced by the final ones in
+   * `Placement`.
+   */
   readonly partitions: number[] = []
-  /** Of all records, at most some more than they take. */
+  /** An upper bound on the size of all records. */
   bytes = 0
   next = 0
-  /** Among which it began; see Flushes. */
+  /** The flush generation in which the call started; see Flushes. */
   generation: Generation | undefined
-  /** Ends the interest in the caller's signal. */
+  /** Removes the listener from the caller's abort signal. */
   stopListening: (() => void) | undefined
   readonly promise: Promise<RecordMetadata[]>
   readonly #resolve: (results: RecordMetadata[]) => void
@@ -64,7 +67,7 @@ export class SendCall implements CallFrame {
   #mayBeStored = false
   #isOver = false
 
-  /** `onOver` hears of it once, before whoever awaits the promise does. */
+  /** `onOver` is called once, before the promise settles. */
   constructor(frame: CallFrame, onOver: (call: SendCall) => void) {
     this.topic = frame.topic
     this.settings = frame.settings
@@ -83,7 +86,7 @@ export class SendCall implements CallFrame {
     return this.keys.length
   }
 
-  /** Nobody waits for it any more. */
+  /** True once the promise has settled. */
   get isOver(): boolean {
     return this.#isOver
   }
@@ -111,7 +114,7 @@ export class SendCall implements CallFrame {
     this.#open += 1
   }
 
-  /** To every record that has none of that name. */
+  /** Adds each header to every record that has none of that name. */
   addHeaders(headers: Readonly<Record<string, string>>): void {
     const names = Object.keys(headers)
     if (names.length === 0) return
@@ -150,7 +153,7 @@ export class SendCall implements CallFrame {
     this.#settled()
   }
 
-  /** The records that were not handed over yet fail, all for the same reason. */
+  /** Fails the records that have not reached the accumulator. */
   failRest(failure: Failure): void {
     const rest = this.count - this.next
     this.next = this.count
@@ -158,7 +161,7 @@ export class SendCall implements CallFrame {
       this.failed(failure, { partition: undefined, mayBeStored: false })
   }
 
-  /** Ends the call now, whatever becomes of its records. */
+  /** Rejects the call now, whatever happens to its records. */
   end(error: KafkaError): void {
     if (this.#isOver) return
     this.#over()

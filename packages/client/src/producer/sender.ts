@@ -1,5 +1,5 @@
-// Drives the accumulator: sends what it hands out, tells it the answers, and the callers what
-// became of their records. Asks for a producer id and for metadata when it says so. No decision.
+// Drives the accumulator, which makes the decisions: sends its batches, feeds it the responses,
+// settles the callers' promises, and requests producer ids and metadata when needed.
 
 import { present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -20,7 +20,7 @@ import type { SendCall } from './send-call.ts'
 
 type Sent = Shipment<BatchBytes, SendCall>
 
-/** How long a leader may wait for its replicas, of what the client waits for the leader. */
+/** The Produce request's replication timeout, as a fraction of the client's request timeout. */
 const shareForReplicas = 0.8
 
 export interface SenderOptions {
@@ -57,11 +57,11 @@ export class Sender implements Disposable {
     }
   }
 
-  /** Sends what may go out, once the caller has done what it is doing. */
+  /** Schedules a microtask that sends the batches that are ready. */
   readonly wake = (): void => {
     if (this.#isWaking || this.#isDisposed) return
     this.#isWaking = true
-    // Not at once: records that are handed over in one go belong into one batch.
+    // Deferred so that records sent in the same tick share a batch.
     Promise.resolve()
       .then(() => {
         this.#isWaking = false
@@ -89,17 +89,19 @@ export class Sender implements Disposable {
     )
   }
 
-  /** Some call was aborted: batches that only held its like need not be sent. */
+  /**
+   * Notes that a call was aborted, so that unsent batches with only aborted records are dropped.
+   */
   aborted(): void {
     this.#hasAborted = true
     this.wake()
   }
 
-  /** Everybody who waits is told; what is on its way is not waited for. */
+  /** Fails all pending sends without waiting for requests in flight. */
   abandon(failure: Failure): void {
     this.#intake.failAll(failure)
     this.#accumulator.abandonAll(failure)
-    this.#tell()
+    this.#settleCalls()
   }
 
   [Symbol.dispose](): void {
@@ -117,7 +119,7 @@ export class Sender implements Disposable {
       this.#accumulator.dropUnwanted(call => call.isOver)
     }
     this.#drain(nowMs)
-    this.#tell()
+    this.#settleCalls()
     this.#intake.admit()
     for (const topic of this.#accumulator.takeLeaderless()) this.#core.metadata.invalidate(topic)
     if (this.#accumulator.wantsIdentity) this.#identification.start()
@@ -175,7 +177,7 @@ export class Sender implements Disposable {
     for (const { item, answer } of answersOf(shipment, response, find)) {
       const { queue, batch } = item
       if (answer === undefined) {
-        const message = `broker ${shipment.brokerId} left out ${queue.topic}-${queue.partition}`
+        const message = `the response of broker ${shipment.brokerId} omits ${queue.topic}-${queue.partition}`
         const failure = { code: 'ERR_PROTOCOL', message, retriable: true, wasSent: true } as const
         this.#accumulator.lost(queue, batch, failure, nowMs)
         continue
@@ -183,18 +185,18 @@ export class Sender implements Disposable {
       const isStale = this.#accumulator.answered(queue, batch, answer, nowMs)
       if (isStale) this.#core.metadata.invalidate(queue.topic)
     }
-    this.#tell()
+    this.#settleCalls()
     this.wake()
   }
 
-  /** Acks 0: nothing more will ever be known. */
+  /** With acks=0 there is no response: a written batch counts as acknowledged. */
   #posted(shipment: Sent): void {
     this.#accumulator.shipmentDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     for (const { queue, batch } of shipment.batches) {
       this.#accumulator.answered(queue, batch, postedAnswer, nowMs)
     }
-    this.#tell()
+    this.#settleCalls()
     this.wake()
   }
 
@@ -203,14 +205,14 @@ export class Sender implements Disposable {
     this.#accumulator.shipmentDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     const { code, message } = error
-    // What cannot be read this time may have been damaged under way.
+    // A malformed response may be transient corruption, so retry.
     const retriable = error.retriable || code === 'ERR_PROTOCOL'
     const failure = { code, message, cause: error, retriable, wasSent }
     for (const { queue, batch } of shipment.batches) {
       this.#accumulator.lost(queue, batch, failure, nowMs)
       this.#core.metadata.invalidate(queue.topic)
     }
-    this.#tell()
+    this.#settleCalls()
     this.wake()
   }
 
@@ -230,10 +232,10 @@ export class Sender implements Disposable {
     }
   }
 
-  #tell(): void {
+  #settleCalls(): void {
     const settlements = this.#accumulator.takeSettlements()
     for (const settlement of settlements) {
-      tellOwners(settlement)
+      notifyOwners(settlement)
       this.#publish(settlement)
     }
   }
@@ -259,7 +261,7 @@ export class Sender implements Disposable {
   }
 
   #setTimer(atMs: number, nowMs: number): void {
-    // One that fires too early asks again: cheaper than setting it for each record.
+    // Keep an earlier timer: waking too soon is cheaper than resetting it for each record.
     if (this.#timer !== undefined && this.#timerAtMs <= atMs) return
     this.#timer?.cancel()
     this.#timer = undefined
@@ -272,13 +274,13 @@ export class Sender implements Disposable {
     })
   }
 
-  /** A bug of this program. Nobody who waits is left waiting, and the producer is closed. */
+  /** Handles an internal error: fails all pending sends and closes the producer. */
   #broken(error: unknown): void {
     const { log } = this.#core.env
-    log.error('the producer broke down', { error })
-    this.abandon({ code: 'ERR_CLOSED', message: 'the producer broke down', cause: error })
+    log.error('internal error in the producer', { error })
+    this.abandon({ code: 'ERR_CLOSED', message: 'internal error in the producer', cause: error })
     this.#core[Symbol.asyncDispose]().catch((problem: unknown) => {
-      log.error('a broken producer did not close', { error: problem })
+      log.error('failed to close the producer after an internal error', { error: problem })
     })
   }
 }
@@ -291,7 +293,7 @@ const postedAnswer = {
   message: undefined,
 } as const
 
-function tellOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall>): void {
+function notifyOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall>): void {
   const { owners, places } = batch
   const { partition } = queue
   if (outcome.kind === 'rejected') {
@@ -310,17 +312,17 @@ function tellOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall>)
   }
   const { baseOffset, logAppendTimeMs } = outcome
   for (let index = 0; index < owners.length; index++) {
-    const owner = present(owners[index], 'a record has an owner')
+    const owner = present(owners[index], 'a record must have an owner')
     const offset = baseOffset < 0 ? -1 : baseOffset + index
     owner.stored(places[index] as number, partition, offset, logAppendTimeMs)
   }
 }
 
-/** Some brokers do not say what was too large for what. */
+/** Adds a message to a size error, because some brokers send none. */
 function withSize(failure: Failure, { sentBytes }: BatchBytes): Failure {
   const { code, message } = failure
   if (message !== undefined || !tooLarge.has(code)) return failure
-  const problem = `${sentBytes} bytes are more than max.message.bytes of the topic allows`
+  const problem = `${sentBytes} bytes exceed the topic's max.message.bytes`
   return { ...failure, message: problem }
 }
 

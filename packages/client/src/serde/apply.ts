@@ -16,7 +16,10 @@ export function serialized<T>(
     throw serializationError(context, `cannot be serialized: ${messageOf(cause)}`, cause)
   }
   if (typeof data === 'string' || data instanceof Uint8Array) return data
-  throw serializationError(context, 'cannot be serialized: the serializer must return a string or Uint8Array')
+  throw serializationError(
+    context,
+    'cannot be serialized: the serializer must return a string or Uint8Array',
+  )
 }
 
 /** Throws ERR_SERIALIZATION, with what the deserializer threw as the cause. */

@@ -133,7 +133,9 @@ type Resource = Pick<ResourceConfigQuery, 'type' | 'name'>
 function resourceOf({ type, name }: Resource): ConfigResource {
   const typeName = typeNames.get(type)
   if (typeName !== undefined) return { type: typeName, name: `${name}` }
-  throw new KafkaJSNonRetriableError(`resource type must be TOPIC, BROKER or BROKER_LOGGER, got ${type}`)
+  throw new KafkaJSNonRetriableError(
+    `resource type must be TOPIC, BROKER or BROKER_LOGGER, got ${type}`,
+  )
 }
 
 function resultOf(resource: Resource | undefined): ResourceResult {

@@ -7,7 +7,7 @@ import {
   KafkaJSAlterPartitionReassignmentsError,
   KafkaJSDeleteTopicRecordsError,
 } from '../errors.ts'
-import { kafkaJsErrorOf, brokerErrorOf } from '../translation.ts'
+import { brokerErrorOf, kafkaJsErrorOf } from '../translation.ts'
 import { demandArray } from './arguments.ts'
 import type { ReplicaAssignment, SeekEntry } from './topics.ts'
 

@@ -4,7 +4,7 @@ import type { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { PartitionOffset } from '../consumer/run-config.ts'
 import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../errors.ts'
 import { type PartitionMetadata, partitionMetadataOf } from '../producer/partitioners.ts'
-import { insisted, brokerErrorOf } from '../translation.ts'
+import { brokerErrorOf, insisted } from '../translation.ts'
 import { demandArray } from './arguments.ts'
 
 export interface ReplicaAssignment {

@@ -53,7 +53,7 @@ export function clusterOn(coreOf: () => ClientCore | undefined): Cluster {
     await translated(() => demand().metadata.topics(topics))
   }
   const notImplemented = (): never => {
-    throw new KafkaJSNotImplemented('an assigner's cluster provides only topic metadata')
+    throw new KafkaJSNotImplemented('the cluster passed to assigners provides only metadata')
   }
   return {
     isConnected: () => coreOf() !== undefined,

@@ -55,7 +55,10 @@ export function forwardEvents(consumer: OurConsumer, context: EventContext): voi
   })
 }
 
-function emitUnsubscribed(join: OurEvents['join'], { groupId, topics, events }: EventContext): void {
+function emitUnsubscribed(
+  join: OurEvents['join'],
+  { groupId, topics, events }: EventContext,
+): void {
   const { memberId, generationId, unsubscribed } = join
   const owned = join.assignment.map(({ topic }) => topic)
   events.emit('consumer.received_unsubscribed_topics', {

@@ -114,14 +114,18 @@ export class Consumer {
    */
   async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
     if (this.#session !== undefined) {
-      throw new KafkaJSNonRetriableError('cannot subscribe while the consumer is running: stop it first')
+      throw new KafkaJSNonRetriableError(
+        'cannot subscribe while the consumer is running: stop it first',
+      )
     }
     const { fromBeginning = false } = subscription
     const topics = 'topics' in subscription ? subscription.topics : [subscription.topic]
     if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics must be an array')
     for (const topic of topics) {
       if (typeof topic === 'string' ? topic !== '' : topic instanceof RegExp) continue
-      throw new KafkaJSNonRetriableError(`topic must be a non-empty string or a RegExp, got '${topic}'`)
+      throw new KafkaJSNonRetriableError(
+        `topic must be a non-empty string or a RegExp, got '${topic}'`,
+      )
     }
     this.#subscriptions.push(...topics.map(topic => ({ topic, fromBeginning })))
     const core = await this.#open()
@@ -170,7 +174,8 @@ export class Consumer {
     return translated(async () => {
       const { groupId } = this.#config
       const [group] = await describeGroups(core, [groupId], { failures: 'return' })
-      if (group === undefined) throw new KafkaJSError('the coordinator returned no group description')
+      if (group === undefined)
+        throw new KafkaJSError('the coordinator returned no group description')
       return groupOf(group)
     })
   }

@@ -152,7 +152,9 @@ export class Session {
     try {
       return (await restartOnFailure?.(error)) ?? true
     } catch (failure) {
-      this.#options.logger.error('restartOnFailure threw; restarting the consumer', { error: String(failure) })
+      this.#options.logger.error('restartOnFailure threw; restarting the consumer', {
+        error: String(failure),
+      })
       return true
     }
   }

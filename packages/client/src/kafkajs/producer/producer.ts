@@ -147,10 +147,12 @@ export class Producer implements Sender {
   async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
     const { topicMessages = [], acks = -1, compression = 0 } = batch
     for (const { topic, messages } of topicMessages) demandMessages(topic, messages)
-    if (acks !== -1 && acks !== 0 && acks !== 1) throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
+    if (acks !== -1 && acks !== 0 && acks !== 1)
+      throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
     if (this.isIdempotent() && acks !== -1) throw invalid('an idempotent producer must use acks -1')
     const compressionName = compressions[compression]
-    if (compressionName === undefined) throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
+    if (compressionName === undefined)
+      throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
     const connected = this.#link.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
     const stored = await insisted(async () => {
