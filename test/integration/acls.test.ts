@@ -155,6 +155,6 @@ test('a command that has to log in and does not says at once how it can', async 
   const brokers = cluster.bootstrapServers.join(',')
   const { code, err } = await klammCommand('--brokers', brokers, '--timeout', '600', 'topic', 'ls')
   expect(code).toBe(1)
-  expect(err).toContain('the broker wants a login')
+  expect(err).toContain('the broker requires SASL authentication')
   expect(err).toContain('--command-config')
 })

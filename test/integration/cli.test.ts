@@ -106,7 +106,7 @@ test('a record that is refused ends it, though more lines could come', async () 
   child.stdin.write('a\n')
   const ended = new Promise(resolve => child.on('exit', resolve))
   expect(await text(child.stderr)).toBe(
-    'klamm: line 1: letters has 2 partitions, there is no partition 7\n' +
+    'klamm: line 1: letters has 2 partitions; partition 7 does not exist\n' +
       'klamm: stopped at line 1: 0 records were stored in letters, none from that line on\n',
   )
   expect(await ended).toBe(3)

@@ -139,7 +139,7 @@ const mismatches: readonly [string, string, Pick<KafkaOptions, 'ssl' | 'sasl'>, 
   ['SASL_PLAINTEXT', 'with TLS', { ssl: trusting, sasl: scram }, 'does not use TLS'],
   ['SASL_PLAINTEXT', 'without a login', {}, 'PLAIN or SCRAM-SHA-256 or SCRAM-SHA-512 or OAUTH'],
   ['SASL_SSL', 'without a login', { ssl: trusting }, 'set the option `sasl`'],
-  ['PLAINTEXT', 'with a login', { sasl: scram }, 'leave out the option `sasl`'],
+  ['PLAINTEXT', 'with a login', { sasl: scram }, 'remove the option `sasl`'],
   ['SSL', 'without a certificate', { ssl: trusting }, 'certificate required'],
   ['SASL_SSL', 'trusting nobody', { ssl: true, sasl: scram }, 'certificate'],
 ]

@@ -90,7 +90,7 @@ export const clientMutations: readonly Mutation[] = [
       method(Membership.prototype, 'takeEffects', original => {
         return function () {
           return original.call(this).filter(effect => {
-            return effect.kind !== 'join' || effect.reason !== 'partitions were given up'
+            return effect.kind !== 'join' || effect.reason !== 'partitions were revoked'
           })
         }
       }),

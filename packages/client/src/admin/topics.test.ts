@@ -155,7 +155,7 @@ test('leaders that do not come are told as such when the time is over', async ()
   const asked = admin.createTopics({ topics: [{ topic: 'a' }] }, { timeoutMs: 3_000 })
   expect(await fake.rejection(asked)).toMatchObject({
     code: 'LEADER_NOT_AVAILABLE',
-    message: 'creating a: it was created and has no leaders yet',
+    message: 'creating a: the topic was created, but not all partitions have a leader yet',
   })
   expect(fake.nowMs).toBeLessThan(3_500)
 })

@@ -160,7 +160,7 @@ test('a silent broker costs the time-out, and its connection is given up', async
   expect(await fake.rejections([first, second])).toMatchObject([
     {
       code: 'ERR_REQUEST_TIMEOUT',
-      message: 'ListOffsets to broker 1: no answer within 5000 ms',
+      message: 'ListOffsets to broker 1: no response within 5000 ms',
     },
     { code: 'ERR_CONNECTION' },
   ])

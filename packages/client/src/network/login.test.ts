@@ -177,7 +177,7 @@ test('who is shown the door without a login is told what is missing, at the seco
   })
   await using core = openCore(fake.options())
   const first = await fake.rejection(core.brokers.request('any', Metadata, question))
-  expect(first.message).toContain('a broker that wants a login does so (`sasl`)')
+  expect(first.message).toContain('the broker may require SASL (option `sasl`)')
   const second = await fake.rejection(core.metadata.topic('orders'))
   expect(second).toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED', retriable: false })
   expect(second.message).toContain('SCRAM-SHA-512 or PLAIN')

@@ -177,7 +177,7 @@ test('a broker that refuses to say what it speaks is left alone, and another one
   expect(copies).toBe(1)
   const { error } = await sendOne(fake => fake.on(ApiVersions, () => refused))
   expect(error).toMatchObject({ code: 'ERR_PROTOCOL', retriable: false })
-  expect(error?.message).toContain('the broker refuses ApiVersions: INVALID_REQUEST')
+  expect(error?.message).toContain('the broker rejected ApiVersions: INVALID_REQUEST')
 })
 
 for (const schema of [ApiVersions, Metadata, InitProducerId, Produce]) {

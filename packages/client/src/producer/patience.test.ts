@@ -76,7 +76,7 @@ test('without a producer id in time the error says why there was none', async ()
   const errorCode = errorCodes.COORDINATOR_NOT_AVAILABLE
   fake.on(InitProducerId, () => ({ ...none, errorCode }))
   const error = await fake.rejection(producer.send(record('v0')))
-  expect(error.message).toContain('no producer id was given: COORDINATOR_NOT_AVAILABLE')
+  expect(error.message).toContain('failed to obtain a producer id: COORDINATOR_NOT_AVAILABLE')
   await fake.settle(producer.close())
 })
 
@@ -86,8 +86,8 @@ test('a leader that does not answer in time is told as such, to those behind as 
   fake.on(Produce, () => 'drop')
   const errors = await fake.rejections([producer.send(record('v0')), producer.send(record('v1'))])
   expect(errors.map(({ message }) => message.replace(/.*ended with /, ''))).toEqual([
-    'ERR_REQUEST_TIMEOUT: there is no answer yet; it is unknown whether they were stored',
-    'ERR_REQUEST_TIMEOUT: there is no answer yet to what was sent before it',
+    'ERR_REQUEST_TIMEOUT: no response yet; it is unknown whether they were stored',
+    'ERR_REQUEST_TIMEOUT: waiting for the response to an earlier request',
   ])
   await fake.settle(producer.close())
 })
@@ -100,7 +100,7 @@ test('waiting in vain for room is told as such', async () => {
   const large = { topic: 'a', messages: [{ value: new Uint8Array(100), partition: 0 }] }
   const errors = await fake.rejections([producer.send(large), producer.send(large)])
   expect(errors[0]?.message).toContain('NOT_ENOUGH_REPLICAS')
-  expect(errors[1]?.message).toContain('ERR_BUFFER_FULL: there was no room for it')
+  expect(errors[1]?.message).toContain('ERR_BUFFER_FULL: the producer buffer was full')
   await fake.settle(producer.close())
 })
 
@@ -109,7 +109,7 @@ test('a topic that nobody creates is an error after ten seconds, not after two m
   const producer = producerOf(fake)
   const error = await fake.rejection(producer.send({ topic: 'typo', messages: numbered(1) }))
   expect(error).toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION', topic: 'typo' })
-  expect(error.message).toBe('there is no topic typo')
+  expect(error.message).toBe('topic typo does not exist')
   expect(fake.nowMs).toBeLessThan(11_500)
   await fake.settle(producer.close())
 })

@@ -55,15 +55,15 @@ export class Placement {
     try {
       partition = this.#partitioner.partition(record, topic)
     } catch (cause) {
-      return this.#error(call, 'the partitioner failed', cause)
+      return this.#error(call, 'threw', cause)
     }
     if (isPartition(partition, topic.count)) return partition
     const range = `0 to ${topic.count - 1}`
-    return this.#error(call, `the partitioner must return ${range}, got ${String(partition)}`)
+    return this.#error(call, `must return ${range}, got ${String(partition)}`)
   }
 
   #error({ topic }: SendCall, problem: string, cause?: unknown): KafkaError {
-    return new KafkaError('ERR_INVALID_ARGUMENT', `${problem} for a record of ${topic}`, {
+    return new KafkaError('ERR_INVALID_ARGUMENT', `the partitioner for ${topic} ${problem}`, {
       topic,
       cause,
     })

@@ -246,7 +246,7 @@ test('a partition that does not exist yet is asked for; one that stays unknown i
   const never = producer.send({ topic: 'a', messages: numbered(1, { partition: 9 }) })
   expect(await fake.rejection(never)).toMatchObject({
     code: 'UNKNOWN_TOPIC_OR_PARTITION',
-    message: 'a has 3 partitions, there is no partition 9',
+    message: 'a has 3 partitions; partition 9 does not exist',
     topic: 'a',
     partition: 9,
   })
@@ -273,7 +273,7 @@ test('a partitioner that gives nonsense or throws fails the call, and nothing of
     const error = await fake.rejection(producer.send({ topic: 'a', messages: numbered(2) }))
     expect(error).toMatchObject({
       code: 'ERR_INVALID_ARGUMENT',
-      message: `the partitioner gave ${shown}, not one of 0 to 1 for a record of a`,
+      message: `the partitioner for a must return 0 to 1, got ${shown}`,
       topic: 'a',
     })
   }
@@ -368,16 +368,16 @@ test('what makes no sense is told before anything is sent', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = producerOf(fake, { maxBufferedBytes: 10_000 })
   const nonsense: readonly (readonly [unknown, string, string])[] = [
-    [{ topic: '', messages: [] }, 'ERR_INVALID_ARGUMENT', 'a topic is a name'],
-    [{ topic: 'a', messages: 'x' }, 'ERR_INVALID_ARGUMENT', 'are no array'],
-    [{ topic: 'a', messages: [null] }, 'ERR_INVALID_ARGUMENT', 'no object'],
-    [{ topic: 'a', messages: [{ key: 'k' }] }, 'ERR_INVALID_ARGUMENT', 'no value'],
+    [{ topic: '', messages: [] }, 'ERR_INVALID_ARGUMENT', 'topic must be a non-empty string'],
+    [{ topic: 'a', messages: 'x' }, 'ERR_INVALID_ARGUMENT', 'must be an array'],
+    [{ topic: 'a', messages: [null] }, 'ERR_INVALID_ARGUMENT', 'must be an object'],
+    [{ topic: 'a', messages: [{ key: 'k' }] }, 'ERR_INVALID_ARGUMENT', 'must have a value'],
     [{ topic: 'a', messages: [{ value: 5 }] }, 'ERR_SERIALIZATION', 'a number'],
     [{ topic: 'a', messages: [{ value: {} }] }, 'ERR_SERIALIZATION', 'an object'],
-    [{ topic: 'a', messages: [{ value: '', partition: -1 }] }, 'ERR_INVALID_ARGUMENT', 'not -1'],
+    [{ topic: 'a', messages: [{ value: '', partition: -1 }] }, 'ERR_INVALID_ARGUMENT', 'got -1'],
     [{ topic: 'a', messages: [{ value: '', timestamp: 0.5 }] }, 'ERR_INVALID_ARGUMENT', '0.5'],
     [{ topic: 'a', messages: [{ value: '', headers: { h: 5 } }] }, 'ERR_INVALID_ARGUMENT', 'h'],
-    [{ topic: 'a', messages: [{ value: '' }], acks: 2 }, 'ERR_INVALID_ARGUMENT', 'not 2'],
+    [{ topic: 'a', messages: [{ value: '' }], acks: 2 }, 'ERR_INVALID_ARGUMENT', 'got 2'],
     [{ topic: 'a', messages: [{ value: '' }], compression: 'br' }, 'ERR_INVALID_ARGUMENT', 'br'],
     [
       { topic: 'a', messages: [{ value: 'x'.repeat(10_000) }] },
@@ -398,7 +398,7 @@ test('options that make no sense are refused', async () => {
   await using fake = new FakeCluster()
   const kafka = new Kafka(fake.options())
   const nonsense: readonly [ProducerOptions<never, never>, RegExp][] = [
-    [{ acks: 1, idempotent: true }, /idempotence needs/],
+    [{ acks: 1, idempotent: true }, /must be 'all' with idempotence/],
     [{ maxInFlight: 6 }, /at most 5/],
     [{ maxInFlight: 0 }, /maxInFlight/],
     [{ lingerMs: -1 }, /lingerMs/],
@@ -407,7 +407,7 @@ test('options that make no sense are refused', async () => {
     [{ deliveryTimeoutMs: 0 }, /deliveryTimeoutMs/],
     [{ onFull: 'drop' as never }, /onFull/],
     [{ compression: 'brotli' as never }, /compression/],
-    [{ partitioner: 'random' as never }, /partitioner random/],
+    [{ partitioner: 'random' as never }, /partitioner must be .* got random/],
   ]
   for (const [options, message] of nonsense) {
     expect(() => kafka.producer(options)).toThrow(message)

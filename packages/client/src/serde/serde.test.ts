@@ -51,11 +51,14 @@ test('an error says which field of which topic it was, and why', () => {
     [() => serialized(int32(), 0.5, value), 'got 0.5'],
     [() => serialized(int64(), 2 ** 53, value), 'below 2^53'],
     [() => serialized(float64(), '1' as unknown as number, value), 'expected a number'],
-    [() => serialized(json<unknown>(), undefined, value), 'undefined has no JSON'],
+    [
+      () => serialized(json<unknown>(), undefined, value),
+      'undefined cannot be represented as JSON',
+    ],
     [() => serialized(json<unknown>(), 1n, value), 'BigInt'],
     [() => deserialized(json(), Uint8Array.of(0x7b), value), 'JSON'],
     [() => deserialized(int32(), Uint8Array.of(1), value), 'expected 4 bytes, got 1'],
-    [() => deserialized(int64(), new Uint8Array(8).fill(0x7f), value), 'beyond 2^53'],
+    [() => deserialized(int64(), new Uint8Array(8).fill(0x7f), value), 'outside the safe range'],
   ]
   for (const [attempt, problem] of refusals) {
     expect(attempt).toThrow(
@@ -69,7 +72,7 @@ test('an error says which field of which topic it was, and why', () => {
   }
   const oneOfMine: Serde<object> = { serialize: () => 5 as never, deserialize: () => ({}) }
   expect(() => serialized(oneOfMine, {}, { topic: 't', field: 'key' })).toThrow(
-    'the key of a record of t cannot be serialized: its serializer gave no bytes',
+    'the key of a record of t cannot be serialized: the serializer must return a string or Uint8Array',
   )
 })
 
@@ -101,5 +104,5 @@ test('what a schema refuses is told with its place', () => {
 
 test('a schema that needs to wait is refused', () => {
   const serde = json(z.string().refine(async () => true))
-  expect(() => serialized(serde, 'a', value)).toThrow('the schema validates asynchronously')
+  expect(() => serialized(serde, 'a', value)).toThrow('the schema must validate synchronously')
 })
