@@ -2,9 +2,9 @@
 // what it stored opens whole. The files under releases/ are never edited.
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
@@ -19,6 +19,18 @@ const releases = join(import.meta.dirname, 'releases')
 
 function clientOf(brokers: readonly string[], { name, password }: (typeof users)[number]): Kafka {
   return new Kafka({ brokers, sasl: { mechanism: 'scram-sha-512', username: name, password } })
+}
+
+/** Makes the data look as it does after a reboot, also on the machine that recorded it. */
+function replaceBootIds(directory: string): void {
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  const withBootId = files.filter(file => ['.lock', '.unsynced'].includes(basename(file)))
+  expect(withBootId).toContain(join('os', 'broker-1', '.unsynced'))
+  for (const file of withBootId) {
+    const path = join(directory, file)
+    const stored: object = JSON.parse(readFileSync(path, 'utf8'))
+    writeFileSync(path, JSON.stringify({ ...stored, bootId: 'an earlier boot' }))
+  }
 }
 
 /** The stored passwords and ACLs apply, and the log continues where it ended. */
@@ -38,6 +50,7 @@ describe.each(readdirSync(releases))('release %s', release => {
   beforeAll(() => {
     scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
     execFileSync('tar', ['-xzf', join(releases, release, 'data.tar.gz'), '-C', scratch])
+    replaceBootIds(scratch)
   })
 
   afterAll(() => rmSync(scratch, { recursive: true, force: true }))
