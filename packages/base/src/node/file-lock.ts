@@ -51,7 +51,7 @@ function tryLock(
 ): Disposable | undefined {
   let database: DatabaseSync | undefined
   try {
-    database = new (nodeModule('sqlite').DatabaseSync)(file, { readOnly })
+    database = new (loadSqlite().DatabaseSync)(file, { readOnly })
     begin(database)
     return hold(database)
   } catch (error) {
@@ -65,6 +65,17 @@ function tryLock(
         'write to, on a file system that supports locks',
       { cause: error },
     )
+  }
+}
+
+/** Early versions of Node.js 24 print an ExperimentalWarning when the module is loaded. */
+function loadSqlite(): typeof import('node:sqlite') {
+  const { emitWarning } = process
+  process.emitWarning = () => {}
+  try {
+    return nodeModule('sqlite')
+  } finally {
+    process.emitWarning = emitWarning
   }
 }
 
