@@ -115,6 +115,23 @@ describe.runIf(canCompile)('with a shim under LMDB', () => {
     expect(seen).toEqual({ hasFailed: true, codes: ['io', 'io', 'io', 'io'] })
   })
 
+  test("with durability 'os', a directory still counts as unflushed after a failed flush", () => {
+    const seen = inChild(
+      `
+      const environment = engine.open('a', { appendOnly: true })
+      await environment.commit([put('first')])
+      control(-1)
+      const code = await environment.sync().catch(error => error.code)
+      control(0)
+      await environment.close()
+      await engine.close()
+      say({ code, hasMarker: existsSync(options.directory + '/.unsynced') })
+    `,
+      'os',
+    )
+    expect(seen).toEqual({ code: 'io', hasMarker: true })
+  })
+
   test('a store on it stops, and acknowledges nothing of what failed', () => {
     const seen = inChild(`
       const failures = []
@@ -151,7 +168,7 @@ function inChild(code: string, durability = 'fsync'): Record<string, unknown> {
   const data = mkdtempSync(join(directory, 'data-'))
   const here = (file: string): string => new URL(file, import.meta.url).href
   const script = `
-    import { rmSync, writeFileSync } from 'node:fs'
+    import { existsSync, rmSync, writeFileSync } from 'node:fs'
     import { silentLogger } from '@klamm/base/env'
     import { openLmdbEngine } from '${here('./lmdb-engine.ts')}'
     import { openSegmentStore } from '${here('./segment-store.ts')}'

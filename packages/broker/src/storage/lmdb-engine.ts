@@ -43,6 +43,8 @@ class Engine implements StorageEngine {
   readonly #open = new Map<string, LmdbEnvironment>()
   /** Closed ones whose files can be those of others. */
   readonly #reusable = new Set<string>()
+  /** An environment was closed after a failure, and so without its last flush. */
+  #hasFailed = false
   #isClosed = false
 
   constructor(options: LmdbEngineOptions) {
@@ -87,7 +89,8 @@ class Engine implements StorageEngine {
       log: this.#log,
       onClosed: () => {
         this.#open.delete(name)
-        if (isAppendOnly && !environment.hasFailed) this.#reusable.add(name)
+        if (environment.hasFailed) this.#hasFailed = true
+        else if (isAppendOnly) this.#reusable.add(name)
       },
       ...(this.#directory.isBorn(name) ? {} : { born: this.#directory.syncNew(name) }),
     })
@@ -117,9 +120,8 @@ class Engine implements StorageEngine {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
-    const environments = [...this.#open.values()]
-    await Promise.all(environments.map(environment => environment.close()))
-    await this.#directory.close(environments.every(environment => !environment.hasFailed))
+    await Promise.all([...this.#open.values()].map(environment => environment.close()))
+    await this.#directory.close(!this.#hasFailed)
   }
 
   /** Notes how far a segment goes; that becomes the flush point when the flush has ended. */

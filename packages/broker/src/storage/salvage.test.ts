@@ -4,6 +4,7 @@
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -228,6 +229,18 @@ test('a recovery that was interrupted continues with its complete copy', async (
   await openLmdbEngine({ directory: done, durability: 'os', bootId: 'after' }).close()
   cpSync(dataFile(done), join(directory, segmentName(0), 'salvaged.mdb'))
   truncateSync(dataFile(directory), 8_192)
+  expect(await recoveredEnd(directory)).toBe(100)
+})
+
+test('a recovery that fails removes its partial copies, and the next one loses nothing', async () => {
+  const writer = await running(50_000)
+  await writer.append(100)
+  const directory = writer.killed(markerOf010)
+  const obstacle = join(directory, segmentName(1), 'salvaged.mdb')
+  mkdirSync(obstacle)
+  expect(() => openLmdbEngine({ directory, durability: 'os' })).toThrow('the recovery continues')
+  expect(readdirSync(directory).filter(name => name.startsWith('.dropped'))).toEqual([])
+  rmSync(obstacle, { recursive: true })
   expect(await recoveredEnd(directory)).toBe(100)
 })
 

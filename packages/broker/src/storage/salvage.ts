@@ -52,8 +52,10 @@ export function salvage(
   flushed: FlushPoint | undefined,
   log: Logger,
 ): void {
-  // By this name it is removed at the next start.
+  // After a crash it is removed by this name; after an error here, since it may fill the disk.
   const scratch = join(directory, '.dropped-salvage')
+  using stack = new DisposableStack()
+  stack.defer(() => rmSync(scratch, { recursive: true, force: true }))
   const dropped: string[] = []
   const all: Salvaged[] = []
   for (const each of copyIntact(directory, names, flushed, scratch)) {
@@ -81,7 +83,6 @@ export function salvage(
     renameSync(join(directory, name), join(scratch, `${name}-dropped`))
     syncFile(directory)
   }
-  rmSync(scratch, { recursive: true, force: true })
   log.warn(
     "the machine stopped while durability was 'os': recovered the logs up to the last intact " +
       'commit; records that were not flushed may be lost',
