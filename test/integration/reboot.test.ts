@@ -1,6 +1,6 @@
 // A cluster with durability 'os' is killed, and started again after a reboot.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -52,4 +52,25 @@ test.each([1, 3])('%i brokers start with their topics and records', async count 
     if (read.push(String(value)) > values.length) break
   }
   expect(read).toEqual([...values, 'last'])
+})
+
+test('a single broker whose Raft state 0.1.0 left torn says how to get at its records', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const spec = { dataDirectory, zones: 1, durability: 'os', mode: 'inline' } as const
+  {
+    await using cluster = await testCluster(spec)
+    await using admin = cluster.client().admin()
+    await admin.createTopics({ topics: [{ topic, numPartitions: 1 }] })
+    await using producer = cluster.client().producer()
+    await producer.send({ topic, messages: [{ value: 'still here' }] })
+  }
+  const directory = join(dataDirectory, 'broker-1')
+  writeFileSync(join(directory, '.unsynced'), JSON.stringify({ suspects: [], bootId: 'earlier' }))
+  truncateSync(join(directory, 'raft', 'data.mdb'), 8_192)
+
+  await expect(testCluster(spec)).rejects.toThrow(
+    `from a backup; "klamm log dump --records ${directory}" prints the records`,
+  )
+  expect((await klamm('log', 'dump', '--records', directory)).out).toContain('still here')
 })

@@ -210,10 +210,19 @@ const lastResort =
   '; restore the directory from a backup or, as a last resort and only while the other brokers ' +
   'are healthy, move it aside: the broker then replicates everything from them'
 
-function operatorError(error: unknown, { brokerId, voters }: NodeOptions): unknown {
+function adviceForDamage({ brokerId, voters, dataDirectory }: NodeOptions): string {
+  if (voters.some(({ nodeId }) => nodeId !== brokerId)) return lastResort
+  if (dataDirectory === undefined) return ''
+  return (
+    `; keep a copy of the directory, then restore it from a backup; "klamm log dump --records ` +
+    `${dataDirectory}" prints the records that can still be read`
+  )
+}
+
+function operatorError(error: unknown, options: NodeOptions): unknown {
   if (error instanceof StorageError) {
-    const mayHeal = error.code === 'corrupt' && voters.some(({ nodeId }) => nodeId !== brokerId)
-    const advice = mayHeal ? lastResort : ''
+    const { brokerId } = options
+    const advice = error.code === 'corrupt' ? adviceForDamage(options) : ''
     return new ConfigError(`broker ${brokerId}: ${error.message}${advice}`, { cause: error })
   }
   return listenError(error)

@@ -26,6 +26,12 @@ interface Held extends ReplicaId {
   isReported: boolean
 }
 
+const offlineMessage =
+  'a partition is offline: its log on this broker is damaged, and no complete replica is ' +
+  'available. Start a broker that has one. If there is none, stop this broker and save the ' +
+  'readable records with "klamm log dump --records"; after the next start "klamm leader elect ' +
+  '--unclean" brings the partition online and deletes the damaged log'
+
 export class HeldReplicas {
   readonly #options: HeldReplicasOptions
   readonly #held = new Map<string, Held>()
@@ -85,7 +91,7 @@ export class HeldReplicas {
     if (!held.isReported) return true
     const where = { topic: topicName, partition: partitionIndex }
     if (partition.leader === noLeader) {
-      log.error('a partition is offline: nobody else is known to have all of it', where)
+      log.error(offlineMessage, where)
       return true
     }
     if (partition.leaderEpoch <= held.leaderEpoch) return true

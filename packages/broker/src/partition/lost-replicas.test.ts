@@ -1,6 +1,7 @@
 // What a broker does about replicas whose log it cannot vouch for.
 
-import { expect, test } from 'vitest'
+import { silentLogger } from '@klamm/base/env'
+import { expect, test, vi } from 'vitest'
 import { CrashEngine, keysOf, replace } from '../storage/testing/crash-engine.ts'
 import { settled } from '../testing/turns.ts'
 import { managed } from './testing/managed.ts'
@@ -92,6 +93,7 @@ test('metadata that are early wait for the answer of the controller', async () =
 
 test('the only replica stays offline and keeps what it has, until loss is accepted', async () => {
   const { restart, cluster, id } = await marked([1])
+  using logged = vi.spyOn(silentLogger, 'error')
   const { store, begin, reported, publish, partition } = await restart()
   begin()
   cluster.loseReplica(1, 'orders')
@@ -100,6 +102,10 @@ test('the only replica stays offline and keeps what it has, until loss is accept
   expect(publish()).toEqual([])
   expect(cluster.partition('orders').leader).toBe(-1)
   expect([...store.corruptLogs.keys()]).toEqual([id])
+  expect(logged).toHaveBeenLastCalledWith(
+    expect.stringMatching(/klamm log dump.*klamm leader elect --unclean.*deletes/),
+    { topic: 'orders', partition: 0 },
+  )
   const request = { electionType: 'unclean', partitions: undefined } as const
   cluster.commit(cluster.controller.electLeaders(request))
   expect(publish()).toEqual(['unfollow orders', 'leads orders'])
