@@ -122,9 +122,9 @@ test('the page of errors has every code of this side, and says which are worth a
     'export type ClientErrorCode =',
   )
   const codes = [...(union.split('\n\n')[0] ?? '').matchAll(/'(ERR_\w+)'/g)].map(([, code]) => code)
-  const rows = table('client/errors', 'On this side of the wire')
+  const rows = table('client/errors', 'Client errors')
   expect(rows.map(([code]) => code)).toEqual(codes.map(code => `\`${code}\``))
-  for (const row of [...rows, ...table('client/errors', 'From the brokers')]) {
+  for (const row of [...rows, ...table('client/errors', 'Broker errors')]) {
     const code = (row[0] ?? '').slice(1, -1) as KafkaErrorCode
     const { errno, retriable } = new KafkaError(code, '')
     expect([code, errno ?? codes.includes(code)]).not.toContain(false)
@@ -138,11 +138,11 @@ test('the page of security has every API, with what it needs', () => {
     const texts = [whole?.text, ...items.map(({ need }) => need.text), inside]
     return [api, [...new Set(texts.filter(text => text !== undefined))].join('; ') || '–']
   })
-  expect(table('security', 'What each request needs')).toEqual(needed)
+  expect(table('security', 'Required ACLs by API')).toEqual(needed)
 })
 
 test('what holds the checklist of security is there', () => {
-  const [, held = ''] = readFile('docs/security.md').split('\n## The checklist\n')
+  const [, held = ''] = readFile('docs/security.md').split('\n## Security checklist\n')
   const files = [...held.matchAll(/`([\w./-]+\.ts)`/g)].map(([, file]) => file ?? '')
   expect(files.length).toBeGreaterThan(30)
   const missing = files.filter(file => {
@@ -152,7 +152,7 @@ test('what holds the checklist of security is there', () => {
 })
 
 test('the page of events has all of them', () => {
-  const events = table('client/observability', 'Events of a consumer').map(([name]) => name)
+  const events = table('client/observability', 'Consumer events').map(([name]) => name)
   const declared = membersOf('packages/client/src/consumer/events.ts', 'ConsumerEvents')
   expect(events).toEqual(declared.map(name => `\`${name}\``))
 })
@@ -174,7 +174,7 @@ test('the page of channels has all of them, with what each tells', () => {
 })
 
 test('the page of observability names every metric, and no other', () => {
-  const documented = table('observability', 'Names').flatMap(([names = '']) => {
+  const documented = table('observability', 'Metrics reference').flatMap(([names = '']) => {
     const [first = '', ...others] = [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name ?? '')
     return first.endsWith('_') ? others.map(name => first + name) : [first, ...others]
   })
