@@ -98,7 +98,7 @@ test('the loss of the newest segment is noticed, since the directory was closed 
 test('with a damaged raft state the topics have ids for names', async () => {
   flip('raft', 'letters')
   const { problems, partitions } = await checkDataDirectory(directory)
-  expect(problems).toEqual([{ message: 'the raft snapshot is damaged' }])
+  expect(problems).toEqual([{ message: 'the Raft snapshot is corrupt' }])
   expect(partitions).toBe(2)
   expect((await dumped())[0]?.topic).toMatch(/^[\w-]{22}$/)
 })
@@ -109,8 +109,8 @@ test('a file that was cut off and an identity that is damaged are told', async (
   flip('meta', 'MkU3OEVB')
   const { problems, brokerId } = await checkDataDirectory(directory)
   expect(brokerId).toBeUndefined()
-  expect(problems[0]?.message).toBe('the identity of the data directory is damaged')
-  expect(problems[1]?.message).toMatch(/^segment-0000000000 ends after 16384 bytes/)
+  expect(problems[0]?.message).toBe('the identity of the data directory is corrupt')
+  expect(problems[1]?.message).toMatch(/^segment-0000000000 is truncated to 16384 bytes/)
   expect(problems.slice(2)).toMatchObject([
     { topic: 'letters', firstOffset: 0, message: 'missing' },
     { topic: 'orders', firstOffset: 0, message: 'missing' },

@@ -1,35 +1,35 @@
-// What is queued for a commit: a batch, batches in the place of others, or another change to a log.
+// Entries of the commit queue: a batch, a replacement of batches, or another change to a log.
 
 import type { BatchChunk } from './batch-chunk.ts'
 import type { BatchIndex } from './batch-index.ts'
 import type { LogState } from './log-state.ts'
 
-/** A batch in memory: until it is durable in any case, afterwards as long as the cache keeps it. */
+/** A batch held in memory: always until it is durable, then for as long as the cache retains it. */
 export class Appended {
   readonly kind = 'batch'
   readonly state: LogState
-  /** Where its row is in the index of the log. */
+  /** Location of the batch's row in the log's index. */
   readonly chunk: BatchChunk
   readonly row: number
   /** Exclusive. */
   readonly endOffset: number
   /**
-   * A view on the request it came in, which stays for as long, or on the block if it was packed
-   * into one; empty once it has left memory.
+   * A view of the request buffer the batch arrived in (which it keeps alive), or of the block it
+   * was packed into. Empty after eviction.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
   isDurable = false
   /**
-   * Number of the change that cut it off or deleted its log, so that the row is another batch's by
-   * now, or none; 0: it is in the log.
+   * Number of the change that truncated the batch or deleted its log, after which the row is unused
+   * or belongs to another batch. 0 while the batch is in the log.
    */
   undoneBy = 0
-  /** Which value of its commit it is in, and where; while the commit is being made. */
+  /** Position among the values of its commit; set while the commit is built. */
   valueIndex = 0
   offsetInValue = 0
 
-  /** For the last row of `chunk`. */
+  /** The batch's row must be the last row of `chunk`. */
   constructor(state: LogState, chunk: BatchChunk, bytes: Uint8Array) {
     this.state = state
     this.chunk = chunk
@@ -45,8 +45,8 @@ export class Appended {
   }
 
   /**
-   * It is read from its segment from now on. Arrays that queues have outgrown still name it, and
-   * V8 takes those for alive until it searches the whole heap: they must not keep the bytes.
+   * Evicts the batch; later reads go to its segment. Arrays discarded by growing queues still refer
+   * to this object, and V8 treats them as live until a full GC, so the bytes must be released here.
    */
   leaveMemory(): void {
     this.chunk.forget(this.row, this)
@@ -56,34 +56,34 @@ export class Appended {
 
 const noBytes = new Uint8Array(0)
 
-/** Batches that take the place of those in [fromOffset, toOffset), in one commit. */
+/** Batches that replace those in [fromOffset, toOffset), in one commit. */
 export interface Replacement {
   readonly kind: 'replace'
   readonly state: LogState
   readonly fromOffset: number
   readonly toOffset: number
-  /** The fingerprints of the batches that they replace. */
+  /** Sum of the fingerprints of the replaced batches. */
   readonly removed: number
   readonly batches: readonly Appended[]
   readonly done: PromiseWithResolvers<void>
 }
 
-/** A change to a log other than an append. Takes effect in memory at once. */
+/** A change to a log other than an append. Takes effect in memory immediately. */
 export interface Change {
   readonly kind: 'create' | 'truncate' | 'start' | 'watermark' | 'damage' | 'delete'
   readonly state: LogState
   /**
-   * Where the log starts (`create`, `start`), ends (`truncate`) or is committed (`watermark`) from
-   * here on.
+   * The new log start offset (`create`, `start`), log end offset (`truncate`) or high watermark
+   * (`watermark`).
    */
   readonly offset: number
-  /** With `truncate` and `start`: the fingerprints of the batches that go and were recorded. */
+  /** For `truncate` and `start`: sum of the fingerprints of removed batches already recorded. */
   readonly removed: number
-  /** With `watermark`: up to where the log is compacted. */
+  /** For `watermark`: the offset up to which the log is compacted. */
   readonly cleanEndOffset: number
-  /** With `start`: headers of batches before it that are not forgotten. */
+  /** For `start`: retained headers of batches below the log start offset. */
   readonly remembered: BatchIndex
-  /** With `create`: the incarnation that ends in the same commit. */
+  /** For `create`: the previous incarnation, deleted in the same commit. */
   readonly replaced: LogState | undefined
   /** Resolved when the change is durable. */
   readonly done: PromiseWithResolvers<void>

@@ -1,5 +1,5 @@
-// Up to 1024 batches of a log that follow each other, as rows of numbers: see batch-row.ts. Rows
-// that nobody wants any more may lie before `first`, never between.
+// Up to 1024 consecutive batches of a log, as rows of numbers: see batch-row.ts. Removed rows may
+// remain before `first`, but the live rows are contiguous.
 
 import { assert } from '@klamm/base'
 import { lastSequenceOf } from '@klamm/protocol'
@@ -37,12 +37,12 @@ export class BatchChunk {
     return this.#end
   }
 
-  /** At least the greatest timestamp: it does not go down when rows go. */
+  /** An upper bound on the rows' timestamps: it does not decrease when rows are removed. */
   get maxTimestamp(): number {
     return this.#maxTimestamp
   }
 
-  /** Adds the row of a batch that has no place on disk yet. */
+  /** Adds the row of a batch that has no disk location yet. */
   append(header: StoredBatchHeader): void {
     const row = this.#newRow(header.maxTimestamp)
     const d = row * rowDoubles
@@ -66,16 +66,16 @@ export class BatchChunk {
     signed[w + rowWord.recordCount] = header.recordCount
   }
 
-  /** Adds a row as it was read from disk, with the place of its batch. */
+  /** Adds a row read from disk, with the disk location of its batch. */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
-    assert(row.length === rowBytes, 'a row has its size')
+    assert(row.length === rowBytes, 'a stored row must be rowBytes long')
     const at = this.#newRow(Number.NEGATIVE_INFINITY)
     new Uint8Array(this.#doubles.buffer).set(row, at * rowBytes)
     this.place(at, segmentId, sequence, this.offsetInValue(at))
     this.#maxTimestamp = Math.max(this.#maxTimestamp, this.maxTimestampOf(at))
   }
 
-  /** Adds copies of rows of another chunk, without the batches that are in memory. */
+  /** Copies rows from another chunk, without their in-memory batches. */
   appendCopies(other: BatchChunk, from: number, to: number): void {
     for (let row = from; row < to; row++) {
       const at = this.#newRow(other.maxTimestampOf(row))
@@ -83,12 +83,12 @@ export class BatchChunk {
     }
   }
 
-  /** The batch of a row is in memory from now on. */
+  /** Attaches the in-memory batch to a row. */
   remember(row: number, appended: Appended): void {
     this.#appended[row] = appended
   }
 
-  /** It leaves memory, if the row is still its. */
+  /** Detaches the in-memory batch, unless the row now belongs to another batch. */
   forget(row: number, appended: Appended): void {
     if (this.#appended[row] === appended) this.#appended[row] = undefined
   }
@@ -97,29 +97,29 @@ export class BatchChunk {
     return this.#appended[row]
   }
 
-  /** The batch has a place on disk now. */
+  /** Sets the disk location of a batch. */
   place(row: number, segmentId: number, sequence: number, offsetInValue: number): void {
     this.#doubles[row * rowDoubles + rowDouble.sequence] = sequence
     this.#words[row * rowWords + rowWord.segmentId] = segmentId
     this.#words[row * rowWords + rowWord.offsetInValue] = offsetInValue
   }
 
-  /** Copies a row to `target`, which begins at double `at`. */
+  /** Copies a row to `target`, starting at element `at`. */
   copyRow(row: number, target: Float64Array, at: number): void {
     const from = row * rowDoubles
     for (let i = 0; i < rowDoubles; i++) target[at + i] = this.#doubles[from + i] ?? 0
   }
 
-  /** Row `end` and all after it go. */
+  /** Removes row `end` and all later rows. */
   cutFrom(end: number): void {
-    assert(end >= this.#first && end <= this.#end, 'rows are cut off within the chunk')
+    assert(end >= this.#first && end <= this.#end, 'the new end must be within the chunk')
     this.#appended.length = Math.min(this.#appended.length, end)
     this.#end = end
   }
 
-  /** All rows before `first` go. */
+  /** Removes all rows before `first`. */
   cutBefore(first: number): void {
-    assert(first >= this.#first && first <= this.#end, 'rows are dropped within the chunk')
+    assert(first >= this.#first && first <= this.#end, 'the new start must be within the chunk')
     for (let row = this.#first; row < first; row++) this.#appended[row] = undefined
     this.#first = first
   }
@@ -128,7 +128,7 @@ export class BatchChunk {
   holding(offset: number): number {
     let low = this.#first
     let high = this.#end
-    // Most readers are at the end, and each row on the way there is a miss of the cache.
+    // Most reads are at the tail, and each step of the binary search is a CPU cache miss.
     if (high - low > 2 && this.lastOffset(high - 3) < offset) low = high - 2
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -159,7 +159,7 @@ export class BatchChunk {
     return this.#word(row, rowWord.size)
   }
 
-  /** The key of the value that holds the batch; -1 as long as no commit has taken it. */
+  /** The key of the value that holds the batch; -1 until the batch is part of a commit. */
   sequence(row: number): number {
     return this.#double(row, rowDouble.sequence)
   }
@@ -208,7 +208,7 @@ export class BatchChunk {
 
   #newRow(maxTimestamp: number): number {
     const row = this.#end
-    assert(row < chunkRows, 'a chunk has room')
+    assert(row < chunkRows, 'the chunk must not be full')
     if (row * rowDoubles >= this.#doubles.length) this.#grow()
     if (maxTimestamp > this.#maxTimestamp) this.#maxTimestamp = maxTimestamp
     this.#end = row + 1

@@ -1,5 +1,5 @@
-// The batches of one log, in offset order: a list of chunks of rows. A batch is told by a position,
-// which holds until rows are replaced or dropped at the front.
+// The batches of one log, in offset order, as a list of chunks of rows. A batch is addressed by a
+// position, which is valid until rows are replaced or removed from the front.
 
 import { assert } from '@klamm/base'
 import type { Appended } from './appended.ts'
@@ -10,7 +10,7 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 const rowBits = 10
 const rowMask = chunkRows - 1
 
-/** Always true: base offsets ascend, and no batch reaches into the next; no chunk is empty. */
+/** Invariants: base offsets ascend, batches do not overlap, and no chunk is empty. */
 export class BatchIndex {
   #chunks: BatchChunk[] = []
 
@@ -19,7 +19,7 @@ export class BatchIndex {
     return this.#chunks[0]?.first ?? 0
   }
 
-  /** Beyond all positions. */
+  /** Greater than every valid position. */
   get end(): number {
     return this.#chunks.length * chunkRows
   }
@@ -30,7 +30,7 @@ export class BatchIndex {
     return chunk === undefined ? undefined : this.end - chunkRows + chunk.end - 1
   }
 
-  /** How many batches there are. */
+  /** The number of batches. */
   get size(): number {
     let size = 0
     for (const { first, end } of this.#chunks) size += end - first
@@ -52,14 +52,14 @@ export class BatchIndex {
     return before === undefined ? undefined : (at - 1) * chunkRows + before.end - 1
   }
 
-  /** Adds the row of a batch that has no place on disk yet: the last one of the chunk it gives. */
+  /** Adds the row of a batch that has no disk location yet. Returns the chunk it is last in. */
   append(header: StoredBatchHeader): BatchChunk {
     const chunk = this.#chunkForNext()
     chunk.append(header)
     return chunk
   }
 
-  /** Adds a row as it was read from disk, with the place of its batch. */
+  /** Adds a row read from disk, with the disk location of its batch. */
   appendStored(row: Uint8Array, segmentId: number, sequence: number): void {
     this.#chunkForNext().appendStored(row, segmentId, sequence)
   }
@@ -70,7 +70,7 @@ export class BatchIndex {
     this.#chunkForNext().appendCopies(other.#chunk(n), row, row + 1)
   }
 
-  /** Copies a row to `target`, which begins at double `at`. */
+  /** Copies a row to `target`, starting at element `at`. */
   copyRow(n: number, target: Float64Array, at: number): void {
     this.#chunk(n).copyRow(n & rowMask, target, at)
   }
@@ -88,7 +88,7 @@ export class BatchIndex {
     return this.#chunk(n).size(n & rowMask)
   }
 
-  /** -1 as long as no commit has taken the batch. */
+  /** The key of the value that holds the batch; -1 until the batch is part of a commit. */
   sequence(n: number): number {
     return this.#chunk(n).sequence(n & rowMask)
   }
@@ -115,8 +115,8 @@ export class BatchIndex {
   }
 
   /**
-   * Of the batches from `from` until before `to` together, see `fingerprintOf`; `isRecorded`: only
-   * of those that a commit has taken.
+   * Sum of the fingerprints of the batches in [from, to); see `fingerprintOf`. With `isRecorded`,
+   * only batches that are already part of a commit count.
    */
   fingerprint(from: number, to: number, isRecorded = false): number {
     let sum = 0
@@ -141,7 +141,7 @@ export class BatchIndex {
     return low * chunkRows + (chunks[low]?.holding(offset) ?? 0)
   }
 
-  /** The first batch at or after `from` with such a timestamp; `end` when there is none. */
+  /** The first batch from `from` on with a timestamp >= `timestampMs`; `end` if there is none. */
   firstAtOrAfterTimestamp(from: number, timestampMs: number): number {
     let n = from
     while (n < this.end) {
@@ -177,7 +177,7 @@ export class BatchIndex {
     return best
   }
 
-  /** Cuts off the batch at `n` and all after it. */
+  /** Removes the batch at `n` and all later batches. */
   removeFrom(n: number): void {
     const at = n >>> rowBits
     const chunk = this.#chunks[at]
@@ -194,9 +194,9 @@ export class BatchIndex {
   }
 
   /**
-   * Puts the batches of `other`, which is used up, in the place of those from `from` until before
-   * `to`. Rows at or after `to` stay where they are, for what is queued knows them; those before
-   * `from` may move, and so must be durable.
+   * Replaces the batches in [from, to) with those of `other`, which is left empty. Rows at or after
+   * `to` do not move, because queued entries refer to them. Rows before `from` may move, so they
+   * must be durable.
    */
   replace(from: number, to: number, other: BatchIndex): void {
     const chunks = this.#chunks
@@ -219,7 +219,7 @@ export class BatchIndex {
   #copied(chunk: BatchChunk, to: number): BatchChunk {
     const copy = new BatchChunk()
     for (let row = chunk.first; row < to; row++) {
-      assert(chunk.appended(row)?.isDurable !== false, 'what lies before is durable')
+      assert(chunk.appended(row)?.isDurable !== false, 'rows before a replacement must be durable')
     }
     copy.appendCopies(chunk, chunk.first, to)
     return copy
@@ -242,7 +242,10 @@ export class BatchIndex {
   #chunk(n: number): BatchChunk {
     const chunk = this.#chunks[n >>> rowBits]
     const row = n & rowMask
-    assert(chunk !== undefined && row >= chunk.first && row < chunk.end, 'a batch is in the index')
+    assert(
+      chunk !== undefined && row >= chunk.first && row < chunk.end,
+      'the batch must be in the index',
+    )
     return chunk
   }
 }

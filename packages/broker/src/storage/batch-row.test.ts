@@ -9,6 +9,6 @@ test('bytes that begin as the batch does and have another length are not that ba
     bytes.subarray(21),
   )
   for (const other of [bytes.subarray(0, 99), Uint8Array.of(...bytes, 0)]) {
-    expect(() => verifyBatch(other, expected, 'a log')).toThrow('offset 7 of a log is damaged')
+    expect(() => verifyBatch(other, expected, 'a log')).toThrow('offset 7 of a log is corrupt')
   }
 })

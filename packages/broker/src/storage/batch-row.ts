@@ -1,15 +1,15 @@
-// One batch in an index, in memory and on disk: 72 bytes, read and written as numbers in place, so
-// that an index of millions of batches is a few arrays and is rebuilt by copying.
+// The index row of one batch, in memory and on disk: 72 bytes, read and written in place, so that
+// an index of millions of batches is a few typed arrays and can be rebuilt by copying.
 //
 //   bytes  0  baseOffset f64      8 maxTimestamp f64   16 producerId f64
-//         24  memory: sequence f64, the key of the value that holds the batch; -1 before it has one
+//         24  memory: sequence f64, the key of the value that holds the batch; -1 until assigned
 //             disk:   log number u32, kind u32
 //         32  lastOffsetDelta i32  36 leaderEpoch i32    40 size u32        44 crc u32
-//         48  offsetInValue u32    52 memory: segment id u32; disk: which value of the commit u32
+//         48  offsetInValue u32    52 memory: segment id u32; disk: value index in the commit u32
 //         56  baseSequence i32     60 producerEpoch i32  64 attributes i32  68 recordCount i32
 //
-// Numbers are in the byte order of the machine, as everything in an LMDB file is. The crc is the
-// batch's own: it covers all but the first 21 bytes, and those are compared with the row.
+// Numbers are in native byte order, like everything in an LMDB file. The crc is the batch's own: it
+// covers all but the first 21 bytes, which are compared with the row instead.
 
 import { constants, int32At } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -47,8 +47,8 @@ export const rowWord = constants({
 const fingerprintModulus = 2 ** 52
 
 /**
- * A number that tells a batch from any other one of its log. Those of all batches of a log, added
- * up, tell whether exactly these are there: see recovery.ts.
+ * A hash that identifies a batch within its log. Recovery compares the sum over a log with the
+ * recorded sum to verify that exactly the expected batches are present: see recovery.ts.
  */
 export function fingerprintOf(baseOffset: number, crc: number): number {
   const low = mixed((crc ^ Math.imul(baseOffset, 0x9e3779b1)) + 1)
@@ -64,7 +64,7 @@ export function subtractFingerprints(a: number, b: number): number {
   return (a - b + fingerprintModulus) % fingerprintModulus
 }
 
-/** Spreads every bit over all: the end of MurmurHash3. */
+/** The MurmurHash3 finalizer: every input bit affects every output bit. */
 function mixed(value: number): number {
   let hash = value | 0
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
@@ -72,7 +72,7 @@ function mixed(value: number): number {
   return hash ^ (hash >>> 16)
 }
 
-/** What a row says a batch must be. */
+/** The header fields that a stored batch must have, according to its index row. */
 export interface ExpectedBatch {
   readonly baseOffset: number
   readonly leaderEpoch: number
@@ -80,16 +80,16 @@ export interface ExpectedBatch {
   readonly crc: number
 }
 
-/** Where the bytes that the crc covers begin. */
+/** Start of the bytes that the crc covers. */
 const checkedFrom = batchField.attributes
 
 /** Throws StorageError `corrupt` unless the bytes are the batch that was appended (STO-2). */
 export function verifyBatch(bytes: Uint8Array, expected: ExpectedBatch, where: string): void {
   const crc = crc32c(checkedPart(bytes, 0, expected, where))
-  if (crc !== expected.crc || bytes.length !== expected.size) throw damagedBatch(expected, where)
+  if (crc !== expected.crc || bytes.length !== expected.size) throw corruptBatch(expected, where)
 }
 
-/** The same for what the crc does not cover, of the batch at `at`. Returns what it does cover. */
+/** Verifies the fields outside the crc of the batch at `at`. Returns the bytes the crc covers. */
 export function checkedPart(
   bytes: Uint8Array,
   at: number,
@@ -104,7 +104,7 @@ export function checkedPart(
     int32At(bytes, at + batchField.batchLength) === size - batchField.partitionLeaderEpoch &&
     int32At(bytes, at + batchField.partitionLeaderEpoch) === leaderEpoch &&
     bytes[at + batchField.magic] === currentMagic
-  if (!isSame) throw damagedBatch(expected, where)
+  if (!isSame) throw corruptBatch(expected, where)
   return bytes.subarray(at + checkedFrom, at + size)
 }
 
@@ -121,6 +121,6 @@ export function carries(
   )
 }
 
-function damagedBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {
-  return new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is damaged`)
+function corruptBatch({ baseOffset }: ExpectedBatch, where: string): StorageError {
+  return new StorageError('corrupt', `the batch at offset ${baseOffset} of ${where} is corrupt`)
 }

@@ -1,4 +1,4 @@
-// Everything a broker keeps, opened in order: whose directory it is, the raft state, the logs.
+// All persistent stores of a broker, opened in order: meta store, Raft state, partition logs.
 
 import type { Env } from '@klamm/base/env'
 import type { BrokerOptions } from '../broker-options.ts'
@@ -7,18 +7,18 @@ import { type MetaStore, openMetaStore } from './meta-store.ts'
 import { openRaftState, type RaftState } from './raft-state.ts'
 import { openSegmentStore, type SegmentStore } from './segment-store.ts'
 
-/** Facts in the meta store. */
+/** Keys in the meta store. */
 const lastBrokerEpoch = 'lastBrokerEpoch'
-/** Where the logs ended when they were last closed cleanly. */
+/** The segment store's end sequence at the last clean shutdown. */
 const cleanEndSequence = 'cleanEndSequence'
 
-/** Of a directory that was closed cleanly: where its logs ended. `facts`: of the meta store. */
+/** The end sequence of a cleanly closed directory, read from the meta store's `facts`. */
 export function knownEndSequence(facts: { get(name: string): unknown }): number {
   const sequence = facts.get(cleanEndSequence)
   return typeof sequence === 'number' ? sequence : 0
 }
 
-/** Whose directory it is, and what it begins with. */
+/** The identity of the data directory and its initial voters. */
 type StoresOptions = Pick<
   BrokerOptions,
   'brokerId' | 'clusterId' | 'directoryId' | 'mayFormat' | 'voters'
@@ -27,13 +27,13 @@ type StoresOptions = Pick<
 export class BrokerStores implements AsyncDisposable {
   readonly segments: SegmentStore
   readonly raft: RaftState
-  /** Of the logs. Consensus is never slowed down. */
+  /** Throttles writes to partition logs. Raft writes are never throttled. */
   readonly pace: DiskPace
-  /** Under which the broker stopped cleanly; -1: there is no proof that it did (KIP-966). */
+  /** The broker epoch of the last clean shutdown; -1 if none is recorded (KIP-966). */
   readonly cleanBrokerEpoch: number
   readonly #env: Env
   readonly #meta: MetaStore
-  /** Set: write the proof of a clean stop, for this broker epoch. */
+  /** If set, closing records a clean shutdown under this broker epoch. */
   #cleanEpoch: number | undefined
   #mayBeClean = true
 
@@ -52,14 +52,15 @@ export class BrokerStores implements AsyncDisposable {
     this.cleanBrokerEpoch = meta.wasCleanlyClosed && typeof epoch === 'number' ? epoch : -1
   }
 
-  /** Made once, when the directory was formatted: an emptied directory is another one. */
+  /** Generated when the directory is formatted, so a wiped directory gets a new id. */
   get directoryId(): string {
     return this.#meta.directoryId
   }
 
   /**
-   * Rejects with StorageError `foreign`, `inUse` or `corrupt` (it cannot be told whose directory it
-   * is, or there is nobody to get the metadata from). `onFailure`: a write failed.
+   * Rejects with StorageError `foreign`, `inUse` or `corrupt` (the directory's identity is
+   * unreadable, or no other broker can supply lost metadata). `onFailure` is called when a write
+   * fails.
    */
   static async open(
     env: Env,
@@ -100,12 +101,12 @@ export class BrokerStores implements AsyncDisposable {
     return new BrokerStores(env, meta, raft, { segments, pace })
   }
 
-  /** When it is disposed of, the proof of a clean stop under this epoch is written last. */
+  /** Makes disposal record a clean shutdown under this epoch, as its last write. */
   closeCleanly(brokerEpoch: number): void {
     if (brokerEpoch >= 0 && this.#mayBeClean) this.#cleanEpoch = brokerEpoch
   }
 
-  /** Something failed: what was acknowledged may be missing here, so there is no such proof. */
+  /** Prevents the clean shutdown marker: after a failure, acknowledged records may be missing. */
   notClean(): void {
     this.#mayBeClean = false
     this.#cleanEpoch = undefined
@@ -130,7 +131,7 @@ export class BrokerStores implements AsyncDisposable {
       await this.#meta.set(lastBrokerEpoch, epoch)
       await this.#meta.set(cleanEndSequence, this.segments.endSequence)
     }
-    // A commit that failed at the very end was told meanwhile.
+    // Check `#mayBeClean` again: the failure of a final commit may have been reported meanwhile.
     await this.#meta.close(epoch !== undefined && this.#mayBeClean)
   }
 }

@@ -1,5 +1,5 @@
-// Makes one commit of what is queued: lays batches out as values, writes the index record, and
-// tells the indexes where everything will be. No I/O.
+// Builds one commit from queued entries: packs batches into values, encodes the index record, and
+// sets each batch's disk location in its index. No I/O.
 
 import { assert } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -12,9 +12,9 @@ import { layOut } from './value-layout.ts'
 
 export interface Commit {
   readonly puts: readonly Put[]
-  /** What it makes durable, in the order it was queued. */
+  /** The entries that this commit makes durable, in queue order. */
   readonly queued: readonly Queued[]
-  /** Bytes of batches it takes off the queue. */
+  /** Bytes of batches that this commit removes from the queue. */
   readonly queuedBytes: number
   readonly isCheckpoint: boolean
 }
@@ -37,7 +37,7 @@ export class CommitMaker {
     return this.#sequence
   }
 
-  /** The commit of `queued` to `segment`; `isCheckpoint` for its first one. */
+  /** Builds the commit of `queued` to `segment`. A segment's first commit is a checkpoint. */
   make(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
     const recordSequence = this.#sequence
     const batches: Appended[] = []
@@ -54,7 +54,7 @@ export class CommitMaker {
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
-    // Before the record is written: its rows say where the batches are.
+    // Must precede encoding the record, whose rows contain the batch locations.
     for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
@@ -107,11 +107,11 @@ export class CommitMaker {
   }
 
   #writeBatch(writer: IndexRecordWriter, item: Appended): void {
-    // What was undone while it was queued leaves no trace.
+    // A batch that was truncated or deleted while queued is not recorded.
     if (item.isDead) return
     const { state, chunk, row, endOffset } = item
     const recorded = this.#recorded(state.number)
-    assert(chunk.baseOffset(row) >= recorded.endOffset, 'batches are recorded in order')
+    assert(chunk.baseOffset(row) >= recorded.endOffset, 'batches must be recorded in offset order')
     recorded.endOffset = endOffset
     recorded.fingerprint = addFingerprints(recorded.fingerprint, chunk.fingerprint(row))
     writer.batch('batch', item)
@@ -149,7 +149,7 @@ export class CommitMaker {
         recorded.highWatermark = Math.min(recorded.highWatermark, offset)
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
-        // Not further than it got: what was queued before may be undone by now, and not recorded.
+        // Use the recorded end, not `offset`: earlier queued batches may have been skipped as dead.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }
@@ -186,7 +186,7 @@ export class CommitMaker {
 
   #recorded(number: number): RecordedLog {
     const recorded = this.#table.get(number)
-    assert(recorded !== undefined, 'a log is recorded before its batches')
+    assert(recorded !== undefined, 'a log must be recorded before its batches')
     return recorded
   }
 }

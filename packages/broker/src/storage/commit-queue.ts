@@ -1,5 +1,5 @@
-// Group commit: one queue for all logs. While a commit is under way everything that arrives waits,
-// and the next commit takes it together, so commits grow with the load by themselves.
+// Group commit, with one queue for all logs. Entries that arrive while a commit is in flight wait
+// and go into the next commit together, so commits grow with the load.
 
 import { assert } from '@klamm/base'
 import type { Clock, Environment, Logger } from '@klamm/base/env'
@@ -13,18 +13,18 @@ import type { LogState } from './log-state.ts'
 import { SegmentFlusher } from './segment-flusher.ts'
 import type { Segment, Segments } from './segments.ts'
 
-/** A second commit is under way only when it is full: a small one had better wait and grow. */
+/** A second concurrent commit starts only if it is full: a small one should wait and grow. */
 const maxCommitsInFlight = 2
 
-/** Rows of one commit: bounds the index record. */
+/** Maximum queue entries per commit; bounds the size of the index record. */
 const maxCommitItems = 16_384
 
-/** The next segment is opened when so much of the present one is full: opening takes a few ms. */
+/** The next segment is opened once the active one is this full, as opening takes a few ms. */
 const openAheadShare = 0.75
 
 /**
- * What has to be free on the disk beyond twice the bytes of a commit, which its pages may take. A
- * commit that finds no room fails, and that ends the broker; so it waits.
+ * Free disk space that a commit needs in addition to twice its size, which its pages may occupy.
+ * Running out of space would fail the commit and stop the broker, so the commit waits instead.
  */
 const spareBytes = 1024 * 1024
 
@@ -34,19 +34,19 @@ export interface CommitQueueOptions {
   readonly log: Logger
   readonly segmentBytes: number
   readonly commitBytes: number
-  /** More than this must never wait: the caller holds appends back long before. */
+  /** Asserted limit on queued bytes: the caller must apply backpressure well before it. */
   readonly maxQueuedBytes: number
-  /** The segment to go on with, or none. */
+  /** The recovered segment to continue writing to, if any. */
   readonly active: Segment | undefined
-  /** An empty one, opened ahead before a crash. */
+  /** An empty segment that was opened in advance before a crash. */
   readonly ahead: { readonly id: number; readonly environment: Environment } | undefined
   readonly nextSegmentId: number
-  /** On the disk. */
+  /** Free disk space. */
   readonly freeBytes: () => number
-  /** Batches are durable: they may leave memory. */
+  /** Called when batches have become durable and may be evicted from memory. */
   readonly onCommitted: () => void
   readonly onFailure: (error: unknown) => void
-  /** How long commits take at least; left out, as long as the disk needs. */
+  /** Throttles commits. By default they run at the speed of the disk. */
   readonly pace?: DiskPace | undefined
   /** Whether commits are acknowledged before they are flushed, and have to be flushed later. */
   readonly flushesLater: boolean
@@ -59,15 +59,15 @@ export class CommitQueue {
   readonly #queue = new Fifo<Queued>()
   /** Bytes of batches in `#queue`. */
   #waitingBytes = 0
-  /** Bytes of batches in `#queue` and in commits under way. */
+  /** Bytes of batches in `#queue` and in commits in flight. */
   #queuedBytes = 0
-  /** Bytes of batches that were ever queued. */
+  /** Total bytes of batches queued since the store was opened. */
   #appendedBytes = 0
   #inFlight = 0
   #isScheduled = false
-  /** The next commit begins a segment, even if it has nothing else to say. */
+  /** Whether the next commit must roll to a new segment, even if the queue is empty. */
   #isSealing = false
-  #lacksRoom = false
+  #lacksSpace = false
   #failure: StorageError | undefined
   #whenIdle: PromiseWithResolvers<void> | undefined
   #active: Segment | undefined
@@ -101,12 +101,12 @@ export class CommitQueue {
     return this.#appendedBytes
   }
 
-  /** The number of the last item queued: what it undoes is kept until it is durable. */
+  /** The number of the last item queued. Batches it removes stay on disk until it is durable. */
   get lastItem(): number {
     return this.#lastItem
   }
 
-  /** The newest segment whose checkpoint is durable: nobody writes to those before it. */
+  /** The newest segment whose checkpoint is durable. Earlier segments are no longer written to. */
   get checkpointedSegment(): number {
     return this.#checkpointed
   }
@@ -120,7 +120,7 @@ export class CommitQueue {
     this.#push(item)
   }
 
-  /** Resolves when the change is durable. A rejection that nobody waits for is harmless. */
+  /** Resolves when the change is durable. The caller may safely ignore a rejection. */
   change(
     kind: Change['kind'],
     state: LogState,
@@ -133,7 +133,7 @@ export class CommitQueue {
     return done.promise
   }
 
-  /** As `change`. */
+  /** Queues a replacement; the promise behaves like that of `change`. */
   replace(replacement: Omit<Replacement, 'kind' | 'done'>): Promise<void> {
     const done = newDone()
     this.#waiting(bytesOf(replacement.batches))
@@ -141,12 +141,12 @@ export class CommitQueue {
     return done.promise
   }
 
-  /** Commits that waited for room on the disk are made if there is some. */
+  /** Retries commits that are waiting for free disk space. */
   resume(): void {
     this.#pump()
   }
 
-  /** Has the segment that is written to end here, if it is like that. True: it does. */
+  /** Rolls the active segment if it matches the predicate. Returns whether a roll was started. */
   sealIf(isSo: (active: Segment) => boolean): boolean {
     if (this.#isSealing || this.#active === undefined || !isSo(this.#active)) return false
     this.#isSealing = true
@@ -155,8 +155,8 @@ export class CommitQueue {
   }
 
   /**
-   * Resolves when nothing waits any more, also when that is because of a failure. Whoever wants
-   * this does not wait until somebody makes room: without any it is a failure.
+   * Resolves when the queue is drained or has failed. Does not wait for disk space to be freed: a
+   * full disk fails the queue.
    */
   async idle(): Promise<void> {
     if (this.#isIdle) return
@@ -165,7 +165,7 @@ export class CommitQueue {
     await this.#whenIdle.promise
   }
 
-  /** As `idle`, and all commits are flushed then. */
+  /** Waits for `idle`, then flushes all commits. */
   async close(): Promise<void> {
     await this.idle()
     await this.#flusher?.flush()
@@ -176,7 +176,7 @@ export class CommitQueue {
     this.#queuedBytes += bytes
     this.#appendedBytes += bytes
     const { maxQueuedBytes } = this.#options
-    assert(this.#queuedBytes <= maxQueuedBytes, 'appends are held back when the disk is slow')
+    assert(this.#queuedBytes <= maxQueuedBytes, 'queued bytes must not exceed maxQueuedBytes')
   }
 
   #push(item: Queued): void {
@@ -186,7 +186,7 @@ export class CommitQueue {
       this.#pump()
       return
     }
-    // Not now: what is queued in the same stretch of code goes into the same commit.
+    // Defer to a microtask, so that entries queued synchronously share one commit.
     this.#isScheduled = true
     Promise.resolve().then(() => {
       this.#isScheduled = false
@@ -211,7 +211,7 @@ export class CommitQueue {
       if (this.#mustWait()) return
       const active = this.#active
       if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
-        // Durable in order: the next segment must not have what this one may still lose.
+        // Keep durability in order: drain this segment's commits before writing to the next one.
         if (this.#inFlight > 0) return
         this.#roll(active)
         this.#isSealing = false
@@ -220,24 +220,24 @@ export class CommitQueue {
     }
   }
 
-  /** The disk has no room for the next commit. */
+  /** Whether the disk lacks space for the next commit. */
   #mustWait(): boolean {
     const { commitBytes, freeBytes, log } = this.#options
     const bytes = 2 * Math.min(this.#waitingBytes, commitBytes) + spareBytes
-    const lacksRoom = freeBytes() < bytes
-    if (lacksRoom && !this.#lacksRoom) log.error('commits wait for room on the disk', { bytes })
-    this.#lacksRoom = lacksRoom
-    if (lacksRoom && this.#whenIdle !== undefined && this.#inFlight === 0) {
-      this.#fail(new StorageError('full', 'the disk is full: what was not written yet is lost'))
+    const lacksSpace = freeBytes() < bytes
+    if (lacksSpace && !this.#lacksSpace) log.error('disk is full: commits are paused', { bytes })
+    this.#lacksSpace = lacksSpace
+    if (lacksSpace && this.#whenIdle !== undefined && this.#inFlight === 0) {
+      this.#fail(new StorageError('full', 'the disk is full: queued writes are lost'))
     }
-    return lacksRoom
+    return lacksSpace
   }
 
   #roll(sealed: Segment | undefined): void {
     const { segments, maker, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
-      // Without flushes per commit this bounds what the last flush has to do at a clean close.
+      // If commits are not flushed, this bounds the work of the final flush at a clean shutdown.
       if (this.#flusher === undefined) {
         sealed.environment.sync().catch((error: unknown) => this.#fail(error))
       }
@@ -245,7 +245,7 @@ export class CommitQueue {
     const { id, environment } = this.#ahead ?? this.#openNext()
     this.#ahead = undefined
     this.#active = segments.add(id, environment, maker.sequence)
-    log.debug('began a segment', { segment: environment.name })
+    log.debug('rolled a new segment', { segment: environment.name })
   }
 
   #openNext(): { readonly id: number; readonly environment: Environment } {
@@ -256,7 +256,7 @@ export class CommitQueue {
 
   #commit(): void {
     const segment = this.#active
-    assert(segment !== undefined, 'a commit goes to a segment')
+    assert(segment !== undefined, 'a commit requires an active segment')
     const isCheckpoint = segment.bytes === 0
     const commit = this.#options.maker.make(this.#take(), segment, isCheckpoint)
     this.#inFlight += 1
@@ -271,11 +271,11 @@ export class CommitQueue {
     )
   }
 
-  /** The next items, up to the size of a commit. */
+  /** Dequeues the items of the next commit, up to the commit size. */
   #take(): Queued[] {
     const taken: Queued[] = []
     let bytes = 0
-    /** Up to this item all belongs together. */
+    /** Items up to this number must go into the same commit. */
     let upTo = 0
     for (;;) {
       const next = this.#queue.peek()
@@ -295,7 +295,7 @@ export class CommitQueue {
 
   #committed(commit: Commit, segment: Segment): void {
     if (this.#failure !== undefined) {
-      // An earlier one failed, and this one rests on it.
+      // An earlier commit failed, and this one depends on it.
       rejectChanges(commit.queued, this.#failure)
       return
     }
@@ -321,7 +321,7 @@ export class CommitQueue {
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
     if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
     else {
-      // A checkpoint follows a segment that has just been sealed.
+      // A checkpoint means that the previous segment was just sealed.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(environment, { segmentId, item }, isUrgent)
     }
@@ -360,7 +360,7 @@ export class CommitQueue {
   }
 }
 
-/** Never changed. */
+/** A shared empty index; never modified. */
 const nothing = new BatchIndex()
 
 function newDone(): PromiseWithResolvers<void> {
@@ -371,8 +371,8 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * A change may rest on batches that were undone while all were queued, and so are never recorded:
- * it goes into the same commit as what has undone them, which has this number. 0: it does not.
+ * A change may depend on queued batches that a later change removed, and that are therefore never
+ * recorded. It must then share a commit with that later change, whose number is returned; else 0.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0
@@ -381,7 +381,7 @@ function undoneBy(item: Queued): number {
   return number
 }
 
-/** Of the batches that come with an item. */
+/** Total size of the batches in an item. */
 function bytesIn(item: Queued): number {
   if (item.kind === 'batch') return item.bytes.length
   return item.kind === 'replace' ? bytesOf(item.batches) : 0
@@ -397,7 +397,7 @@ function rejectChanges(queued: readonly Queued[], error: unknown): void {
   for (const item of queued) if (item.kind !== 'batch') item.done.reject(error)
 }
 
-/** First all states, then all listeners: a listener sees every log as it is. */
+/** Updates all states before calling any listener, so that listeners see every log up to date. */
 function notify(queued: readonly Queued[]): void {
   const grown = new Set<LogState>()
   for (const item of queued) {
@@ -413,7 +413,7 @@ function notify(queued: readonly Queued[]): void {
   for (const state of grown) state.tellDurable()
 }
 
-/** Nobody reads these soon: they need not stay in memory. */
+/** Replacement batches are unlikely to be read soon, so they are evicted immediately. */
 function replaced({ state, batches }: Replacement): void {
   for (const batch of batches) {
     batch.isDurable = true

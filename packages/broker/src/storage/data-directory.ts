@@ -1,13 +1,13 @@
-// The files around the LMDB environments of one data directory: who has it open, which environments
-// there are, and how far they are flushed.
+// Manages the files around the LMDB environments of one data directory: the directory lock, the
+// list of environments, and the flush point.
 //
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open
-//   <directory>/.unsynced          there may be writes that are not flushed; see unsynced-marker.ts
+//   <directory>/.unsynced          there may be unflushed writes; see unsynced-marker.ts
 //   <directory>/<name>/data.mdb    one environment
-//   <directory>/<name>/born        its file is known to be whole; see `syncNew`
-//   <directory>/.dropped-<name>-1  one that is being removed
-//   <directory>/.spare-1           files for a new one; see SpareFiles
+//   <directory>/<name>/born        marks the environment as durably created; see `syncNew`
+//   <directory>/.dropped-<name>-1  an environment that is being removed
+//   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
 
 import { existsSync, mkdirSync, promises, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,31 +28,32 @@ import {
 } from './unsynced-marker.ts'
 
 /**
- * A data directory, held exclusively. Once it is open, everything in it is intact and flushed: what
- * a killed process left in the page cache is flushed, and what a power cut tore is salvaged.
+ * An exclusively locked data directory. Once it is open, its contents are intact and flushed:
+ * writes that a killed process left in the page cache are flushed, and files torn by a power cut
+ * are salvaged.
  */
 export class DataDirectory {
   readonly path: string
   readonly #bootId: string
   readonly #lock: Disposable
   readonly #spares: SpareFiles
-  readonly #use: KnownUse = new Map()
+  readonly #use: UsageCache = new Map()
   /** The segment of the newest flush point. */
   #flushedSegment = ''
   #marking: Promise<void> = Promise.resolve()
   #dropCount = 0
-  /** Being removed by a thread of the pool: whoever looks at their files may find them gone. */
-  readonly #going = new Set<string>()
+  /** Environments being removed on the thread pool; their files may disappear at any time. */
+  readonly #removing = new Set<string>()
   #dropping: Promise<void> = Promise.resolve()
 
-  /** Makes the directory if need be. Throws StorageError `inUse` when somebody has it open. */
+  /** Creates the directory if needed. Throws StorageError `inUse` if it is already open. */
   constructor(path: string, durability: Durability, bootId = currentBootId(), log = silentLogger) {
     this.path = path
     this.#bootId = bootId
     mkdirSync(path, { recursive: true })
     this.#lock = lock(path, bootId)
     try {
-      this.#clearAway()
+      this.#removeLeftovers()
       this.#recover(log)
       this.#spares = new SpareFiles(path)
       if (durability === 'fsync') removeMarker(path)
@@ -63,11 +64,11 @@ export class DataDirectory {
     }
   }
 
-  /** Removes what a crash has left of environments. */
-  #clearAway(): void {
+  /** Removes partly created and partly removed environments left by a crash. */
+  #removeLeftovers(): void {
     for (const entry of readdirSync(this.path)) {
-      if (entry.startsWith('.') || !isStillborn(join(this.path, entry))) continue
-      // Half removed, it could look like one that is whole.
+      if (entry.startsWith('.') || !isIncomplete(join(this.path, entry))) continue
+      // Rename first: a partly removed environment could look complete.
       renameSync(join(this.path, entry), join(this.path, `.dropped-${entry}-0`))
     }
     for (const entry of readdirSync(this.path)) {
@@ -79,7 +80,7 @@ export class DataDirectory {
     const marker = readMarker(this.path)
     if (marker === undefined) return
     if (marker.bootId === this.#bootId) {
-      // The page cache still has everything.
+      // No reboot since the writes, so the page cache still holds them.
       for (const name of unflushedAmong(this.names(), marker.flushed)) this.syncData(name)
       return
     }
@@ -89,14 +90,14 @@ export class DataDirectory {
       throw new StorageError(
         'io',
         `recovering ${this.path} after the machine stopped failed (${String(error)}); it needs ` +
-          `room for a copy of one segment and has ${freeBytes(this.path)} bytes free. Start ` +
+          `space for a copy of one segment and has ${freeBytes(this.path)} bytes free. Start ` +
           'again when the cause is fixed: the recovery continues',
         { cause: error },
       )
     }
   }
 
-  /** The end of the newest segment that holds anything. */
+  /** The end of the newest non-empty segment. */
   #end(): FlushPoint {
     const segments = this.names().filter(name => segmentIdOf(name) !== undefined)
     for (const name of segments.reverse()) {
@@ -106,13 +107,13 @@ export class DataDirectory {
     return { segment: '', edge: [] }
   }
 
-  /** How far a segment goes. No commit to it may be in flight. */
+  /** The current end of a segment. No commit to it may be in flight. */
   endOf(segment: string): FlushPoint {
     using pages = new LmdbPages(this.#dataFile(segment))
     return { segment, edge: pages.rightEdge() }
   }
 
-  /** Records that everything up to there is flushed. Resolves when a power cut cannot undo that. */
+  /** Records the flush point. Resolves when it is durable. */
   flushedTo(flushed: FlushPoint): Promise<void> {
     if (flushed.segment < this.#flushedSegment) return Promise.resolve()
     this.#flushedSegment = flushed.segment
@@ -124,7 +125,7 @@ export class DataDirectory {
 
   /** Names of the environments, sorted. */
   names(): string[] {
-    return environmentNames(this.path, this.#going)
+    return environmentNames(this.path, this.#removing)
   }
 
   environmentPath(name: string): string {
@@ -135,15 +136,15 @@ export class DataDirectory {
     return existsSync(this.#dataFile(name))
   }
 
-  /** Whether `syncNew` was once done with. */
+  /** Whether `syncNew` has ever completed for this environment. */
   isBorn(name: string): boolean {
     return existsSync(join(this.path, name, bornFile))
   }
 
   /**
-   * Makes a new environment durable; no commit to it may count before. Its directory entries:
-   * without them a flushed file can be gone after a power cut. And that it was born: without that,
-   * nobody could tell a file that was never whole from one that was damaged.
+   * Makes a new environment durable; no commit to it may be acknowledged earlier. Flushes its
+   * directory entries, without which a power cut can lose a flushed file. Also writes the `born`
+   * marker, which distinguishes a corrupt file from one that was never fully created.
    */
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
@@ -154,12 +155,12 @@ export class DataDirectory {
     await sync(directory)
   }
 
-  /** Makes the files of a new environment, where they can be had of one that was dropped. */
+  /** Creates a new environment from the files of a dropped one. False if none is available. */
   makeOfSpare(name: string): boolean {
     return this.#spares.take(this.environmentPath(name))
   }
 
-  /** A new environment was opened for the first time. */
+  /** Call after a new environment is opened for the first time. */
   opened(name: string): void {
     this.#spares.opened(this.environmentPath(name))
   }
@@ -169,22 +170,22 @@ export class DataDirectory {
     return damageOf(this.#dataFile(name), isAppendOnly)
   }
 
-  /** Flushes all that was ever written to an environment that is not open, and that it was born. */
+  /** Flushes the data file and the `born` marker of an environment that is not open. */
   syncData(name: string): void {
     syncFile(this.#dataFile(name))
     syncFile(join(this.path, name))
   }
 
   /**
-   * Removes a closed environment: `names` and `usage` leave it out from now on, and once this has
-   * resolved it does not come back, whatever happens. One at a time: removing a large file occupies
-   * a thread of the pool for up to a second. With `isReusable` a new one may get its files.
+   * Removes a closed environment. `names` and `usage` omit it immediately, and the removal is
+   * durable once this resolves. Removals run one at a time, because deleting a large file occupies
+   * a pool thread for up to a second. With `isReusable`, a new environment may reuse the files.
    */
   drop(name: string, isReusable: boolean): Promise<void> {
-    this.#going.add(name)
+    this.#removing.add(name)
     const dropped = this.#dropping
       .then(() => this.#drop(name, isReusable))
-      .finally(() => this.#going.delete(name))
+      .finally(() => this.#removing.delete(name))
     this.#dropping = dropped.catch(() => {})
     return dropped
   }
@@ -196,7 +197,7 @@ export class DataDirectory {
     return usageOf(this.path, this.names(), this.#use)
   }
 
-  /** Everything has been flushed and closed; or `isClean` is false and the marker stays. */
+  /** Releases the lock. `isClean` (all is flushed and closed) also removes the unsynced marker. */
   async close(isClean: boolean): Promise<void> {
     await this.#dropping
     using _lock = this.#lock
@@ -207,12 +208,12 @@ export class DataDirectory {
     this.#use.delete(name)
     if (existsSync(join(this.path, name))) {
       this.#dropCount += 1
-      const grave = join(this.path, `.dropped-${name}-${this.#dropCount}`)
-      await promises.rename(join(this.path, name), grave)
+      const renamed = join(this.path, `.dropped-${name}-${this.#dropCount}`)
+      await promises.rename(join(this.path, name), renamed)
       await sync(this.path)
-      // Whatever goes wrong with keeping it, it can be removed.
-      const isKept = isReusable && (await this.#spares.keep(grave).catch(() => false))
-      if (!isKept) await promises.rm(grave, { recursive: true })
+      // If keeping the files as a spare fails for any reason, delete them.
+      const isKept = isReusable && (await this.#spares.keep(renamed).catch(() => false))
+      if (!isKept) await promises.rm(renamed, { recursive: true })
     }
   }
 
@@ -221,34 +222,34 @@ export class DataDirectory {
   }
 }
 
-/** Names of the environments in a directory but for some, sorted. */
+/** Sorted names of the environments in a directory, except those in `without`. */
 export function environmentNames(path: string, without?: ReadonlySet<string>): string[] {
   const names: string[] = []
   for (const entry of readdirSync(path)) {
     const directory = join(path, entry)
     if (entry.startsWith('.') || without?.has(entry) === true) continue
     if (!existsSync(join(directory, 'data.mdb'))) continue
-    if (!isStillborn(directory)) names.push(entry)
+    if (!isIncomplete(directory)) names.push(entry)
   }
   return names.sort()
 }
 
-/** Whether the power was cut before anything could count that was written to an environment. */
-function isStillborn(directory: string): boolean {
+/** Whether creating an environment was interrupted before any commit to it was acknowledged. */
+function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true
   if (!existsSync(file) || existsSync(join(directory, bornFile))) return false
   return damageOf(file, true) !== undefined
 }
 
-/** What a file used when it was written to last. */
-type KnownUse = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
+/** Cached used bytes per environment, valid while the file's mtime is unchanged. */
+type UsageCache = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
 
 /** Bytes free on the device, and bytes in these environments of a directory. */
 export function usageOf(
   path: string,
   names: readonly string[],
-  known: KnownUse = new Map(),
+  known: UsageCache = new Map(),
 ): { readonly freeBytes: number; readonly usedBytes: number } {
   let usedBytes = 0
   for (const name of names) {

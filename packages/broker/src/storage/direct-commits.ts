@@ -1,59 +1,61 @@
-// Which commits the event loop makes itself (decision 24). Handing a small one to a thread of the
-// pool and back costs more than writing it, as long as nothing is flushed and the disk keeps up.
+// Decides which commits run synchronously on the event loop (decision 24). For a small commit, the
+// round trip to the thread pool costs more than the write, provided that nothing is being flushed
+// and the disk keeps up.
 
 import type { Clock, Put } from '@klamm/base/env'
 
-/** A few pages: to copy more takes longer than to hand it over. */
+/** A few pages: copying more takes longer than the round trip to the thread pool. */
 const maxBytes = 16 * 1024
 
 /**
- * After one the loop makes none for so many times as long as it took: under load the pool has most
- * of them, and there they grow by waiting for each other.
+ * After a direct commit, pause for this multiple of its duration. Under load most commits then go
+ * to the thread pool, where they grow while waiting for each other.
  */
 const pauseFactor = 4
 
-/** However slow one was: it may have been the process that stood still. */
+/** Caps the pause: a commit may have seemed slow only because the process stalled. */
 const longestPauseMs = 60_000
 
-/** What takes the pool longer than this has waited for the disk, and the next write may too. */
+/** Pool work that takes longer than this was blocked on the disk, and the next write may be too. */
 const slowMs = 50
 
-/** Of all environments on one disk. */
+/** Shared by all environments on one disk. */
 export class DirectCommits {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   #notBeforeMs = Number.NEGATIVE_INFINITY
-  /** What has begun and not ended well. */
-  #underWay = 0
+  /** Number of operations that are in flight or have failed. */
+  #inFlight = 0
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock
   }
 
-  /** Calls `commit` if this is one of them, and says whether it is. Throws what that throws. */
+  /** Calls `commit` if it qualifies as a direct commit, and returns whether it did. Rethrows. */
   attempt(puts: readonly Put[], commit: () => void): boolean {
-    if (this.#underWay > 0 || bytesOf(puts) > maxBytes) return false
+    if (this.#inFlight > 0 || bytesOf(puts) > maxBytes) return false
     const startMs = this.#clock.monotonicMs()
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // The system holds writers up when the disk is behind: 100 ms of that are not risked for 10 s.
+    // The kernel throttles writers when the disk lags. Quadratic: a 100 ms stall pauses for 10 s.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }
 
   /**
-   * None is made until `work` has ended, and never again if it fails: none may overtake an earlier
-   * commit, and beside a flush a write may have to wait for the journal of the file system.
+   * Suspends direct commits until `work` completes, or permanently if it fails. A direct commit
+   * must not overtake an earlier commit, and during a flush a write may block on the file system
+   * journal.
    */
   notBefore(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()
-    this.#underWay += 1
+    this.#inFlight += 1
     const ended = (): void => {
-      this.#underWay -= 1
+      this.#inFlight -= 1
       const tookMs = this.#clock.monotonicMs() - startMs
       if (tookMs > slowMs) this.#pause(tookMs * pauseFactor)
     }
-    // Its owner tells of the failure.
+    // The caller handles a failure of `work`.
     work.then(ended, () => {})
   }
 

@@ -1,5 +1,5 @@
-// Which thread has a broker's data directory open. The lock is the kernel's (`tryLockExclusive`).
-// Beside it a file `.lock` names the owner: for error messages, and because Klamm 0.1.0 takes and
+// Locks a broker's data directory for one thread, with a kernel lock (`tryLockExclusive`). In
+// addition, the file `.lock` names the owner: for error messages, and because Klamm 0.1.0 takes and
 // respects only that file.
 
 import { linkSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,16 +10,16 @@ import { nodeModule, tryLockExclusive, tryLockShared } from '@klamm/base/node'
 
 interface Owner {
   readonly pid: number
-  /** The thread, which may end long before its process; that of the process where unknown. */
+  /** The owning thread, which may exit long before its process. The pid if unknown. */
   readonly threadId: number
-  /** Ticks between the start of the OS and of the thread: an id may be used again. */
+  /** The thread's start time in ticks since boot; guards against reuse of the id. */
   readonly startTicks: string
   readonly bootId: string
-  /** In which `pid` is valid. Undefined: the owner is Klamm 0.1.0, and holds no kernel lock. */
+  /** The namespace of `pid`. Undefined if the owner is Klamm 0.1.0, which holds no kernel lock. */
   readonly pidNamespace: string | undefined
 }
 
-/** Throws StorageError `inUse`, and has then changed nothing in the directory. */
+/** Locks the directory, or throws StorageError `inUse` and leaves it unchanged. */
 export function lock(path: string, bootId: string): Disposable {
   const file = join(path, '.lock')
   refuseOwnerWithoutKernelLock(path, bootId)
@@ -57,7 +57,7 @@ function writeOwner(path: string, bootId: string): void {
     for (let attempt = 0; attempt < 3; attempt++) {
       if (linkIfAbsent(mine, file)) return
       refuseOwnerWithoutKernelLock(path, bootId)
-      takeAway(file, bootId)
+      removeStaleLock(file, bootId)
     }
     throw inUse(path, 'another process that is starting')
   } finally {
@@ -65,7 +65,7 @@ function writeOwner(path: string, bootId: string): void {
   }
 }
 
-/** A hard link is made by one only, however many try. */
+/** Atomic: if several processes race to create the hard link, only one succeeds. */
 function linkIfAbsent(from: string, to: string): boolean {
   try {
     linkSync(from, to)
@@ -76,8 +76,8 @@ function linkIfAbsent(from: string, to: string): boolean {
   }
 }
 
-/** Removes the lock of a dead owner; puts it back when it turns out to be that of a live one. */
-function takeAway(file: string, bootId: string): void {
+/** Removes a dead owner's lock file; restores it if the owner turns out to be alive. */
+function removeStaleLock(file: string, bootId: string): void {
   const aside = `${file}-stale-${process.pid}`
   try {
     renameSync(file, aside)
@@ -95,7 +95,7 @@ function inUse(path: string, by: string): StorageError {
 }
 
 function ownerName(owner: Owner | undefined): string {
-  // A reader, or a broker that has not written its name yet.
+  // The holder is a reader, or a broker that has not written `.lock` yet.
   if (owner === undefined) return 'another process'
   if ((owner.pidNamespace ?? pidNamespace()) !== pidNamespace()) {
     return `process ${owner.pid} of another container or host`
@@ -110,8 +110,8 @@ function holdsWithoutKernelLock(owner: Owner, currentBoot: string): boolean {
   if (owner.pidNamespace !== undefined || bootId !== currentBoot) return false
   const running = startTicks(pid, threadId)
   if (running !== undefined) return running === ticks
-  // Its thread has ended; or threads cannot be told apart here, and then it is taken for one that
-  // was killed: within a process whoever starts brokers gives each its own directory.
+  // Either the thread has exited, or this platform cannot identify threads and it is assumed dead:
+  // code that starts several brokers in one process gives each its own directory.
   if (pid === process.pid) return false
   try {
     process.kill(pid, 0)
@@ -130,7 +130,7 @@ function pidNamespace(): string {
   }
 }
 
-/** The id that the operating system gives the present thread; the process id without /proc. */
+/** The OS id of the current thread, or the pid if /proc is unavailable. */
 function currentThreadId(): number {
   try {
     return Number(basename(readlinkSync('/proc/thread-self')))
@@ -150,8 +150,8 @@ function startTicks(pid: number, threadId: number): string | undefined {
 }
 
 /**
- * What tells one run of the operating system from the next. Where it cannot be had, each start
- * counts as another run: environments without flushes are then suspect after every kill.
+ * Identifies the current boot of the operating system. If no boot id is available, every start
+ * counts as a reboot, so unflushed environments are treated as possibly torn after every kill.
  */
 export function currentBootId(): string {
   const unknown = `unknown-${process.pid}-${process.hrtime.bigint()}`
@@ -166,7 +166,7 @@ export function currentBootId(): string {
     }
     return unknown
   } catch {
-    // As on a platform that has none.
+    // Fall back as on a platform without boot ids.
     return unknown
   }
 }

@@ -1,4 +1,4 @@
-// What Node's file functions leave out: flushing by path, and how much room there is.
+// File system helpers: fsync by path, and free disk space.
 
 import { closeSync, fsyncSync, openSync, promises, statfsSync } from 'node:fs'
 
@@ -18,7 +18,7 @@ export function syncFile(path: string): void {
   }
 }
 
-/** The same, in a thread of the pool. */
+/** Like `syncFile`, but on the thread pool. */
 export async function sync(path: string): Promise<void> {
   const handle = await promises.open(path)
   try {

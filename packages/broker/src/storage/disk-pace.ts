@@ -1,13 +1,13 @@
-// Makes a disk as slow as it is to be: a commit counts as written when a disk of that rate would
-// have written it. Whatever waits for a slow disk waits for this one.
+// Emulates a slow disk: a commit completes when a disk of the configured rate would have written
+// it, so the broker behaves as it would on such a disk.
 
 import type { Clock } from '@klamm/base/env'
 
 export class DiskPace {
-  /** Bytes by the second, as it is now; 0 or less: as fast as the disk is. */
+  /** The current rate in bytes per second; 0 or less disables throttling. */
   rate: () => number = () => 0
   readonly #clock: Clock
-  /** When all would be written that was committed. */
+  /** The time at which the emulated disk finishes all commits so far. */
   #writtenMs = 0
   #waiting = 0
   #last: Promise<void> = Promise.resolve()
@@ -16,7 +16,7 @@ export class DiskPace {
     this.#clock = clock
   }
 
-  /** Settles as `committed` does and not earlier than it may; in the order of the calls. */
+  /** Settles like `committed`, but resolves no earlier than the rate allows, and in call order. */
   written(committed: Promise<void>, bytes: number): Promise<void> {
     const rate = this.rate()
     if (rate <= 0 && this.#waiting === 0) return committed
@@ -24,7 +24,7 @@ export class DiskPace {
     const takesMs = rate <= 0 ? 0 : (bytes / rate) * 1_000
     this.#writtenMs = Math.max(nowMs, this.#writtenMs) + takesMs
     const written = this.#after(committed, this.#writtenMs - nowMs, this.#last)
-    // Who fails is heard of by who has committed.
+    // The caller receives a failure through `written`.
     this.#last = written.catch(() => undefined)
     return written
   }

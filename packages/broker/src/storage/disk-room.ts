@@ -1,33 +1,33 @@
-// Who may still append while a disk runs full. Clients are refused first, so that what only keeps
-// the cluster going has room for long after: copies of what other brokers took, then what
-// coordinators write; deletions and metadata are never refused. Decides; see disk-watch.ts.
+// Decides which appends are accepted as the disk fills up. Clients are rejected first, which leaves
+// space for the writes that keep the cluster running. Follower replication is rejected next, then
+// coordinator writes; deletions and metadata never are. No I/O: see disk-watch.ts.
 
-/** In the order in which they are refused. */
+/** Sources of appends, in the order in which they are rejected. */
 const appenders = ['client', 'follower', 'coordinator'] as const
 
 export type Appender = (typeof appenders)[number]
 
-/** The part of the reserve that has to be free for each. */
+/** The fraction of the reserve that must be free for each source. */
 const shares: Readonly<Record<Appender, number>> = { client: 1, follower: 0.5, coordinator: 0.25 }
 
-/** So much of the disk is kept whatever the reserve is: a commit that fails ends the broker. */
-const leastBytes = 16 * 1024 * 1024
+/** Minimum free disk space regardless of the reserve, because a failed commit stops the broker. */
+const minFreeBytes = 16 * 1024 * 1024
 
-/** Whoever was refused is let in again when there is so much more than what it was refused at. */
+/** Hysteresis: a rejected source is accepted again this fraction above its threshold. */
 const returnShare = 0.25
 const maxReturnBytes = 256 * 1024 * 1024
 
-/** Faster than brokers that share a disk fill it, in bytes per ms. */
+/** Upper bound on the rate at which brokers sharing a disk can fill it, in bytes per ms. */
 const fillBytesPerMs = 2 * 1024 * 1024
-const minLookMs = 250
-const maxLookMs = 5_000
+const minCheckMs = 250
+const maxCheckMs = 5_000
 
 export class DiskRoom {
   readonly #refused = new Set<Appender>()
 
   /**
-   * `freeBytes` are free of which `reserveBytes` are to be kept; of a volume that is smaller than
-   * its disk, which has `diskFreeBytes`. True: something has changed.
+   * Updates the rejected sources and returns whether they changed. `freeBytes` and `reserveBytes`
+   * refer to the volume, which may be smaller than its disk; `diskFreeBytes` refers to the disk.
    */
   look(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false
@@ -39,7 +39,7 @@ export class DiskRoom {
       }
       const isRefused =
         isTooLittle(freeBytes, shares[appender] * reserveBytes) ||
-        isTooLittle(diskFreeBytes, leastBytes)
+        isTooLittle(diskFreeBytes, minFreeBytes)
       if (isRefused === wasRefused) continue
       if (isRefused) this.#refused.add(appender)
       else this.#refused.delete(appender)
@@ -57,8 +57,8 @@ export class DiskRoom {
   }
 }
 
-/** After how long to look again, in ms: before the reserve can have been used up. */
+/** Delay until the next disk space check, in ms: it is due before the reserve can be reached. */
 export function nextLookMs(freeBytes: number, reserveBytes: number): number {
   const ms = (freeBytes - reserveBytes) / fillBytesPerMs
-  return Math.min(Math.max(ms, minLookMs), maxLookMs)
+  return Math.min(Math.max(ms, minCheckMs), maxCheckMs)
 }

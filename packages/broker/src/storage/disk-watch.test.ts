@@ -66,7 +66,7 @@ test('when the disk runs full clients read how much is missing, until there is r
   await wait(250)
   expect(watch.isFull).toBe(true)
   expect(watch.refusal('client')).toBe(
-    'the disk of the broker is full: 300 MiB are free, 500 MiB are kept',
+    'the disk of the broker is full: 300 MiB free, 500 MiB reserved',
   )
   expect([watch.refusal('follower'), watch.refusal('coordinator')]).toEqual([undefined, undefined])
   // The reserve is a config that may change at any time.
@@ -74,8 +74,8 @@ test('when the disk runs full clients read how much is missing, until there is r
   await wait(250)
   expect(watch.refusal('client')).toBeUndefined()
   expect(said).toEqual([
-    'warn: the disk is full: producers have to wait, readers do not',
-    'info: the disk has room again: producers may go on',
+    'warn: the disk is full: rejecting produce requests; fetches continue',
+    'info: disk space recovered: accepting produce requests again',
   ])
 })
 
@@ -93,7 +93,7 @@ test('a disk that is filled faster than the clock moves is noticed by the bytes'
   disk.appendedBytes = 7 * mebibyte
   expect(watch.refusal('client')).toBeUndefined()
   disk.appendedBytes = 8 * mebibyte
-  expect(watch.refusal('client')).toMatch(/^the disk of the broker is full: 300 MiB are free/)
+  expect(watch.refusal('client')).toMatch(/^the disk of the broker is full: 300 MiB free/)
 })
 
 test('clients are held back while the disk is slower than they are, others are not', () => {
@@ -121,7 +121,7 @@ test('a volume that is smaller than its disk is full when the files of the broke
   disk.usedMiB = 361
   await wait(5_000)
   expect(watch.refusal('client')).toBe(
-    'the disk of the broker is full: 39 MiB are free, 40 MiB are kept',
+    'the disk of the broker is full: 39 MiB free, 40 MiB reserved',
   )
   expect(watch.usage()).toEqual({ freeBytes: 39 * mebibyte, usedBytes: 361 * mebibyte })
   disk.volumeMiB = 500

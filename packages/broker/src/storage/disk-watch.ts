@@ -1,5 +1,5 @@
-// Looks how much room the disk has and says who may append; disk-room.ts decides. The one place
-// that knows why appends are held back.
+// Monitors free disk space and reports which appends are accepted, by the policy in disk-room.ts.
+// All reasons for holding back appends are determined here.
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import { maxBytesWaitingForDisk } from '../limits.ts'
@@ -7,22 +7,22 @@ import { type Appender, DiskRoom, nextLookMs } from './disk-room.ts'
 import type { SegmentStore } from './segment-store.ts'
 
 /**
- * After so many bytes the broker looks anew, however soon that is: time alone says little about how
- * much a fast disk has taken. Brokers that share a disk use up so much each before they all know.
+ * Free space is also checked after this many appended bytes, because a fast disk fills up between
+ * timed checks. Brokers that share a disk can each write this much before noticing that it is full.
  */
-const lookBytes = 8 * 1024 * 1024
+const checkIntervalBytes = 8 * 1024 * 1024
 
-/** Of a volume that is smaller than its disk, at most so much is kept free. */
-const mostReserve = 0.1
+/** The largest fraction of a size-limited volume that is reserved. */
+const maxReserveShare = 0.1
 
 export interface DiskWatchOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly engine: Pick<StorageEngine, 'freeBytes' | 'usage'>
   readonly store: Pick<SegmentStore, 'queuedBytes' | 'appendedBytes' | 'resume'>
-  /** log.dir.min.free.bytes, which may change. */
+  /** The current value of log.dir.min.free.bytes. */
   readonly reserveBytes: () => number
-  /** log.dir.max.bytes, which may change; negative: the whole disk. */
+  /** The current value of log.dir.max.bytes; negative means the whole disk. */
   readonly volumeBytes: () => number
   readonly onFailure: (error: unknown) => void
 }
@@ -32,7 +32,7 @@ export class DiskWatch implements AsyncDisposable {
   readonly #scope: TaskScope
   readonly #room = new DiskRoom()
   #freeBytes = Number.POSITIVE_INFINITY
-  /** What the store had taken when the broker last looked. */
+  /** The store's `appendedBytes` at the last check. */
   #appendedBytes = 0
   #volumeBytes = -1
   #expansions = 0
@@ -42,33 +42,33 @@ export class DiskWatch implements AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
   }
 
-  /** Has looked once when it returns. */
+  /** Runs the first check synchronously, then checks periodically. */
   start(): void {
     this.look()
     this.#scope.spawn('watching the disk', signal => this.#run(signal))
   }
 
-  /** Nothing is taken from clients, for want of room. */
+  /** Whether client appends are rejected for lack of disk space. */
   get isFull(): boolean {
     return this.#room.isRefused('client')
   }
 
-  /** So much waits to be written that nothing more is taken from clients or from leaders. */
+  /** Whether the write backlog is so large that produce and replication must pause. */
   get isBehind(): boolean {
     return this.#options.store.queuedBytes >= maxBytesWaitingForDisk
   }
 
-  /** How much may still be written, as it was when the broker last looked. */
+  /** Bytes that may still be written, as of the last check. */
   get freeBytes(): number {
     return this.#freeBytes
   }
 
-  /** How often the volume became larger since the broker started. */
+  /** The number of times the volume was enlarged since the broker started. */
   get expansions(): number {
     return this.#expansions
   }
 
-  /** How large the volume is, as far as the broker may use it. */
+  /** Free and used bytes of the volume, limited by log.dir.max.bytes. */
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
     const { engine, volumeBytes } = this.#options
     const { freeBytes, usedBytes } = engine.usage()
@@ -76,16 +76,16 @@ export class DiskWatch implements AsyncDisposable {
     return { freeBytes: Math.min(freeBytes, most), usedBytes }
   }
 
-  /** Why an append has to wait, for the client to read; undefined: it has not. */
+  /** The error message for an append that must be rejected; undefined if it is accepted. */
   refusal(appender: Appender): string | undefined {
     const { store } = this.#options
     if (appender === 'client' && this.isBehind) {
       return 'the disk is slower than the producers'
     }
-    if (store.appendedBytes - this.#appendedBytes >= lookBytes) this.look()
+    if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.look()
     if (!this.#room.isRefused(appender)) return undefined
-    const free = `the disk of the broker is full: ${mebibytes(this.#freeBytes)} are free`
-    return `${free}, ${mebibytes(this.#reserveBytes)} are kept`
+    const free = `the disk of the broker is full: ${mebibytes(this.#freeBytes)} free`
+    return `${free}, ${mebibytes(this.#reserveBytes)} reserved`
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -100,32 +100,33 @@ export class DiskWatch implements AsyncDisposable {
     }
   }
 
-  /** A small volume would be nothing but reserve. */
+  /** Capped, since the configured reserve could otherwise take up all of a small volume. */
   get #reserveBytes(): number {
     const { reserveBytes, volumeBytes } = this.#options
     const volume = volumeBytes()
-    return volume < 0 ? reserveBytes() : Math.min(reserveBytes(), volume * mostReserve)
+    return volume < 0 ? reserveBytes() : Math.min(reserveBytes(), volume * maxReserveShare)
   }
 
-  /** Finds out how much room there is, and who may append with it. */
+  /** Measures free space and updates which appends are rejected. */
   look(): void {
     const { engine, store, log, volumeBytes } = this.#options
     this.#appendedBytes = store.appendedBytes
     const before = this.#volumeBytes
     this.#volumeBytes = volumeBytes()
     if (before >= 0 && this.#volumeBytes > before) this.#expansions += 1
-    // To know what the broker has itself takes a look at every file.
+    // Only call `usage` for a size-limited volume: it has to stat every file.
     const diskFreeBytes = engine.freeBytes()
     const freeBytes = this.#volumeBytes < 0 ? diskFreeBytes : this.usage().freeBytes
-    // What waits to be written is as good as written.
+    // Count queued bytes as already written.
     const unwritten = store.queuedBytes
     this.#freeBytes = Math.max(0, freeBytes - unwritten)
     const reserveBytes = this.#reserveBytes
     if (!this.#room.look(this.#freeBytes, reserveBytes, diskFreeBytes - unwritten)) return
     const { refused } = this.#room
     const room = { freeBytes: this.#freeBytes, reserveBytes, refused }
-    if (refused.length === 0) log.info('the disk has room again: producers may go on', room)
-    else log.warn('the disk is full: producers have to wait, readers do not', room)
+    if (refused.length === 0)
+      log.info('disk space recovered: accepting produce requests again', room)
+    else log.warn('the disk is full: rejecting produce requests; fetches continue', room)
   }
 }
 

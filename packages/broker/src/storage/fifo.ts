@@ -1,4 +1,4 @@
-// A queue without bound of its own: whoever fills it is held back by bytes, not by this.
+// An unbounded queue. Callers apply their own backpressure, by bytes.
 
 export class Fifo<T> {
   #items: (T | undefined)[] = []
@@ -21,7 +21,7 @@ export class Fifo<T> {
     if (item === undefined) return undefined
     this.#items[this.#head] = undefined
     this.#head += 1
-    // Moves the rest down only when most of the array is behind us: constant on average.
+    // Compact only when at least half of the array is consumed: amortized constant time.
     if (this.#head >= 64 && this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head)
       this.#head = 0

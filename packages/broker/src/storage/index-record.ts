@@ -1,5 +1,5 @@
-// The record that begins every commit: what the commit did to which log, in order. The index of the
-// store is rebuilt from these records alone, never from the batches.
+// The index record starts every commit and lists, in order, the commit's changes to each log. The
+// store's index is rebuilt from these records alone, never from the batches.
 //
 //   key s      index record: header, then rows of 72 bytes
 //   key s+1 …  the values of the commit: one batch each, or a block of several
@@ -9,22 +9,22 @@
 //          16 commit number f64   24 own key s f64   32 value count u32   36 row count u32
 //          40 bytes of the values u32   44 rows of the checkpoint u32
 //
-// Keys and commit numbers are dense over all segments: what is missing is noticed, not only what is
-// damaged (STO-2).
+// Keys and commit numbers are consecutive across segments, so missing records are detected as well
+// as corrupt ones (STO-2).
 //
-// Batches are rows as in batch-row.ts. All others have numbers at the doubles of a row:
+// Batch rows are described in batch-row.ts. Other rows store their numbers in the row's doubles:
 //
-//   log         start           the log exists from here on; its id is at byte 32
-//   truncate    to, sum         it ends there
-//   start       start, sum      nothing before it is wanted; `remembered` rows follow
-//   replace     from, to, sum   the `replacement` rows that follow are all there is in between
-//   watermark   high watermark, clean end   what is before them is committed, is compacted
-//   damage                      the log is not what was appended: it must not be served any more
-//   delete                      the log, by its number, is gone for ever
+//   log         start           creates the log; its id is at byte 32
+//   truncate    to, sum         sets the log end offset
+//   start       start, sum      sets the log start offset; `remembered` rows follow
+//   replace     from, to, sum   the `replacement` rows that follow replace all batches in the range
+//   watermark   high watermark, clean end   the offsets up to which it is committed and compacted
+//   damage                      marks the log as corrupt: it must no longer be served
+//   delete                      permanently deletes the log with this number
 //
-// `sum` adds up the fingerprints of all batches that the log has from then on. The first record of
-// a segment begins with a checkpoint: for every log its `log` row, its `state` and what it
-// remembers. So whole segments before it can be removed, in any order.
+// `sum` is the sum of the fingerprints of all batches in the log after the change. The first record
+// of a segment starts with a checkpoint: the `log`, `state` and `remembered` rows of every log.
+// Earlier segments can therefore be removed whole, in any order.
 
 import { constants } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -51,7 +51,7 @@ const checkpointFlag = 1
 export const rowKind = constants({
   batch: 1,
   replacement: 2,
-  /** The header of a batch before the start of the log; there is no batch any more. */
+  /** The retained header of a deleted batch below the log start offset. */
   remembered: 3,
   log: 4,
   state: 5,
@@ -66,25 +66,25 @@ export const rowKind = constants({
 /** Rows of batches that the commit stores. */
 type BatchKind = 'batch' | 'replacement'
 
-/** What a `state` row says of a log. */
+/** The contents of a `state` row. */
 export interface RecordedState {
   readonly startOffset: number
   readonly endOffset: number
-  /** As last noted; may lie outside of the bounds. */
+  /** The last checkpointed value; may be outside [startOffset, endOffset]. */
   readonly highWatermark: number
-  /** Everything before it was compacted; 0: nothing was. */
+  /** The log is compacted up to this offset; 0 if it never was. */
   readonly cleanEndOffset: number
-  /** The fingerprints of its batches together. */
+  /** Sum of the fingerprints of the log's batches. */
   readonly fingerprint: number
   readonly isDamaged: boolean
 }
 
-/** Bytes of a log id that fit a row, after one byte for their number. */
+/** The longest log id that fits in a row, after its length byte. */
 export const maxLogIdBytes = 39
 
 const idAt = 32
 
-/** Doubles of a row that are numbers, whatever the kind: the fourth is log number and kind. */
+/** The doubles of a row that may hold numbers. The fourth holds the log number and row kind. */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
 type Numbers = readonly number[]
@@ -97,7 +97,7 @@ export interface IndexRecordHeader {
   readonly sequence: number
   readonly valueCount: number
   readonly valueBytes: number
-  /** How many of the first rows are the checkpoint. */
+  /** The number of leading rows that form the checkpoint. */
   readonly checkpointRows: number
 }
 
@@ -172,9 +172,10 @@ export class IndexRecordWriter {
     this.#numbers('delete', logNumber, [])
   }
 
-  /** The record. The writer is used up. */
+  /** Returns the encoded record. The writer must not be used afterwards. */
   finish(header: IndexRecordHeader): Uint8Array {
-    if (this.#row !== this.#rowCount) throw new RangeError('a record has as many rows as it said')
+    if (this.#row !== this.#rowCount)
+      throw new RangeError(`index record must have ${this.#rowCount} rows, got ${this.#row}`)
     this.#words[0] = magic
     this.#words[2] = header.segmentId
     this.#words[3] = header.isCheckpoint ? checkpointFlag : 0
@@ -202,7 +203,7 @@ export class IndexRecordWriter {
   }
 }
 
-/** A record that was read back and is what was written. */
+/** An index record that was read from disk and passed its checksum. */
 export class IndexRecord {
   readonly header: IndexRecordHeader
   readonly rowCount: number
@@ -213,7 +214,7 @@ export class IndexRecord {
   /** Throws StorageError `corrupt`, naming `where`. */
   constructor(stored: Uint8Array, where: string) {
     if (stored.length < headerBytes || stored.length % 8 !== 0) throw damaged(where)
-    // Numbers are read in place, which wants them aligned.
+    // Typed array views require 8-byte alignment.
     this.#bytes = stored.byteOffset % 8 === 0 ? stored : stored.slice()
     const { buffer, byteOffset, length } = this.#bytes
     this.#doubles = new Float64Array(buffer, byteOffset, length / 8)
@@ -247,7 +248,7 @@ export class IndexRecord {
     return this.#word(row, rowWord.logNumber)
   }
 
-  /** The first to sixth number of a row that is none of a batch. */
+  /** One of the six numbers of a non-batch row. */
   number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
     return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
   }
@@ -303,7 +304,7 @@ export class IndexRecord {
     return values
   }
 
-  /** A row of a batch, as an index takes it. */
+  /** The bytes of a batch row, for `BatchIndex.appendStored`. */
   batchRow(row: number): Uint8Array {
     const at = headerBytes + row * rowBytes
     return this.#bytes.subarray(at, at + rowBytes)
@@ -315,5 +316,5 @@ export class IndexRecord {
 }
 
 function damaged(where: string): StorageError {
-  return new StorageError('corrupt', `an index record of ${where} is damaged`)
+  return new StorageError('corrupt', `an index record of ${where} is corrupt`)
 }

@@ -1,6 +1,6 @@
-// What is intact in an LMDB file that was written without flushes when the machine stopped. Any of
-// its unflushed sectors may be old or new, so the trees only suggest where values are: a value
-// counts when its own checksum matches.
+// Finds the intact values in an LMDB file that had unflushed writes when the machine stopped. Any
+// unflushed sector may be old or new, so the B-trees are only hints to where values are: a value is
+// accepted only if its own checksum matches.
 
 import { StorageError } from '@klamm/base/env'
 import { verifyBatch } from './batch-row.ts'
@@ -46,7 +46,7 @@ export function* intactCommits(
   }
 }
 
-/** Undefined unless every batch of the commit is what its row says. */
+/** The values of a commit; undefined unless every batch matches its index row. */
 function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
   const values: Uint8Array[] = []
   for (const batches of record.batchesByValue()) {
@@ -95,25 +95,27 @@ interface Found<T> {
   readonly checked: T
 }
 
-/** A leaf and its range of keys. The entries are read again when their turn comes. */
+/** A leaf and its range of keys. Its entries are read again on demand. */
 interface Span {
   readonly page: number
   readonly first: number
   readonly last: number
-  /** The lower, the more the way on which it was found is trusted. */
+  /** How the leaf was found; a lower rank is more trustworthy. */
   readonly rank: number
   entries?: ReadonlyMap<number, Entry>
 }
 
-/** The entries that any leaf has for a key. Keys must be asked for in ascending order. */
+/** Looks up a key in all leaves that may hold it. Keys must be requested in ascending order. */
 class Candidates {
-  /** Of all leaves, ascending. */
+  /** The first key of every leaf, ascending. */
   readonly firstKeys: readonly number[]
   readonly #pages: LmdbPages
-  /** By descending first key. */
+  /** Leaves not yet reached, by descending first key. */
   readonly #ahead: Span[] = []
   #current: Span[] = []
-  /** Pages of values. A producer chooses their bytes, and can make them look like leaves. */
+  /**
+   * Overflow pages of values. A producer controls their bytes and can make them look like leaves.
+   */
   readonly #valuePages = new Set<number>()
 
   constructor(pages: LmdbPages, flushedEdge: readonly Buffer[]) {
@@ -128,7 +130,7 @@ class Candidates {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }
-    // It comes from the edge: its page in the file may hold another leaf.
+    // The last flushed leaf comes from the saved edge: its page in the file may have been reused.
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }

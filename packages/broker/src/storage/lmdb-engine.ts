@@ -1,4 +1,4 @@
-// The real disk: one LMDB environment per name.
+// The on-disk storage engine: one LMDB environment per name.
 
 import { assert } from '@klamm/base'
 import {
@@ -24,9 +24,9 @@ export interface LmdbEngineOptions {
   /** 'memory': a temporary directory, which need only survive the kill of a process. */
   readonly durability: Durability
   readonly log?: Logger
-  /** The present run of the operating system; for tests. */
+  /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
-  /** By which commits are timed; for tests. */
+  /** The clock that times commits; for tests. */
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
@@ -41,7 +41,7 @@ class Engine implements StorageEngine {
   readonly #log: Logger
   readonly #direct: DirectCommits | undefined
   readonly #open = new Map<string, LmdbEnvironment>()
-  /** Closed ones whose files can be those of others. */
+  /** Closed environments whose files may be reused once they are dropped. */
   readonly #reusable = new Set<string>()
   /** An environment was closed after a failure, and so without its last flush. */
   #hasFailed = false
@@ -56,14 +56,18 @@ class Engine implements StorageEngine {
   }
 
   list(): readonly string[] {
-    this.#refuse()
+    this.#ensureOpen()
     return this.#directory.names()
   }
 
   open(name: string, options: EnvironmentOptions = {}): Environment {
-    this.#refuse()
-    assert(/^[a-z0-9-]{1,64}$/.test(name), 'an environment has a plain name', () => name)
-    assert(!this.#open.has(name), 'an environment is opened once at a time', () => name)
+    this.#ensureOpen()
+    assert(
+      /^[a-z0-9-]{1,64}$/.test(name),
+      'an environment name must match [a-z0-9-]{1,64}',
+      () => name,
+    )
+    assert(!this.#open.has(name), 'an environment must not be opened twice', () => name)
     const isAppendOnly = options.appendOnly === true
     const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
@@ -71,8 +75,8 @@ class Engine implements StorageEngine {
       const damage = this.#directory.damage(name, isAppendOnly)
       if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
     }
-    // A process that died while it flushed leaves what is visible and perhaps not durable. What is
-    // read from here on counts as durable, so it has to be.
+    // A process that died during a flush may leave data that is readable but not durable.
+    // Everything read from here on is treated as durable, so flush it first.
     if (!isNew && isFlushing) this.#directory.syncData(name)
     const path = this.#directory.environmentPath(name)
     const isReused = isNew && isAppendOnly && this.#directory.makeOfSpare(name)
@@ -84,7 +88,7 @@ class Engine implements StorageEngine {
       database,
       isFlushing,
       beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
-      // Others read pages again that may have left memory long ago.
+      // Commits to other environments may block on reading pages that are no longer cached.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {
@@ -100,8 +104,8 @@ class Engine implements StorageEngine {
   }
 
   async drop(name: string): Promise<void> {
-    this.#refuse()
-    assert(!this.#open.has(name), 'only a closed environment is dropped', () => name)
+    this.#ensureOpen()
+    assert(!this.#open.has(name), 'an open environment must not be dropped', () => name)
     try {
       await this.#directory.drop(name, this.#reusable.delete(name))
     } catch (error) {
@@ -124,7 +128,7 @@ class Engine implements StorageEngine {
     await this.#directory.close(!this.#hasFailed)
   }
 
-  /** Notes how far a segment goes; that becomes the flush point when the flush has ended. */
+  /** Captures the end of a segment. The returned function records it as the flush point. */
   #beforeFlush(name: string): () => Promise<void> {
     let point: FlushPoint | undefined
     try {
@@ -139,13 +143,15 @@ class Engine implements StorageEngine {
     }
   }
 
-  /** A lack of room or descriptors ends no broker: the earlier flush point stays valid. */
+  /**
+   * Running out of space or descriptors is not fatal here: the previous flush point stays valid.
+   */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
     this.#log.warn('recording the flush point failed; the next flush tries again', { error })
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
   }
 }

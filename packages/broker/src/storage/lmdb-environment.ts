@@ -1,14 +1,14 @@
 // One LMDB environment. The only file that imports lmdb.
 //
-// What lmdb-js must be told, and must not (each learned from a measurement or from its source):
-// - `safeRestore`: otherwise an unclean start trusts pages that were never flushed as long as the
-//   boot id is the same, and loses acknowledged keys when the device lost its cache meanwhile.
-// - never `useWritemap`: a full disk is then a SIGBUS; never `noMetaSync`, `mapAsync`, `getAsync`.
-// - with `noSync` a power cut may tear any page that was written since the last flush: salvage.ts.
-// - LMDB detects no corruption: checksums and presence checks are the business of the stores.
+// Rules for using lmdb-js, each from a measurement or from its source:
+// - Set `safeRestore`. Otherwise an unclean start trusts unflushed pages if the boot id is the
+//   same, and loses acknowledged keys if the device lost its cache meanwhile.
+// - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
+// - With `noSync`, a power cut may tear any page written since the last flush: see salvage.ts.
+// - LMDB does not detect corruption: the stores must check checksums and missing keys.
 //
-// Flushes, and commits but those of direct-commits.ts, share libuv's thread pool with file deletion
-// and DNS, a thread per environment: set UV_THREADPOOL_SIZE to 8 or more before the start.
+// Flushes and commits (except direct-commits.ts) share libuv's thread pool with file deletion and
+// DNS, one thread per environment: set UV_THREADPOOL_SIZE to 8 or more before starting.
 
 import { assert, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -40,10 +40,10 @@ export function openDatabase(
     overlappingSync: false,
     noSync: use === 'unflushed',
     readOnly: use === 'readOnly',
-    // Otherwise lmdb-js wraps all writes of a turn into one more batch, and drops its promise: when
-    // the commit fails, that is a rejection which nobody can take.
+    // Otherwise lmdb-js wraps all writes of an event loop iteration in another batch and discards
+    // its promise, so a failed commit causes an unhandled rejection.
     eventTurnBatching: false,
-    // Not a limit: LMDB grows the map by itself, at the price of mapping it anew.
+    // Not a limit: LMDB grows the map automatically, at the cost of remapping.
     mapSize: Math.ceil((expectedBytes ?? defaultMapBytes) * 1.6),
   }
   try {
@@ -80,13 +80,13 @@ export function writeDatabase(
       })
     }
   } finally {
-    // Without asynchronous writes it is closed when this returns.
+    // There are no asynchronous writes, so this closes synchronously.
     void database.close()
     forget(database)
   }
 }
 
-/** Whether this is one of the keys that `reserve` writes and removes again. */
+/** Whether this is one of the temporary keys that `reserve` writes. */
 export function isReserveKey(key: Uint8Array): boolean {
   return key.length === 4 && key[0] === 0xff && key[1] === 0xff
 }
@@ -103,17 +103,17 @@ export interface LmdbEnvironmentOptions {
   readonly name: string
   readonly path: string
   readonly database: Database
-  /** Whether a commit flushes by itself. */
+  /** Whether every commit is flushed. */
   readonly isFlushing: boolean
-  /** Undefined: all commits are made by the pool. */
+  /** If undefined, all commits run on the thread pool. */
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed: () => void
-  /** A new environment: resolves when it is durable, before any commit counts. */
+  /** For a new environment: resolves when its creation is durable. Commits wait for it. */
   readonly born?: Promise<void>
   /**
-   * Called before `sync` flushes, while no commit is in flight. What it returns is called after the
-   * flush, and `sync` waits for that.
+   * Called before `sync` flushes, while no commit is in flight. The returned function is called
+   * after the flush, and `sync` waits for it.
    */
   readonly beforeFlush?: (() => () => Promise<void>) | undefined
 }
@@ -122,11 +122,11 @@ export class LmdbEnvironment implements Environment {
   readonly name: string
   readonly #options: LmdbEnvironmentOptions
   readonly #database: Database
-  /** Settles, never rejects, when all commits so far have. */
+  /** Resolves when all commits so far have settled. Never rejects. */
   #settled: Promise<void> = Promise.resolve()
-  /** Settles, never rejects, when all calls of `sync` so far have ended. */
+  /** Resolves when all calls of `sync` so far have settled. Never rejects. */
   #synced: Promise<void> = Promise.resolve()
-  /** Commits that wait for `beforeFlush`; undefined: none has to. */
+  /** Commits waiting for `beforeFlush`; undefined while commits are not paused. */
   #paused: (() => void)[] | undefined
   #commitCount = 0
   #flushedCount = 0
@@ -160,10 +160,10 @@ export class LmdbEnvironment implements Environment {
   }
 
   async #commit(puts: readonly Put[]): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     if (puts.length === 0) return this.#settled
     for (const { key } of puts) {
-      assert(key.length >= 1 && key.length <= 64, 'a key has 1 to 64 bytes')
+      assert(key.length >= 1 && key.length <= 64, 'a key must be 1 to 64 bytes')
     }
     const database = this.#database
     const write = (): void => {
@@ -181,12 +181,12 @@ export class LmdbEnvironment implements Environment {
       )
       return
     }
-    if (this.#isMadeAtOnce(puts, write)) return
-    // A batch is atomic; the writer may join several batches to one transaction.
+    if (this.#tryDirectCommit(puts, write)) return
+    // A batch is atomic; LMDB's writer may combine several batches into one transaction.
     await this.#outcome(database.batch(write))
   }
 
-  #isMadeAtOnce(puts: readonly Put[], write: () => void): boolean {
+  #tryDirectCommit(puts: readonly Put[], write: () => void): boolean {
     const { direct } = this.#options
     if (direct === undefined) return false
     try {
@@ -201,17 +201,17 @@ export class LmdbEnvironment implements Environment {
   }
 
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
-    this.#refuse()
-    // Mostly all of a value is wanted.
+    this.#ensureOpen()
+    // Fast path: most reads cover a whole value.
     if (from === 0 && this.#read(() => copyWhole(this.#database, key, target))) return true
     return fillFrom(this.#peek(key), from, target)
   }
 
   #peek(key: Uint8Array): Uint8Array | undefined {
-    this.#refuse()
+    this.#ensureOpen()
     const found = this.#read(() => this.#database.getBinaryFast(key))
-    // A buffer that all environments of the thread share. Its `length` is that of the value, its
-    // `byteLength` is not.
+    // `found` is a buffer shared by all environments of the thread. Its `length` is that of the
+    // value, but its `byteLength` is not.
     return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
   }
 
@@ -220,7 +220,7 @@ export class LmdbEnvironment implements Environment {
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void {
-    this.#refuse()
+    this.#ensureOpen()
     const range = this.#database.getRange({
       ...(from === undefined ? {} : { start: from }),
       ...(to === undefined ? {} : { end: to }),
@@ -238,14 +238,15 @@ export class LmdbEnvironment implements Environment {
   }
 
   /**
-   * LMDB uses the pages again that a deletion has left: a file that has some can be written to when
-   * the disk is full. They are taken one by one, so that those are taken that are free already.
+   * Preallocates pages by writing and deleting values. LMDB reuses freed pages, so the file stays
+   * writable when the disk is full. Each value takes one page, so already free pages are used
+   * first.
    */
   reserve(bytes: number): void {
-    this.#refuse()
+    this.#ensureOpen()
     const database = this.#database
     if (freeBytes(this.#options.path) < 2 * bytes) return
-    // Nobody else has such keys.
+    // No store uses keys of this form.
     const keys = Array.from({ length: Math.ceil(bytes / 4_096) }, (_, i) => {
       return Uint8Array.of(0xff, 0xff, i >>> 8, i)
     })
@@ -262,10 +263,10 @@ export class LmdbEnvironment implements Environment {
   }
 
   async sync(): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     if (this.#options.isFlushing) await this.#whenSettled()
     else {
-      // One after the other: each pauses commits, and what they record must not go back.
+      // Serialize syncs: each pauses commits, and the recorded flush point must not move back.
       const synced = this.#synced.then(() => this.#sync())
       this.#synced = synced.catch(() => {})
       await synced
@@ -304,10 +305,10 @@ export class LmdbEnvironment implements Environment {
 
   async #close(): Promise<void> {
     await this.#settled
-    // A flush in a pool thread must not lose the environment under its feet.
+    // The environment must not be closed while a pool thread is flushing it.
     await this.#synced
-    // After a failure LMDB may hold its writer lock for ever: the handle is left to the end of the
-    // process, which is near.
+    // After a failure LMDB may never release its writer lock, so leak the handle: the process is
+    // about to exit.
     if (this.#failure === undefined) {
       try {
         if (!this.#options.isFlushing) await this.#flush()
@@ -326,17 +327,15 @@ export class LmdbEnvironment implements Environment {
     } catch (error) {
       throw this.#fail(error)
     }
-    // An earlier commit failed, and this one rests on it.
+    // An earlier commit failed, and this one depends on it.
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /**
-   * After a failed write or flush nothing is known of what the disk holds: nothing is tried again.
-   */
+  /** Fails permanently: after a failed write or flush the disk's contents are unknown. */
   #fail(error: unknown): StorageError {
     const { path, name, log } = this.#options
-    // lmdb-js rejects a second promise with what LMDB said. Nobody else takes it, and a rejection
-    // that nobody takes ends the process before the broker could say why.
+    // lmdb-js rejects a second promise with LMDB's own error. Left unhandled, that rejection would
+    // end the process before the broker could log the cause.
     if (error instanceof Error && 'commitError' in error) {
       Promise.resolve(error.commitError).catch((cause: unknown) =>
         log.error('a commit failed', { environment: name, cause: String(cause) }),
@@ -371,23 +370,23 @@ export class LmdbEnvironment implements Environment {
     }
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#closing !== undefined) throw new StorageError('closed', `${this.name} is closed`)
   }
 }
 
-/** Less free space than the largest commit means that it was the disk that had no room. */
+/** With less free space than the largest commit, a failure is attributed to a full disk. */
 const fullBelowBytes = 16 * 1024 * 1024
 
 interface NativeEnvironment {
   sync(done: (error: Error | undefined) => void): void
 }
 
-/** lmdb-js has no public way to force a flush; its `sync` swallows the error unless asked thus. */
+/** lmdb-js has no public way to force a flush, and only the native `sync` reports errors. */
 function nativeOf(database: Database): NativeEnvironment {
   const native: unknown = Reflect.get(database, 'env')
-  assert(isNative(native), 'this version of lmdb-js has the native environment in `env`')
+  assert(isNative(native), 'lmdb-js must expose the native environment as `env`')
   return native
 }
 
@@ -395,7 +394,7 @@ function isNative(value: unknown): value is NativeEnvironment {
   return typeof value === 'object' && value !== null && 'sync' in value
 }
 
-/** What lmdb-js has beyond its types, for the place to which it copies what is read. */
+/** Untyped lmdb-js internals that set the buffer into which values are read. */
 interface Addon {
   setGlobalBuffer(target: Uint8Array): void
 }
@@ -404,13 +403,13 @@ interface Growing {
 }
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
-/** Keeps alive what the native code points to, even if no buffer can be had in its place. */
+/** Keeps the native code's target buffer alive, even if allocating its replacement fails. */
 const lent: Uint8Array[] = []
 
 /**
- * Whether the value has the length of `target`, and is in there now. For this one call `target`
- * stands in for the buffer of lmdb-js, which saves a copy (decision 20); the native code writes
- * nothing that does not fit. Where lmdb-js does not return its buffer, it is given a new one.
+ * Reads a value into `target`; returns true if its length matches exactly. For this one call
+ * `target` replaces lmdb-js's global read buffer, which saves a copy (decision 20); the native code
+ * never writes past its end. If lmdb-js does not return its own buffer, a new one is allocated.
  */
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false
@@ -427,12 +426,12 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
   }
 }
 
-/** Less than that buffer holds: a larger value makes lmdb-js take a new one and read once more. */
+/** Smaller than the global read buffer: a larger value makes lmdb-js reallocate and read again. */
 const maxDirectBytes = 8 * 1024 * 1024
 
 /** lmdb-js keeps every database it ever opened in a map, 64 KiB of buffers each. */
 function forget(database: Database): void {
   const all: unknown = Reflect.get(lmdb, 'allDbs')
-  assert(all instanceof Map, 'this version of lmdb-js lists its databases in `allDbs`')
+  assert(all instanceof Map, 'lmdb-js must list its databases in `allDbs`')
   for (const [key, value] of all) if (value === database) all.delete(key)
 }

@@ -1,11 +1,11 @@
-// What is seen of an LMDB file without LMDB, which meets a file that is not its own, or one that
-// was cut off, with a signal instead of an error.
+// Inspects the header of an LMDB file without LMDB, which crashes with a signal instead of
+// returning an error when a file is truncated or not an LMDB file.
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 
 /**
- * Why LMDB must not open a file, or undefined. `isAppendOnly`: no page is ever freed, so the file
- * has all pages that its header speaks of.
+ * Returns why LMDB must not open a file, or undefined if it may. With `isAppendOnly` no page is
+ * ever freed, so the file must contain every page up to the last one in its header.
  */
 export function damageOf(file: string, isAppendOnly: boolean): string | undefined {
   const { size } = statSync(file)
@@ -17,16 +17,13 @@ export function damageOf(file: string, isAppendOnly: boolean): string | undefine
     if (first === undefined || second === undefined) return 'is not an LMDB file'
     const { lastPage } = second.transaction > first.transaction ? second : first
     const isCut = isAppendOnly && size < (lastPage + 1) * first.pageBytes
-    return isCut ? `ends after ${size} bytes, before its page ${lastPage}` : undefined
+    return isCut ? `is truncated to ${size} bytes, but must include page ${lastPage}` : undefined
   } finally {
     closeSync(descriptor)
   }
 }
 
-/**
- * Bytes of a file that LMDB uses. A file that was another environment's has more, which are written
- * over in time.
- */
+/** The bytes of a file that LMDB uses. A reused file is larger; the rest is overwritten later. */
 export function usedBytesOf(file: string): number {
   const allocatedBytes = statSync(file).blocks * 512
   const descriptor = openSync(file, 'r')
@@ -43,7 +40,7 @@ export function usedBytesOf(file: string): number {
 
 export interface MetaPage {
   readonly pageBytes: number
-  /** The first page of the tree; beyond any file when the tree is empty. */
+  /** The root page of the tree; an out-of-range number if the tree is empty. */
   readonly root: number
   readonly entryCount: number
   readonly lastPage: number

@@ -1,6 +1,6 @@
-// Reads the pages of an LMDB file without LMDB, which trusts every page and meets a torn one with a
-// signal. Any bytes are safe to read here. What is returned is only well-formed: the caller has to
-// verify it by its own checksums. The layout is that of the pinned lmdb-js on a 64-bit machine.
+// Reads the pages of an LMDB file without LMDB, which trusts every page and crashes with a signal
+// on a torn one. Any input is safe here. Results are only well-formed: the caller must verify them
+// with its own checksums. The layout is that of the pinned lmdb-js on a 64-bit machine.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type MetaPage, readMetaPage } from './lmdb-file.ts'
@@ -10,7 +10,7 @@ const pageHeaderBytes = 24
 /** Size of the value (in a branch: page of the child) u32, flags u16, size of the key u16. */
 const nodeHeaderBytes = 8
 const pageFlag = { branch: 1, leaf: 2 }
-/** Of a node whose value has pages of its own. */
+/** Node flag: the value is stored in overflow pages. */
 const overflowFlag = 1
 /** LMDB's own limit. */
 const maxDepth = 32
@@ -18,18 +18,18 @@ const usualPageBytes = 4_096
 
 export interface Entry {
   readonly key: Buffer
-  /** The value, or where it is. */
+  /** The inline value, or the location of its overflow pages. */
   readonly value: Buffer | { readonly page: number; readonly bytes: number }
 }
 
 export interface Leaf {
   readonly page: number
-  /** At least one. */
+  /** Never empty. */
   readonly entries: readonly Entry[]
 }
 
 export class LmdbPages implements Disposable {
-  /** Those that can be read, the newest first. */
+  /** The readable meta pages, newest first. */
   readonly metas: readonly MetaPage[]
   readonly pageBytes: number
   readonly #descriptor: number
@@ -82,10 +82,10 @@ export class LmdbPages implements Disposable {
     }
   }
 
-  /** Every page that looks like a leaf, whether or not a tree leads to it. */
+  /** Every page that looks like a leaf, whether or not it is reachable from a root. */
   *allLeaves(): Generator<Leaf> {
     const lastInFile = Math.floor(this.#fileBytes / this.pageBytes) - 1
-    // A reused file has the pages of an earlier environment after the last one of this.
+    // In a reused file, pages after `lastPage` belong to an earlier environment.
     const lastPage = Math.min(this.metas[0]?.lastPage ?? lastInFile, lastInFile)
     for (let number = 2; number <= lastPage; number++) {
       const leaf = this.leaf(number)
@@ -98,13 +98,13 @@ export class LmdbPages implements Disposable {
     return page && leafOf(page)
   }
 
-  /** Undefined when it lies beyond the end of the file. */
+  /** Undefined if the value extends beyond the end of the file. */
   valueOf({ value }: Entry): Buffer | undefined {
     if (value instanceof Uint8Array) return value
     return this.#read(value.page * this.pageBytes + pageHeaderBytes, value.bytes)
   }
 
-  /** The pages that hold nothing but the value of an entry. */
+  /** The overflow pages of an entry's value. */
   overflowPagesOf({ value }: Entry): number[] {
     if (value instanceof Uint8Array) return []
     const length = Math.ceil((pageHeaderBytes + value.bytes) / this.pageBytes)
@@ -131,7 +131,7 @@ function numberOf(page: Buffer): number {
   return Number(page.readBigUInt64LE(0))
 }
 
-/** Where the nodes begin, if the page is of this kind. */
+/** The offsets of a page's nodes; empty if the page is not of this kind. */
 function nodesOf(page: Buffer, kind: keyof typeof pageFlag): number[] {
   if ((page.readUInt16LE(18) & 0xff) !== pageFlag[kind]) return []
   const end = Math.min(pageHeaderBytes + page.readUInt16LE(20), page.length)

@@ -1,6 +1,6 @@
-// A data directory as it is, for whoever examines it while no broker runs. Nothing is taken, mended
-// or removed; the only files that are written to are the lock tables of LMDB. What a power cut may
-// have torn is read from a temporary copy, which holds what the next start would recover.
+// A read-only engine for inspecting the data directory of a stopped broker. It repairs and removes
+// nothing, and writes only to LMDB's lock tables. Environments that a power cut may have torn are
+// read from a temporary copy, which holds the state that the next start would recover.
 
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ import { damageOf } from './lmdb-file.ts'
 import { copyIntact, type Salvaged } from './salvage.ts'
 import { readMarker } from './unsynced-marker.ts'
 
-/** Throws StorageError: `inUse` while a broker has the directory open, `foreign` without one. */
+/** Throws StorageError `inUse` if a broker has the directory open, `foreign` if it is missing. */
 export function openLmdbReader(directory: string): StorageEngine {
   if (!existsSync(directory)) throw new StorageError('foreign', `${directory} does not exist`)
   return new LmdbReader(directory)
@@ -32,7 +32,7 @@ class LmdbReader implements StorageEngine {
   readonly #held: DisposableStack
   readonly #open = new Set<LmdbEnvironment>()
   readonly #salvaged = new Map<string, Salvaged['outcome']>()
-  /** Where the copies of those are. */
+  /** The temporary directory that holds the salvaged copies. */
   readonly #copies: string = ''
 
   constructor(directory: string) {
@@ -54,7 +54,7 @@ class LmdbReader implements StorageEngine {
     return environmentNames(this.#directory).filter(name => this.#salvaged.get(name) !== 'dropped')
   }
 
-  /** Throws StorageError `corrupt` also for one that does not exist: it cannot be made here. */
+  /** Also throws StorageError `corrupt` for a missing environment, as a reader cannot create it. */
   open(name: string, options: EnvironmentOptions = {}): Environment {
     const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
     const file = join(path, 'data.mdb')
@@ -77,7 +77,7 @@ class LmdbReader implements StorageEngine {
   }
 
   async drop(name: string): Promise<void> {
-    throw new StorageError('io', `${name} is only read`)
+    throw new StorageError('io', `cannot drop ${name}: the data directory is open read-only`)
   }
 
   freeBytes(): number {

@@ -1,13 +1,13 @@
-// One incarnation of a log in memory: its bounds, its index, who waits for its durability. A log
-// that is deleted or restarted is another incarnation, with a number that was never used before, so
-// nothing that is said about the old one can be taken for the new one.
+// The in-memory state of one incarnation of a log: its offsets, index and durability waiters.
+// Deleting or restarting a log ends the incarnation. The next one gets a new log number, so records
+// about the old incarnation are never applied to it.
 
 import { assert } from '@klamm/base'
 import { Appended } from './appended.ts'
 import { BatchIndex } from './batch-index.ts'
 import { type BatchInfo, LogTruncatedError, type StoredBatchHeader } from './store-api.ts'
 
-/** Hears of batches that are not wanted any more, by the segment that holds them. */
+/** Called for each batch that is no longer live, with the segment that holds it. */
 export type Release = (segmentId: number, sizeInBytes: number) => void
 
 interface Waiter {
@@ -16,7 +16,7 @@ interface Waiter {
   readonly reject: (error: Error) => void
 }
 
-/** What the records say of a log, besides its batches. */
+/** The state of a log recovered from index records, apart from its batches. */
 export interface RecoveredState {
   readonly startOffset: number
   readonly endOffset: number
@@ -25,7 +25,7 @@ export interface RecoveredState {
   readonly remembered: BatchIndex
 }
 
-/** Batches of an index that follow each other. */
+/** A range of consecutive positions in an index. */
 export interface Range {
   readonly from: number
   /** Exclusive. */
@@ -33,8 +33,8 @@ export interface Range {
 }
 
 /**
- * Always true: `startOffset <= endOffset`; no batch of the log ends after `endOffset`. Batches
- * before the start stay in the index until a commit has taken them.
+ * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`. Batches below the
+ * log start offset stay in the index until they are part of a commit.
  */
 export class LogState {
   readonly number: number
@@ -80,12 +80,12 @@ export class LogState {
     return this.#durableEndOffset
   }
 
-  /** As it was last noted: it is not kept up to date in between. Within the durable log. */
+  /** The last checkpointed high watermark, which may be stale. Within the durable log. */
   get highWatermark(): number {
     return Math.max(this.#startOffset, this.#highWatermark)
   }
 
-  /** As it was last noted, and never beyond the end. */
+  /** The last recorded clean end offset; never beyond the log end offset. */
   get cleanEndOffset(): number {
     return this.#cleanEndOffset
   }
@@ -95,7 +95,7 @@ export class LogState {
     return this.index.holding(this.#startOffset)
   }
 
-  /** Batches that lie before the start, by their headers. */
+  /** Retained headers of batches below the log start offset. */
   get remembered(): BatchIndex {
     return this.#remembered
   }
@@ -104,12 +104,12 @@ export class LogState {
     return this.#sizeBytes
   }
 
-  /** Number of the change that deleted it; 0: it exists. */
+  /** Number of the change that deleted this incarnation; 0 while it exists. */
   get deletedBy(): number {
     return this.#deletedBy
   }
 
-  /** What recovery found, with the index filled: all of it is durable. */
+  /** Sets the recovered state, all of which is durable. The index must already be filled. */
   recovered(found: RecoveredState): void {
     const { startOffset, endOffset, highWatermark, cleanEndOffset, remembered } = found
     this.#startOffset = startOffset
@@ -131,9 +131,9 @@ export class LogState {
     return appended
   }
 
-  /** Cuts off the batches from `n` on; the log ends at `endOffset`. `change` is its number. */
+  /** Removes the batches from `n` on and sets the log end offset. `change` numbers the change. */
   truncate(n: number, endOffset: number, change: number): void {
-    assert(endOffset >= this.#startOffset, 'what is cut off is in the log')
+    assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
     this.#sizeBytes -= this.#sizeOf({ from: n, to: this.index.end })
     this.#cutOff(n, change)
     this.#endOffset = endOffset
@@ -143,16 +143,19 @@ export class LogState {
     this.#rejectWaiters(endOffset)
   }
 
-  /** Nothing before `offset` is wanted any more, but these headers. */
+  /** Advances the log start offset, retaining only the `remembered` headers below it. */
   startAt(offset: number, remembered: BatchIndex): void {
-    assert(offset >= this.#startOffset && offset <= this.#endOffset, 'the start stays in the log')
+    assert(
+      offset >= this.#startOffset && offset <= this.#endOffset,
+      'the new start must be within the log',
+    )
     this.#sizeBytes -= this.#sizeOf({ from: this.first, to: this.index.holding(offset) })
     this.#startOffset = offset
     this.#remembered = remembered
     this.trim()
   }
 
-  /** Where these batches are, if they are durably in the log as they were, one after the other. */
+  /** The range of these batches; undefined unless they are unchanged, consecutive and durable. */
   find(batches: readonly BatchInfo[]): Range | undefined {
     const { index } = this
     const from = index.holding(batches[0]?.baseOffset ?? this.#endOffset)
@@ -161,20 +164,20 @@ export class LogState {
       if (to === index.end) return undefined
       const found = index.expected(to)
       if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
-      // The same batch may have been cut off and have come again.
+      // The same batch may have been truncated and appended again.
       if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
       to = index.next(to)
     }
     return { from, to }
   }
 
-  /** These batches, which are durable, give their place to others. */
+  /** Replaces a range of durable batches. */
   replace({ from, to }: Range, replacement: BatchIndex): void {
     const { index } = this
     this.#sizeBytes -= this.#sizeOf({ from, to })
     for (let n = from; n < to; n = index.next(n)) {
-      assert(index.lastOffset(n) < this.#durableEndOffset, 'only what is durable is replaced')
-      assert(index.sequence(n) >= 0, 'a replacement waits for the one before')
+      assert(index.lastOffset(n) < this.#durableEndOffset, 'replaced batches must be durable')
+      assert(index.sequence(n) >= 0, 'the previous replacement must be committed first')
       this.#release(index.segmentId(n), index.sizeOf(n))
     }
     for (let n = replacement.first; n < replacement.end; n = replacement.next(n)) {
@@ -183,30 +186,36 @@ export class LogState {
     index.replace(from, to, replacement)
   }
 
-  /** Notes how far the log is committed. */
+  /** Sets the checkpointed high watermark. */
   committedTo(highWatermark: number): void {
-    assert(highWatermark <= this.#durableEndOffset, 'what is committed is durable here')
+    assert(
+      highWatermark <= this.#durableEndOffset,
+      'the high watermark must not exceed the durable end',
+    )
     this.#highWatermark = highWatermark
   }
 
-  /** Notes how far the log is compacted. */
+  /** Sets the offset up to which the log is compacted. */
   compactedTo(cleanEndOffset: number): void {
-    assert(cleanEndOffset <= this.#durableEndOffset, 'what is compacted is in the log')
+    assert(
+      cleanEndOffset <= this.#durableEndOffset,
+      'the clean end must not exceed the durable end',
+    )
     this.#cleanEndOffset = cleanEndOffset
   }
 
-  /** Durable batches that end at `offset` or before leave memory. */
+  /** Evicts durable batches that end at or before `offset` from memory. */
   uncache(offset: number): void {
     const { index } = this
     for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
       const appended = index.appended(n)
-      // They leave in order. What compaction has left before a gap goes when the cache is full.
+      // Batches are evicted in order. Any behind a compacted range are left to the tail cache.
       if (appended === undefined) return
       if (appended.isDurable) appended.leaveMemory()
     }
   }
 
-  /** Drops batches before the start that a commit has taken. */
+  /** Drops batches below the log start offset that are already part of a commit. */
   trim(): void {
     const { index, first } = this
     let n = index.first
@@ -219,21 +228,21 @@ export class LogState {
 
   delete(change: number): void {
     this.#deletedBy = change
-    // What was on its way when it ended says nothing of the log that takes its place.
+    // Commits still in flight must not notify the listener of the next incarnation.
     this.onDurable = undefined
     this.#cutOff(this.index.first, change)
     this.#sizeBytes = 0
     this.#rejectWaiters(-1)
   }
 
-  /** A commit has made a batch durable. True when that moved the durable end. */
+  /** Called when a batch is durable. Returns whether the durable end offset advanced. */
   becameDurable({ endOffset, isDead }: Appended): boolean {
     if (isDead || endOffset <= this.#durableEndOffset) return false
     this.#durableEndOffset = endOffset
     return true
   }
 
-  /** A commit has made a start durable. True when that moved the durable start. */
+  /** Called when a new start is durable. Returns whether the durable start offset advanced. */
   startBecameDurable(offset: number): boolean {
     if (offset <= this.#durableStartOffset) return false
     this.#durableStartOffset = offset
@@ -247,7 +256,7 @@ export class LogState {
     return promise
   }
 
-  /** The durable end has moved, or the durable start. */
+  /** Notifies waiters and the listener after the durable end or start offset advanced. */
   tellDurable(): void {
     this.trim()
     this.#resolveWaiters()
@@ -261,7 +270,7 @@ export class LogState {
     for (const { resolve } of due) resolve()
   }
 
-  /** The store has failed. */
+  /** Rejects all waiters because the store has failed. */
   fail(error: Error): void {
     for (const { reject } of this.#waiters.splice(0)) reject(error)
   }
@@ -287,7 +296,7 @@ export class LogState {
     const lost = this.#waiters.filter(({ offset }) => offset > endOffset)
     if (lost.length === 0) return
     this.#waiters = this.#waiters.filter(({ offset }) => offset <= endOffset)
-    const error = new LogTruncatedError(`${this.id} was cut off at offset ${endOffset}`)
+    const error = new LogTruncatedError(`${this.id} was truncated to offset ${endOffset}`)
     for (const { reject } of lost) reject(error)
   }
 }

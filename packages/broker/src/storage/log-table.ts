@@ -1,5 +1,5 @@
-// The logs as a reader of the segments would find them: what all commits so far have recorded, not
-// what is in memory and still queued. Checkpoints are written from it, and recovery rebuilds it.
+// The state of all logs as recorded by the commits so far, excluding changes that are still queued.
+// Checkpoints are written from this table, and recovery rebuilds it.
 
 import { assert } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
@@ -15,7 +15,7 @@ export interface RecordedLog extends RecordedState {
   cleanEndOffset: number
   fingerprint: number
   isDamaged: boolean
-  /** Headers of batches before the start. */
+  /** Retained headers of batches below the log start offset. */
   remembered: BatchIndex
 }
 
@@ -23,7 +23,7 @@ export class LogTable {
   readonly #logs = new Map<number, RecordedLog>()
 
   create(number: number, id: string, startOffset: number): RecordedLog {
-    assert(!this.#logs.has(number), 'a log number is used once')
+    assert(!this.#logs.has(number), 'a log number must not be reused')
     const log = {
       number,
       id,

@@ -1,5 +1,5 @@
-// The engine for durability 'memory': sorted arrays, gone with the engine. Nothing is shared
-// between engines and nothing touches a disk, so a broker on it starts in no time.
+// The engine for durability 'memory': sorted arrays, discarded when the engine closes. Engines
+// share nothing and do no disk I/O, so a broker starts almost instantly.
 
 import { assert, compareBytes, concatBytes, fillFrom } from '@klamm/base'
 import {
@@ -17,14 +17,18 @@ export class MemoryEngine implements StorageEngine {
   #isClosed = false
 
   list(): readonly string[] {
-    this.#refuse()
+    this.#ensureOpen()
     return [...this.#contents.keys()].sort()
   }
 
   open(name: string): Environment {
-    this.#refuse()
-    assert(/^[a-z0-9-]{1,64}$/.test(name), 'an environment has a plain name', () => name)
-    assert(!this.#open.has(name), 'an environment is opened once at a time', () => name)
+    this.#ensureOpen()
+    assert(
+      /^[a-z0-9-]{1,64}$/.test(name),
+      'an environment name must match [a-z0-9-]{1,64}',
+      () => name,
+    )
+    assert(!this.#open.has(name), 'an environment must not be opened twice', () => name)
     let contents = this.#contents.get(name)
     if (contents === undefined) {
       contents = { keys: [], values: [], bytes: 0 }
@@ -36,8 +40,8 @@ export class MemoryEngine implements StorageEngine {
   }
 
   async drop(name: string): Promise<void> {
-    this.#refuse()
-    assert(!this.#open.has(name), 'only a closed environment is dropped', () => name)
+    this.#ensureOpen()
+    assert(!this.#open.has(name), 'an open environment must not be dropped', () => name)
     this.#contents.delete(name)
   }
 
@@ -57,7 +61,7 @@ export class MemoryEngine implements StorageEngine {
     this.#contents.clear()
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
   }
 }
@@ -89,15 +93,15 @@ class MemoryEnvironment implements Environment {
   }
 
   async #commit(puts: readonly Put[]): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     for (const { key } of puts) {
-      assert(key.length >= 1 && key.length <= 64, 'a key has 1 to 64 bytes')
+      assert(key.length >= 1 && key.length <= 64, 'a key must be 1 to 64 bytes')
     }
     for (const { key, value } of puts) {
       if (value === null) this.#remove(key)
       else this.#set(key.slice(), value instanceof Uint8Array ? value.slice() : concatBytes(value))
     }
-    // In call order, and never within the call: as a disk would.
+    // Complete asynchronously and in call order, like a disk.
     await this.#settled
   }
 
@@ -110,7 +114,7 @@ class MemoryEnvironment implements Environment {
   }
 
   #peek(key: Uint8Array): Uint8Array | undefined {
-    this.#refuse()
+    this.#ensureOpen()
     const index = this.#lowerBound(key)
     return this.#isAt(index, key) ? this.#contents.values[index] : undefined
   }
@@ -120,7 +124,7 @@ class MemoryEnvironment implements Environment {
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void {
-    this.#refuse()
+    this.#ensureOpen()
     const { keys, values } = this.#contents
     const start = from === undefined ? 0 : this.#lowerBound(from)
     const end = to === undefined ? keys.length : this.#lowerBound(to)
@@ -131,11 +135,11 @@ class MemoryEnvironment implements Environment {
   }
 
   reserve(): void {
-    this.#refuse()
+    this.#ensureOpen()
   }
 
   async sync(): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     await this.#settled
   }
 
@@ -196,7 +200,7 @@ class MemoryEnvironment implements Environment {
     return low
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     if (this.#isClosed) throw new StorageError('closed', `${this.name} is closed`)
   }
 }

@@ -1,28 +1,30 @@
-// Whose data directory this is, how it was left, and the few facts a broker must remember that no
-// log holds. One small environment; everything in it is one checked value, so nothing of it can be
-// missing alone.
+// Stores the identity of the data directory, the clean shutdown marker, and a few broker facts that
+// no log holds. It is one small environment with a single checksummed value, so no field can be
+// lost on its own.
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'
 import { damaged, seal, unseal } from './sealed-value.ts'
 
-/** Raised when the layout of a data directory changes in a way that older programs cannot read. */
+/**
+ * Incremented when the layout of a data directory changes so that older versions cannot read it.
+ */
 export const formatVersion = 2
 
 const environmentName = 'meta'
-/** Far more than is ever in it. */
+/** Space preallocated for writes on a full disk; far more than the store ever holds. */
 const spareBytes = 64 * 1024
 const metaKey = new TextEncoder().encode('meta')
 
 export interface MetaStoreOptions {
   readonly clusterId: Uuid
   readonly brokerId: number
-  /** For a directory that is formatted now; a random one by default. */
+  /** The id to use if the directory is formatted now. Random by default. */
   readonly directoryId?: Uuid
   readonly random: Random
 }
 
-/** What is stored; `facts` belong to the callers of `set`. */
+/** The stored value. `facts` holds the entries written with `set`. */
 export interface Meta {
   readonly formatVersion: number
   readonly clusterId: Uuid
@@ -33,11 +35,11 @@ export interface Meta {
 }
 
 /**
- * Opens the data directory of this broker, formats it when it is empty, and takes its clean mark
- * away: from here on it counts as unclean until `close`.
+ * Opens this broker's data directory, formats it if it is empty, and clears the clean shutdown
+ * marker: the directory counts as unclean until `close`.
  *
- * Rejects with StorageError `foreign` when it belongs to another cluster or broker, and with
- * `corrupt` when it cannot be told whose it is.
+ * Rejects with StorageError `foreign` if it belongs to another cluster or broker, and with
+ * `corrupt` if its identity is unreadable.
  */
 export async function openMetaStore(
   engine: StorageEngine,
@@ -48,13 +50,16 @@ export async function openMetaStore(
   try {
     const stored = environment.get(metaKey)
     if (stored === undefined && others.length > 0) {
-      throw new StorageError('corrupt', `there is data, but no identity: ${others.join(', ')}`)
+      throw new StorageError(
+        'corrupt',
+        `the data directory has no identity, but contains ${others.join(', ')}`,
+      )
     }
     const meta = stored === undefined ? format(options) : readMeta(stored)
-    refuseForeign(meta, options)
+    checkIdentity(meta, options)
     environment.reserve(spareBytes)
     const store = new MetaStore(environment, meta, stored === undefined)
-    await store.takeMarkAway()
+    await store.clearCleanMarker()
     return store
   } catch (error) {
     await environment.close()
@@ -62,12 +67,13 @@ export async function openMetaStore(
   }
 }
 
-/** What a directory says of itself, for whoever only reads it. Throws StorageError `corrupt`. */
+/** Reads the meta store without modifying it. Throws StorageError `corrupt`. */
 export async function readMetaStore(engine: StorageEngine): Promise<Meta> {
   const environment = engine.open(environmentName)
   try {
     const stored = environment.get(metaKey)
-    if (stored === undefined) throw damaged('the identity of the data directory, which is missing,')
+    if (stored === undefined)
+      throw new StorageError('corrupt', 'the identity of the data directory is missing')
     return readMeta(stored)
   } finally {
     await environment.close()
@@ -77,7 +83,9 @@ export async function readMetaStore(engine: StorageEngine): Promise<Meta> {
 export class MetaStore {
   /** Whether the directory has been formatted just now. */
   readonly isNew: boolean
-  /** Whether everything was durable and closed when the directory was last used. False when new. */
+  /**
+   * Whether the last shutdown was clean: all data durable and closed. False for a new directory.
+   */
   readonly wasCleanlyClosed: boolean
   readonly #environment: Environment
   #meta: Meta
@@ -98,30 +106,30 @@ export class MetaStore {
     return this.#meta.brokerId
   }
 
-  /** Made once, when the directory was formatted: an emptied disk is another directory. */
+  /** Generated when the directory is formatted, so a wiped disk gets a new id. */
   get directoryId(): Uuid {
     return this.#meta.directoryId
   }
 
-  /** A fact that `set` stored: plain data as msgpack knows it. */
+  /** Returns a fact stored with `set`, as plain msgpack data. */
   get(name: string): unknown {
     return this.#meta.facts.get(name)
   }
 
-  /** Resolves when it is durable, whatever the durability of the engine. */
+  /** Resolves when the fact is flushed, regardless of the engine's durability. */
   set(name: string, value: unknown): Promise<void> {
     const facts = new Map(this.#meta.facts)
     facts.set(name, value)
     return this.#write({ ...this.#meta, facts })
   }
 
-  takeMarkAway(): Promise<void> {
+  clearCleanMarker(): Promise<void> {
     return this.#write({ ...this.#meta, isCleanlyClosed: false })
   }
 
   /**
-   * Closes. `isClean`: every log was closed before, and nothing acknowledged is missing from this
-   * directory, so this broker may count as in sync when it comes back.
+   * Closes the store. `isClean` records a clean shutdown: all logs are closed and no acknowledged
+   * record is missing, so this broker may count as in sync after a restart.
    */
   async close(isClean: boolean): Promise<void> {
     if (isClean) await this.#write({ ...this.#meta, isCleanlyClosed: true })
@@ -146,14 +154,14 @@ function format({ clusterId, brokerId, directoryId, random }: MetaStoreOptions):
   }
 }
 
-function refuseForeign(meta: Meta, options: MetaStoreOptions): void {
+function checkIdentity(meta: Meta, options: MetaStoreOptions): void {
   const { clusterId, brokerId } = options
-  assert(isUuid(clusterId) && isUuid(meta.directoryId), 'clusters, directories are named by UUIDs')
+  assert(isUuid(clusterId) && isUuid(meta.directoryId), 'cluster and directory ids must be UUIDs')
   if (meta.clusterId === clusterId && meta.brokerId === brokerId) return
   throw new StorageError(
     'foreign',
-    `the data directory is that of broker ${meta.brokerId} in cluster ${meta.clusterId}, not ` +
-      `that of broker ${brokerId} in cluster ${clusterId}`,
+    `the data directory belongs to broker ${meta.brokerId} in cluster ${meta.clusterId}, not ` +
+      `to broker ${brokerId} in cluster ${clusterId}`,
   )
 }
 
@@ -169,7 +177,7 @@ function readMeta(stored: Uint8Array): Meta {
   if (version !== formatVersion) {
     throw new StorageError(
       'foreign',
-      `the data directory has format ${String(version)}, this program knows ${formatVersion}`,
+      `the data directory has format version ${String(version)}, but this Klamm supports only ${formatVersion}`,
     )
   }
   if (

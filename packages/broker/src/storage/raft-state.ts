@@ -1,8 +1,8 @@
-// The raft state of this node, and as which replica of the metadata it takes part. A replica whose
-// state is gone or damaged has forgotten what it promised, so it must not come back as the voter it
-// was (RAFT-16). The node then begins as another replica (KIP-853), with nothing: it learns the
-// metadata from the others, and votes again once they have taken it on. What is damaged stays where
-// it is.
+// Opens this node's Raft state and determines its replica identity in the metadata quorum. A
+// replica whose state is missing or corrupt has lost its votes and acknowledged entries, so it must
+// not return as the same voter (RAFT-16). The node then starts empty under a new identity
+// (KIP-853), replicates the metadata, and votes again once it is added as a voter. The corrupt
+// state stays on disk.
 
 import { type Random, uuidFrom } from '@klamm/base'
 import { type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -14,7 +14,7 @@ export interface RaftStateOptions {
   readonly storage: StorageEngine
   readonly meta: MetaStore
   readonly brokerId: number
-  /** Of the directory that the first voters know this broker by. */
+  /** The directory id of this broker in the initial voter set. */
   readonly directoryId: string
   readonly voters: readonly VoterId[]
   readonly random: Random
@@ -27,27 +27,30 @@ export interface RaftState {
   readonly state: PersistedState
 }
 
-/** Facts in the meta store. How often the state was lost, and as which replica the last one is. */
+/** Meta store keys: how often the Raft state was lost, and the current replica's directory id. */
 const lossCount = 'raftLossCount'
 const replicaDirectoryId = 'raftDirectoryId'
 
-/** Rejects with StorageError `corrupt` when there is nobody to learn the metadata from. */
+/** Rejects with StorageError `corrupt` if the state is lost and no other voter can supply it. */
 export async function openRaftState(options: RaftStateOptions): Promise<RaftState> {
   try {
     return await open(options)
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
-    return await beginAnew(options, error)
+    return await rejoinWithNewIdentity(options, error)
   }
 }
 
-async function beginAnew(options: RaftStateOptions, error: StorageError): Promise<RaftState> {
+async function rejoinWithNewIdentity(
+  options: RaftStateOptions,
+  error: StorageError,
+): Promise<RaftState> {
   const { meta, log, random } = options
-  refuseLoneVoter(options, error)
-  log.error('the raft state is lost: this node is another replica of the metadata from now on', {
+  throwIfOnlyVoter(options, error)
+  log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // In this order: the old state under a new identity is an observer that knows too much.
+  // Identity first: a crash in between at worst leaves an observer that has the old state.
   await meta.set(replicaDirectoryId, uuidFrom(random))
   await meta.set(lossCount, lossesOf(meta) + 1)
   return await open(options)
@@ -59,7 +62,7 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   const store = openRaftStore(storage, raftEnvironment(meta))
   try {
     const state = store.load() ?? (await formatted(options, store, losses))
-    // Also when a crash came between the two: else that it is gone one day would not be noticed.
+    // Also set after a crash right after formatting; otherwise a later loss would go undetected.
     const isFormatted = formattedFact(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()
@@ -79,29 +82,29 @@ async function formatted(
 ): Promise<PersistedState> {
   const { meta, voters, directoryId, brokerId, log } = options
   if (meta.get(formattedFact(losses)) === true) {
-    throw new StorageError('corrupt', 'the raft state is missing')
+    throw new StorageError('corrupt', 'the Raft state is missing')
   }
   const isReplaced = meta.directoryId !== directoryId
   if (isReplaced) {
-    const error = new StorageError('corrupt', 'the data directory is not the one it was')
-    refuseLoneVoter(options, error)
+    const error = new StorageError('corrupt', 'the data directory was wiped or replaced')
+    throwIfOnlyVoter(options, error)
     const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
     const fields = { directoryId: meta.directoryId }
-    // Who has no vote at first comes whenever it likes, and has lost nothing.
-    if (!isVoter) log.info('a new data directory: everything comes from other brokers', fields)
-    else log.error('the data directory was empty: everything comes from other brokers', fields)
+    // A broker that is not an initial voter may join at any time, so it has lost nothing.
+    if (!isVoter) log.info('new data directory: replicating all data from other brokers', fields)
+    else log.error('the data directory was empty: restoring all data from other brokers', fields)
   }
   const fresh = bootstrapState({ voters: isReplaced || losses > 0 ? [] : voters })
   await store.format(fresh)
   return fresh
 }
 
-/** The fact that there is a state. */
+/** The meta store key that records that the Raft state was formatted. */
 function formattedFact(losses: number): string {
   return losses === 0 ? 'raftFormatted' : `raftFormatted-${losses}`
 }
 
-/** Where the raft state is that is in use; `facts` are those of the meta store. */
+/** The name of the environment with the current Raft state, given the meta store's `facts`. */
 export function raftEnvironment(facts: Facts): string {
   const losses = lossesOf(facts)
   return losses === 0 ? 'raft' : `raft-${losses}`
@@ -116,7 +119,7 @@ function lossesOf(meta: Facts): number {
   return typeof count === 'number' ? count : 0
 }
 
-function refuseLoneVoter({ voters, brokerId }: RaftStateOptions, cause: StorageError): void {
+function throwIfOnlyVoter({ voters, brokerId }: RaftStateOptions, cause: StorageError): void {
   if (voters.some(({ nodeId }) => nodeId !== brokerId)) return
   const message = `${cause.message}, and no other broker has the metadata of the cluster`
   throw new StorageError('corrupt', message, { cause })

@@ -1,13 +1,13 @@
-// The raft log, term and vote of this node, in one environment. Every value carries a checksum over
-// its key and itself, and the head says which entries there must be: what is read back is exactly
-// what was written, or it is reported. A node that cannot read its state must not vote (RAFT-16).
+// This node's Raft log, term and vote, in one environment. Every value has a checksum over its key
+// and contents, and the head specifies which entries must exist, so corruption and loss are
+// detected. A node that cannot read its state must not vote (RAFT-16).
 //
 //   h                  head: term, vote, log start, last index, position of the snapshot
 //   s                  snapshot
 //   e<index:8 bytes>   one entry
 
 import { assert } from '@klamm/base'
-import type { Environment, Put, StorageEngine } from '@klamm/base/env'
+import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import type {
   Configuration,
   Entry,
@@ -25,20 +25,20 @@ const headKey = Uint8Array.of(0x68)
 const snapshotKey = Uint8Array.of(0x73)
 const entryPrefix = 0x65
 
-/** Kept in memory: what the next write has to know of what is stored. */
+/** A summary of the stored state, cached in memory for the next write. */
 interface Head {
   readonly hardState: HardState
   readonly snapshot: LogPosition
-  /** The place before the first stored entry. */
+  /** The position just before the first stored entry. */
   readonly logStart: LogPosition
-  /** Of the last stored entry; `logStart.index` when there is none. */
+  /** Index of the last stored entry; `logStart.index` if there is none. */
   readonly lastIndex: LogIndex
 }
 
-/** For elections and changes of metadata while the disk is full. */
+/** Space preallocated for elections and metadata changes while the disk is full. */
 const spareBytes = 2 * 1024 * 1024
 
-/** Opens the store; `load` comes first. Throws StorageError `corrupt`. */
+/** Opens the store; call `load` next. Throws StorageError `corrupt`. */
 export function openRaftStore(engine: StorageEngine, environmentName: string): RaftStore {
   return new RaftStore(engine.open(environmentName))
 }
@@ -52,25 +52,25 @@ export class RaftStore {
   }
 
   /**
-   * What was written; undefined when nothing ever was: then `format` it. Throws StorageError
-   * `corrupt` when anything is damaged or missing.
+   * Returns the persisted state, or undefined if the store is empty and needs `format`. Throws
+   * StorageError `corrupt` if any part is corrupt or missing.
    */
   load(): PersistedState | undefined {
     const stored = this.#environment.get(headKey)
     if (stored === undefined) {
-      this.#refuseRemains()
+      this.#ensureEmpty()
       return undefined
     }
-    const head = readHead(unseal(headKey, stored, 'the head of the raft log'))
+    const head = readHead(unseal(headKey, stored, 'the head of the Raft log'))
     const snapshot = this.#loadSnapshot(head)
     const entries = this.#loadEntries(head)
     this.#head = head
     return { hardState: head.hardState, snapshot, logStart: head.logStart, entries }
   }
 
-  /** Stores the state that a new node begins with. Resolves when it is durable. */
+  /** Stores the initial state of a new node. Resolves when it is durable. */
   format(state: PersistedState): Promise<void> {
-    assert(this.#head === undefined, 'only a store that holds nothing is formatted')
+    assert(this.#head === undefined, 'only an empty store may be formatted')
     const { hardState, snapshot, logStart, entries } = state
     this.#head = { hardState, snapshot, logStart, lastIndex: logStart.index }
     return this.write({ hardState, truncateFrom: undefined, snapshot, logStart, entries })
@@ -78,10 +78,10 @@ export class RaftStore {
 
   /**
    * Applies a write atomically; resolves when it is durable. Writes take effect in call order and
-   * several may be under way. A rejection is final.
+   * several may be in flight. After a rejection the store is unusable.
    */
   async write(write: Write): Promise<void> {
-    assert(this.#head !== undefined, 'the store was loaded or formatted before it is written to')
+    assert(this.#head !== undefined, 'the store must be loaded or formatted before a write')
     const puts: Put[] = []
     const head = apply(this.#head, write, puts)
     this.#head = head
@@ -89,28 +89,28 @@ export class RaftStore {
     await this.#environment.commit(puts)
   }
 
-  /** What was loaded or formatted can be written to from now on though the disk is full. */
+  /** Preallocates space so that writes succeed on a full disk. Call after `load` or `format`. */
   reserve(): void {
     this.#environment.reserve(spareBytes)
   }
 
-  /** Waits for writes under way. */
+  /** Waits for writes in flight, then closes. */
   close(): Promise<void> {
     return this.#environment.close()
   }
 
-  #refuseRemains(): void {
+  #ensureEmpty(): void {
     this.#environment.visit(undefined, undefined, () => {
-      throw damaged('the raft log, which has no head,')
+      throw new StorageError('corrupt', 'the head of the Raft log is missing')
     })
   }
 
   #loadSnapshot(head: Head): Snapshot {
     const stored = this.#environment.get(snapshotKey)
-    if (stored === undefined) throw damaged('the raft snapshot, which is missing,')
-    const snapshot = readSnapshot(unseal(snapshotKey, stored, 'the raft snapshot'))
+    if (stored === undefined) throw new StorageError('corrupt', 'the Raft snapshot is missing')
+    const snapshot = readSnapshot(unseal(snapshotKey, stored, 'the Raft snapshot'))
     const { index, term } = head.snapshot
-    if (snapshot.index !== index || snapshot.term !== term) throw damaged('the raft snapshot')
+    if (snapshot.index !== index || snapshot.term !== term) throw damaged('the Raft snapshot')
     return snapshot
   }
 
@@ -119,20 +119,20 @@ export class RaftStore {
     for (let index = logStart.index + 1; index <= lastIndex; index++) {
       const key = entryKey(index)
       const stored = this.#environment.get(key)
-      const what = `raft entry ${index}`
-      if (stored === undefined) throw damaged(`${what}, which is missing,`)
+      const what = `Raft entry ${index}`
+      if (stored === undefined) throw new StorageError('corrupt', `${what} is missing`)
       entries.push(readEntry(unseal(key, stored, what), index))
     }
     return entries
   }
 }
 
-/** The puts of a write, in the order that `Write` demands, and the head after it. */
+/** Adds the puts of a write to `puts`, in the order that `Write` requires. Returns the new head. */
 function apply(head: Head, write: Write, puts: Put[]): Head {
   const { truncateFrom, snapshot, entries } = write
   let { lastIndex, logStart } = head
   if (truncateFrom !== undefined && truncateFrom <= lastIndex) {
-    assert(truncateFrom > logStart.index, 'what is truncated is stored')
+    assert(truncateFrom > logStart.index, 'truncation must be after the log start')
     removeEntries(truncateFrom, lastIndex, puts)
     lastIndex = truncateFrom - 1
   }
@@ -145,7 +145,7 @@ function apply(head: Head, write: Write, puts: Put[]): Head {
     lastIndex = Math.max(lastIndex, logStart.index)
   }
   for (const entry of entries) {
-    assert(entry.index === lastIndex + 1, 'entries have no gaps')
+    assert(entry.index === lastIndex + 1, 'entry indexes must be consecutive')
     lastIndex = entry.index
     const key = entryKey(entry.index)
     puts.push({ key, value: seal(key, entryToPlain(entry)) })
@@ -234,22 +234,22 @@ function voterToPlain({ nodeId, directoryId }: VoterId): unknown {
 
 function readVoter(plain: unknown): VoterId {
   const [nodeId, directoryId] = arrayOf(plain)
-  if (typeof directoryId !== 'string') throw damaged('the raft log')
+  if (typeof directoryId !== 'string') throw damaged('the Raft log')
   return { nodeId: numberOf(nodeId), directoryId }
 }
 
 function arrayOf(plain: unknown): readonly unknown[] {
-  if (!Array.isArray(plain)) throw damaged('the raft log')
+  if (!Array.isArray(plain)) throw damaged('the Raft log')
   return plain
 }
 
 function numberOf(plain: unknown): number {
-  if (typeof plain !== 'number') throw damaged('the raft log')
+  if (typeof plain !== 'number') throw damaged('the Raft log')
   return plain
 }
 
-/** msgpackr gives a Buffer, which compares unequal to the Uint8Array that went in. */
+/** msgpackr returns a Buffer, which compares unequal to the original Uint8Array. */
 function bytesOf(plain: unknown): Uint8Array {
-  if (!(plain instanceof Uint8Array)) throw damaged('the raft log')
+  if (!(plain instanceof Uint8Array)) throw damaged('the Raft log')
   return new Uint8Array(plain.buffer, plain.byteOffset, plain.byteLength)
 }

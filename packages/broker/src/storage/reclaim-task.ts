@@ -1,5 +1,5 @@
-// Has a store make room all the time, slowly, so that its disk holds not much more than what is
-// wanted: see reclaimer.ts.
+// A throttled background task that reclaims disk space, so that the store uses little more than its
+// live data: see reclaimer.ts.
 
 import type { Random } from '@klamm/base'
 import { type Clock, TaskScope } from '@klamm/base/env'
@@ -9,21 +9,21 @@ export interface ReclaimOptions {
   readonly clock: Clock
   readonly random: Random
   readonly store: Pick<SegmentStore, 'reclaim'>
-  /** Bytes that are free on the disk if it is full; undefined: it is not. */
+  /** The remaining free bytes if the disk counts as full; otherwise undefined. */
   readonly roomBytes: () => number | undefined
   readonly onFailure: (error: unknown) => void
 }
 
-/** Between two looks whether there is anything to do, in ms. */
+/** Interval between checks for reclaimable space, in ms. */
 const roundPauseMs = 10_000
 const urgentPauseMs = 1_000
-/** Between two steps, in ms: with 1 MiB each, a tenth of what a disk writes is left to others. */
+/** Pause between steps, in ms. At 1 MiB per step it leaves disk bandwidth for other writes. */
 const stepPauseMs = 10
 
 /**
- * The share of a full disk's free room that one broker may fill by moving, at least and at most:
- * there is always enough for two. More brokers that share the disk would all begin at once, and
- * stop at once with nothing finished; so each draws its share anew in every round.
+ * Bounds on the fraction of a full disk's free space that one broker may use to move batches; two
+ * brokers always fit. More brokers on one disk would all start and all stop together without
+ * finishing a segment, so each picks a random fraction in every round.
  */
 const usableShare = { least: 0.25, most: 0.45 }
 

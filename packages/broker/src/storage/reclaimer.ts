@@ -1,6 +1,5 @@
-// Gives back the space of segments that are kept for little: what is still wanted of them moves to
-// the newest segment, and then they go. Else one log with long retention would keep every segment
-// that it ever wrote to.
+// Reclaims the space of mostly dead segments: their live batches move to the newest segment, and
+// they are then removed. Otherwise one log with long retention would pin every segment it wrote to.
 
 import { type Logger, StorageError } from '@klamm/base/env'
 import { IndexRecord, rowKind } from './index-record.ts'
@@ -8,34 +7,34 @@ import { type Segment, segmentName, sequenceKey } from './segments.ts'
 import type { BatchInfo } from './store-api.ts'
 import type { StoredLog } from './stored-log.ts'
 
-/** Moved at once: so much is read from the disk in one stretch. */
+/** Bytes moved per step, which are read from disk synchronously. */
 const stepBytes = 1024 * 1024
-/** Index records looked at in one stretch: some ms of the event loop. */
+/** Index records scanned per step; blocks the event loop for a few ms. */
 const stepRecords = 1_000
 
 /** A segment that is being emptied. */
 interface Victim {
   readonly segment: Segment
-  /** The key of the next index record to look at. */
+  /** The key of the next index record to scan. */
   sequence: number
-  /** Since the first record. */
+  /** Whether the current scan has found any batch to move. */
   hasMoved: boolean
 }
 
-/** The log with this number, unless it is gone or damaged. */
+/** Returns the log with this number, unless it is deleted or corrupt. */
 type LogOf = (number: number) => StoredLog | undefined
 
 type Moves = Map<StoredLog, readonly BatchInfo[]>
 
-/** With less to gain a segment is not worth emptying even on a full disk. */
+/** Minimum dead bytes for a segment to be worth emptying, even on a full disk. */
 const wastefulBytes = 4 * 1024 * 1024
 const wastefulShare = 0.1
 
 /**
- * The segment to empty next, if that is worth it: when less than half of what all segments hold is
- * wanted, so that there is more to gain than to move; and when there is more to gain than one
- * segment, since so much is unwanted wherever logs lose their beginning, beside what goes next.
- * `roomBytes`: the disk is full, so that any gain is worth it; what is moved has to fit into them.
+ * Selects the next segment to empty, if any. Total dead bytes must exceed the live bytes, so that
+ * more is freed than moved. They must also exceed one segment, because retention normally leaves
+ * that much dead data in the segment that is removed next. `roomBytes` is set when the disk is
+ * full: then any wasteful segment qualifies, provided that its live bytes fit into `roomBytes`.
  */
 export function worstSegment(
   segments: readonly Segment[],
@@ -53,7 +52,7 @@ export function worstSegment(
   return roomBytes !== undefined && isWasteful(worst) ? worst : undefined
 }
 
-/** Whether enough of a segment is unwanted for it to be emptied when the disk is full. */
+/** Whether a segment has enough dead bytes to be emptied when the disk is full. */
 export function isWasteful({ bytes, liveBytes }: Segment): boolean {
   const wasted = bytes - liveBytes
   return wasted >= wastefulBytes && wasted >= bytes * wastefulShare
@@ -67,7 +66,7 @@ export class Reclaimer {
   readonly #log: Logger
   readonly #logOf: LogOf
   #victim: Victim | undefined
-  /** Segments that hold something which cannot be moved. */
+  /** Segments with batches that cannot be moved. */
   readonly #givenUp = new Set<Segment>()
 
   constructor(log: Logger, logOf: LogOf) {
@@ -76,21 +75,21 @@ export class Reclaimer {
   }
 
   /**
-   * Moves a little out of one of these segments, which nobody writes to any more. `roomBytes` as
-   * for `worstSegment`. Resolves with true when there may be more to do.
+   * Moves a few batches out of one of these sealed segments. See `worstSegment` for `roomBytes`.
+   * Resolves to true if there may be more to do.
    */
   async step(segments: readonly Segment[], roomBytes: number | undefined): Promise<boolean> {
     const victim = this.#victimOf(segments, roomBytes)
     if (victim === undefined) return false
-    // Others fill the disk as well, other brokers perhaps by moving what they hold. Whoever stops
-    // in time leaves them the room to finish, and has more of it when they have.
+    // Free space may shrink, for example because other brokers on this disk are reclaiming too.
+    // Pausing leaves them the space to finish, which then frees more for this broker.
     if (victim.segment.liveBytes > (roomBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#logOf)
       if (moves === undefined) this.#ended(victim)
       else await Promise.all([...moves].map(([log, batches]) => log.move(batches)))
     } catch (error) {
-      // What is damaged is told by whoever reads the log for its own sake.
+      // Corruption is reported when a regular read of the log encounters it.
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
       this.#giveUp(victim, error)
     }
@@ -105,7 +104,7 @@ export class Reclaimer {
     return this.#victim
   }
 
-  /** All records were looked at. Logs may have changed meanwhile, so that not all has moved. */
+  /** Restarts a finished scan: logs may have changed meanwhile, so live batches may remain. */
   #ended(victim: Victim): void {
     if (!victim.hasMoved) this.#giveUp(victim, undefined)
     victim.sequence = victim.segment.firstSequence
@@ -113,13 +112,16 @@ export class Reclaimer {
   }
 
   #giveUp({ segment }: Victim, error: StorageError | undefined): void {
-    this.#log.warn('a segment cannot be emptied', { name: segmentName(segment.id), error })
+    this.#log.warn('cannot reclaim a segment: its live batches cannot be moved', {
+      name: segmentName(segment.id),
+      error,
+    })
     this.#givenUp.add(segment)
     this.#victim = undefined
   }
 }
 
-/** What to move next: of each log at most one run of batches. Undefined: all was looked at. */
+/** The next batches to move, at most one run per log. Undefined at the end of the segment. */
 function findMoves(victim: Victim, logOf: LogOf): Moves | undefined {
   const { environment, id } = victim.segment
   const moves: Moves = new Map()

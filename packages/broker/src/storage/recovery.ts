@@ -1,10 +1,10 @@
-// Rebuilds the index of the store from the index records of its segments, in order, and checks that
-// none is missing. What it cannot vouch for it names: single logs when batches of them are missing;
-// the end of the store when the newest commits are, for then any log may have lost its end.
+// Rebuilds the store's index from the index records of its segments, in order, and checks that none
+// is missing. Reports individual logs as corrupt if they lack batches, and a lost tail if the
+// newest commits are missing, since any log may then have lost its end.
 //
-// Commits are atomic and become durable in order, so a crash leaves a prefix of them and there is
-// no torn tail: a record that is there is whole or damaged. From a damaged one on nothing of its
-// segment is read; the next one begins with a checkpoint of all logs, which tells who misses it.
+// Commits are atomic and become durable in order, so a crash leaves a prefix of them and no torn
+// tail: a record is either complete or corrupt. After a corrupt record the rest of its segment is
+// skipped; the next segment starts with a checkpoint of all logs, which reveals the affected logs.
 
 import { type Environment, StorageError } from '@klamm/base/env'
 import { BatchIndex } from './batch-index.ts'
@@ -16,11 +16,11 @@ import { type Segment, type Segments, segmentName, sequenceKey, sequenceOfKey } 
 
 export interface RecoveredLog {
   readonly state: LogState
-  /** Why it must not be served. */
+  /** Set if the log is corrupt and must not be served. */
   readonly error: StorageError | undefined
 }
 
-/** A segment that cannot be read, or not to its end. */
+/** A segment that is partly or entirely unreadable. */
 export interface DamagedSegment {
   readonly id: number
   readonly error: StorageError
@@ -30,11 +30,13 @@ export interface Recovered {
   readonly table: LogTable
   readonly logs: readonly RecoveredLog[]
   readonly damagedSegments: readonly DamagedSegment[]
-  /** Why the newest commits are missing: logs are whole as far as they go, and may go on. */
+  /**
+   * Set if the newest commits are missing: logs are consistent, but may lack their latest records.
+   */
   readonly lostTail: StorageError | undefined
-  /** The newest segment that holds anything; none when its end is not known. */
+  /** The newest non-empty segment; undefined if its end is unknown. */
   readonly active: Segment | undefined
-  /** The next one, if it was opened ahead. */
+  /** The next segment, if it was opened in advance. */
   readonly ahead: { readonly id: number; readonly environment: Environment } | undefined
   readonly nextSegmentId: number
   readonly nextLogNumber: number
@@ -43,14 +45,14 @@ export interface Recovered {
 }
 
 /**
- * More than the keys, or the commits, of any segment: the store goes on so far behind a lost end,
- * since it is not known which were used there.
+ * Exceeds the number of keys or commits in any segment. The store skips this many after a lost
+ * tail, because it is unknown which ones the lost commits used.
  */
 export const lostKeys = 2 ** 32
 
 /**
- * Opens the segments, ascending ids, and reads them. `minEndSequence`: the store is known to have
- * gone on up to this key.
+ * Opens and reads the segments; `ids` must be ascending. The store is known to have reached the key
+ * `minEndSequence`.
  */
 export function recover(
   ids: readonly number[],
@@ -75,7 +77,7 @@ class Recovery {
   #nextSequence = 0
   #nextCommitNumber = 0
   readonly #damaged: DamagedSegment[] = []
-  /** Set from a damage on until a later segment was entered. */
+  /** Set when corruption is found, and cleared by a valid record in a later segment. */
   #lostTail: StorageError | undefined
 
   constructor(segments: Segments, release: Release) {
@@ -104,7 +106,7 @@ class Recovery {
     }
     const segment = this.#segments.add(id, environment, first ?? 0)
     if (first === undefined || first < this.#nextSequence) {
-      throw damaged(id, `should go on at key ${this.#nextSequence}`)
+      throw damaged(id, `does not continue from key ${this.#nextSequence}`)
     }
     const mayJump = first > this.#nextSequence
     this.#nextSequence = first
@@ -151,7 +153,7 @@ class Recovery {
     return logs
   }
 
-  /** `mayJump`: segments are missing before this one, so commit numbers need not go on. */
+  /** `mayJump`: segments before this one are missing, so commit numbers may have a gap. */
   #readRecords(segment: Segment, mayJump: boolean): void {
     const { id, environment } = segment
     const where = segmentName(id)
@@ -174,7 +176,7 @@ class Recovery {
           ? header.commitNumber < this.#nextCommitNumber
           : header.commitNumber !== this.#nextCommitNumber)
       ) {
-        throw damaged(id, `has another record at key ${this.#nextSequence}`)
+        throw damaged(id, `has an unexpected record at key ${this.#nextSequence}`)
       }
       this.#apply(record)
       this.#lostTail = undefined
@@ -199,7 +201,7 @@ class Recovery {
       const recorded = this.#table.get(number)
       const state = this.#states.get(number)
       if (recorded === undefined || state === undefined) {
-        throw damaged(segmentId, `speaks of log ${number}, which does not exist`)
+        throw damaged(segmentId, `refers to log ${number}, which does not exist`)
       }
       if (record.kind(row) === rowKind.delete) this.#delete(number)
       else if (record.kind(row) !== rowKind.replace) applyRow(record, row, recorded, state.index)
@@ -207,7 +209,9 @@ class Recovery {
     }
   }
 
-  /** All logs there are. What was said before only matters as far as batches are concerned. */
+  /**
+   * A checkpoint lists all existing logs. It overrides earlier records, except for their batches.
+   */
   #applyCheckpoint(record: IndexRecord, rowCount: number): void {
     const listed = new Set<number>()
     for (let row = 0; row < rowCount; row++) {
@@ -226,7 +230,7 @@ class Recovery {
     for (const { number } of [...this.#table]) if (!listed.has(number)) this.#delete(number)
   }
 
-  /** The log of a row, unless its number was given to another log by commits that were lost. */
+  /** The existing log of a row, unless lost commits assigned its number to a different log. */
   #known(record: IndexRecord, row: number): RecordedLog | undefined {
     const number = record.logNumber(row)
     const known = this.#table.get(number)
@@ -254,10 +258,10 @@ class Recovery {
 }
 
 /**
- * What a row says of one log. Records are applied in order, and what comes later wins: it takes the
- * place of whatever older segments still have at the same offsets. So segments may be removed in
- * any order, and with them the records that once cut off or replaced what others hold. Whether the
- * outcome is what the log had is told by the sum of fingerprints.
+ * Applies one row to a log. Records are applied in order and later ones win: they replace any
+ * batches that older segments still have at the same offsets. Segments can therefore be removed in
+ * any order, even those with the records that truncated or replaced batches in other segments. The
+ * sum of fingerprints verifies the result.
  */
 function applyRow(
   record: IndexRecord,
@@ -269,7 +273,7 @@ function applyRow(
   switch (record.kind(row)) {
     case rowKind.batch:
       if (record.baseOffset(row) < recorded.endOffset) {
-        throw damaged(segmentId, `has a batch of ${recorded.id} that begins too early`)
+        throw damaged(segmentId, `has a batch of ${recorded.id} that overlaps the previous batch`)
       }
       index.removeFrom(index.holding(recorded.endOffset))
       index.appendStored(record.batchRow(row), segmentId, record.valueSequence(row))
@@ -282,7 +286,7 @@ function applyRow(
     case rowKind.state:
       Object.assign(recorded, record.state(row))
       recorded.remembered = new BatchIndex()
-      // An end that was found lost once, and given up, does not come back by being readable again.
+      // A tail that an earlier recovery discarded must not return if it becomes readable again.
       index.removeFrom(index.holding(recorded.endOffset))
       break
     case rowKind.truncate:
@@ -305,13 +309,13 @@ function applyRow(
       recorded.isDamaged = true
       break
     default:
-      throw damaged(segmentId, `has a row of kind ${record.kind(row)}`)
+      throw damaged(segmentId, `has a row of unknown kind ${record.kind(row)}`)
   }
 }
 
 /**
- * The batches that the rows after this one tell of are all there is between two offsets, whatever
- * was found so far. Gives the row after them.
+ * Applies a `replace` row: the `replacement` rows after it replace all batches found so far between
+ * its two offsets. Returns the number of the next row.
  */
 function replace(
   record: IndexRecord,
@@ -333,12 +337,12 @@ function replace(
   return next
 }
 
-/** Whether a log was found damaged, or its batches are not all that it had, and no others. */
+/** Returns an error if the log is marked corrupt or does not have exactly the recorded batches. */
 function problemWith(
   { id, isDamaged, fingerprint }: RecordedLog,
   index: BatchIndex,
 ): StorageError | undefined {
-  if (isDamaged) return new StorageError('corrupt', `log ${id} was found damaged earlier`)
+  if (isDamaged) return new StorageError('corrupt', `log ${id} was previously marked corrupt`)
   if (index.fingerprint(index.first, index.end) === fingerprint) return undefined
   return new StorageError('corrupt', `batches of log ${id} are missing`)
 }

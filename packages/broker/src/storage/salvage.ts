@@ -1,6 +1,6 @@
 // Recovers a data directory that had unflushed writes when the machine stopped (decision 26). LMDB
-// never sees a file that may be torn: what is intact in it is copied to a new one. The result is a
-// state that the segment store was in earlier, as after the kill of a process.
+// never opens a file that may be torn: its intact contents are copied to a new file. The result is
+// an earlier state of the segment store, as if the process had been killed.
 
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,26 +15,26 @@ import { type FlushPoint, writeMarkerSync } from './unsynced-marker.ts'
 
 /** A complete copy that is about to replace `data.mdb`. */
 const copyFile = 'salvaged.mdb'
-/** What `data.mdb` is renamed to when it holds no complete state. */
+/** The new name of a `data.mdb` that holds no complete state. */
 const tornFile = 'torn.mdb'
 
 /**
- * How many segments may have unflushed writes when no flush point says so. Each was flushed when it
- * was sealed, by one of at most eight threads of the pool; then the active one, and the next.
+ * The most segments that can have unflushed writes if no flush point is recorded: sealed segments
+ * still being flushed by up to eight pool threads, plus the active segment and the next one.
  */
 const maxUnflushedSegments = 10
 
 export interface Salvaged {
   readonly name: string
   /**
-   * - `copied`: what is intact is in a new environment;
-   * - `torn`: metadata or Raft state of which no complete version is left;
-   * - `dropped`: a segment that comes after lost commits, and so is part of the lost tail.
+   * - `copied`: the intact contents were copied to a new environment;
+   * - `torn`: a meta or Raft store of which no complete version is left;
+   * - `dropped`: a segment that follows lost commits, and so is part of the lost tail.
    */
   readonly outcome: 'copied' | 'torn' | 'dropped'
 }
 
-/** Those of `names` that may have unflushed writes, in order. */
+/** The environments among `names` that may have unflushed writes, in order. */
 export function unflushedAmong(
   names: readonly string[],
   flushed: FlushPoint | undefined,
@@ -45,14 +45,15 @@ export function unflushedAmong(
   return [...others, ...segments.slice(-maxUnflushedSegments)]
 }
 
-/** Replaces what may be torn. Can be repeated when it is interrupted at any point. */
+/** Replaces environments that may be torn. Safe to repeat after an interruption at any point. */
 export function salvage(
   directory: string,
   names: readonly string[],
   flushed: FlushPoint | undefined,
   log: Logger,
 ): void {
-  // After a crash it is removed by this name; after an error here, since it may fill the disk.
+  // Removed on any error, since it may fill the disk. After a crash, the `.dropped-` prefix makes
+  // the next start remove it.
   const scratch = join(directory, '.dropped-salvage')
   using stack = new DisposableStack()
   stack.defer(() => rmSync(scratch, { recursive: true, force: true }))
@@ -70,7 +71,7 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The edge belongs to the old file, and must be gone before that is.
+      // The saved edge refers to the old file, so clear it before replacing that file.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -78,7 +79,7 @@ export function salvage(
       syncFile(path)
     }
   }
-  // The newest first: as long as one is left, so is the gap before it.
+  // Remove the newest first, so that after an interruption the gap is detected again.
   for (const name of dropped) {
     renameSync(join(directory, name), join(scratch, `${name}-dropped`))
     syncFile(directory)
@@ -91,8 +92,8 @@ export function salvage(
 }
 
 /**
- * Copies what is intact of each environment that may be torn to `<target>/<name>`, and changes
- * nothing in `directory`.
+ * Copies the intact contents of each environment that may be torn to `<target>/<name>`. Does not
+ * modify `directory`.
  */
 export function* copyIntact(
   directory: string,
@@ -117,10 +118,10 @@ export function* copyIntact(
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
-      // Where ids are missing, a segment was removed, and all before it were flushed before that.
+      // A missing id means that a segment was removed, which requires flushing earlier ones.
       isAfterGap = previous?.id === id - 1 && !follows(keys, previous.keys)
       previous = { id, keys }
-      // An empty segment that is not the last one would count as damaged.
+      // Recovery would treat an empty segment that is not the last one as corrupt.
       isAfterGap ||= keys === undefined
     }
     yield { name, outcome: isAfterGap ? 'dropped' : 'copied' }
@@ -135,11 +136,11 @@ interface KeyRange {
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // The store leaves the larger gap itself, after it has found the segment before damaged.
+  // The store deliberately skips `lostKeys` after finding the previous segment corrupt.
   return keys.first === before.end || keys.first >= before.first + lostKeys
 }
 
-/** Undefined: there is no commit. */
+/** Returns the range of keys copied; undefined if there is no commit. */
 function copyCommits(commits: Iterable<IntactValue[]>, path: string): KeyRange | undefined {
   let keys: KeyRange | undefined
   function* counted(): Generator<IntactValue[]> {

@@ -1,16 +1,16 @@
-// Small values with a checksum over key and value: a store that reads one knows that it is what was
-// written, under the key it was written to. LMDB itself detects no corruption.
+// Small values with a checksum over key and value, so that a read detects both corrupt contents and
+// a value under the wrong key. LMDB itself does not detect corruption.
 
 import { StorageError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { Packr } from 'msgpackr'
 
-// Without records: msgpackr would otherwise build readers from strings it was sent.
+// Records are disabled: msgpackr would otherwise generate code from strings in its input.
 const packr = new Packr({ useRecords: false, variableMapSize: true })
 
 const checksumBytes = 4
 
-/** The value packed, with its checksum before it. */
+/** Encodes a value with msgpack and prefixes the checksum. */
 export function seal(key: Uint8Array, value: unknown): Uint8Array {
   const packed = packr.pack(value)
   const sealed = new Uint8Array(checksumBytes + packed.length)
@@ -20,7 +20,7 @@ export function seal(key: Uint8Array, value: unknown): Uint8Array {
   return sealed
 }
 
-/** What was sealed. Throws StorageError `corrupt`, naming `what`, when it is something else. */
+/** Decodes a sealed value. Throws StorageError `corrupt`, naming `what`, on a checksum mismatch. */
 export function unseal(key: Uint8Array, sealed: Uint8Array, what: string): unknown {
   if (sealed.length < checksumBytes) throw damaged(what)
   const view = new DataView(sealed.buffer, sealed.byteOffset)
@@ -30,5 +30,5 @@ export function unseal(key: Uint8Array, sealed: Uint8Array, what: string): unkno
 }
 
 export function damaged(what: string): StorageError {
-  return new StorageError('corrupt', `${what} is damaged`)
+  return new StorageError('corrupt', `${what} is corrupt`)
 }

@@ -1,13 +1,13 @@
-// With durability 'os' a commit is acknowledged from the page cache. This flushes the segments in
-// the background, in the order in which they were written, so that a power cut costs only the
-// newest commits; and it reports what is flushed, because only then may older copies be deleted.
+// With durability 'os', a commit is acknowledged once it is in the page cache. This class flushes
+// segments in the background, in write order, so that a power cut loses only the newest commits. It
+// reports flush progress, because older copies of batches may be deleted only after the flush.
 
 import type { Clock, Environment, Timer } from '@klamm/base/env'
 
-/** From a commit to the start of its flush, unless the disk is still busy with the one before. */
+/** Delay from a commit to the start of its flush; longer if the previous flush is still running. */
 const flushDelayMs = 1_000
 
-/** How far the commits of the store go. */
+/** A position in the store's sequence of commits. */
 export interface Progress {
   /** The newest segment that has its checkpoint. */
   readonly segmentId: number
@@ -16,7 +16,7 @@ export interface Progress {
 }
 
 export interface SegmentFlusherOptions {
-  /** Undefined: flushes are not started by time. */
+  /** If undefined, there are no timed flushes. */
   readonly clock: Pick<Clock, 'setTimer'> | undefined
   readonly onFlushed: (progress: Progress) => void
   readonly onFailure: (error: unknown) => void
@@ -24,7 +24,7 @@ export interface SegmentFlusherOptions {
 
 export class SegmentFlusher {
   readonly #options: SegmentFlusherOptions
-  /** With commits that no flush has begun for, the oldest first. */
+  /** Environments with commits that no started flush covers, oldest first. */
   readonly #dirty = new Set<Environment>()
   #progress: Progress = { segmentId: -1, item: 0 }
   #timer: Timer | undefined
@@ -35,7 +35,7 @@ export class SegmentFlusher {
     this.#options = options
   }
 
-  /** A commit is in the page cache. `isUrgent`: it is flushed without the usual delay. */
+  /** Called when a commit is in the page cache. `isUrgent` flushes it without the usual delay. */
   committed(environment: Environment, progress: Progress, isUrgent: boolean): void {
     this.#dirty.add(environment)
     this.#progress = progress
@@ -43,7 +43,7 @@ export class SegmentFlusher {
     else this.#timer ??= this.#options.clock?.setTimer(flushDelayMs, () => this.#start())
   }
 
-  /** Resolves when all commits so far are flushed, or that has failed. */
+  /** Resolves when all commits so far are flushed, or a flush has failed. */
   async flush(): Promise<void> {
     this.#start()
     await this.#flushing
@@ -53,7 +53,7 @@ export class SegmentFlusher {
     this.#timer?.cancel()
     this.#timer = undefined
     this.#isDue = true
-    // After a failure it stays set: no later flush may count.
+    // `#flushing` stays set after a failure, so that no later flush can report success.
     this.#flushing ??= Promise.resolve()
       .then(() => this.#flushWhileDue())
       .catch(this.#options.onFailure)

@@ -291,7 +291,9 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     expect(await log.replace([first, ...rest.slice(1)], [])).toBe(false)
     await log.truncate(2)
     expect(await log.replace([first, ...rest], [])).toBe(false)
-    await expect(log.replace([first, ...rest.slice(0, 1)], [same])).rejects.toThrow('ends where')
+    await expect(log.replace([first, ...rest.slice(0, 1)], [same])).rejects.toThrow(
+      'must end where',
+    )
     expect(await log.replace([first], [same])).toBe(true)
   })
 
@@ -402,7 +404,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
   test('a batch that does not fit the end of the log is a bug of the caller', async () => {
     const log = (await open()).log('t-0')
     append(log, { baseOffset: 0, count: 3 })
-    expect(() => append(log, { baseOffset: 2 })).toThrow('a batch begins where the log ends')
+    expect(() => append(log, { baseOffset: 2 })).toThrow('must not start before the log end')
     const { bytes } = makeBatch({ baseOffset: 3 })
     const other = makeBatch({ baseOffset: 4 })
     expect(() => log.append(other.bytes, { ...other.header, baseOffset: 3 })).toThrow('its offset')

@@ -1,10 +1,10 @@
-// The logs of a broker on shared, append-only segment environments, with one group commit for all.
+// Stores a broker's logs in shared, append-only segment environments, with one group commit.
 //
 //   append → index row, tail cache, queue → commit (values + index record) → durable
-//   read   → index row → tail cache, or segment: checked on every read
+//   read   → index row → tail cache, or segment: verified on every read
 //
-// Nothing inside a segment is ever changed or deleted: a truncation, a new start, a deleted log are
-// records, and a segment is removed whole once no log wants any batch of it: see reclaimer.ts.
+// Data in a segment is never modified or deleted. Truncations, new start offsets and log deletions
+// are records, and a segment is removed whole once it has no live batch: see reclaimer.ts.
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -31,12 +31,12 @@ export {
 
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
-/** More than followers lag behind. The collector lets garbage grow to twice as much beside it. */
+/** Exceeds normal follower lag. Uncollected garbage can add up to twice this much memory. */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
 
 /**
- * Opens the store on an engine and rebuilds its index. Damage does not keep it from opening: see
+ * Opens the store on an engine and rebuilds its index. Corruption does not prevent opening: see
  * `corruptLogs` and `lostTail`.
  */
 export async function openSegmentStore(
@@ -55,28 +55,30 @@ export async function openSegmentStore(
     await segments.close()
     throw error
   }
-  tellDamage(recovered, log)
+  logCorruption(recovered, log)
   keepDamaged(recovered, segments)
   const store = new Store(engine, segments, recovered, release, options)
   lastItem = () => store.lastItem
   return store
 }
 
-function tellDamage({ damagedSegments, logs, lostTail }: Recovered, log: Logger): void {
+function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logger): void {
   for (const { id, error } of damagedSegments) {
-    log.error('a segment is damaged', { name: segmentName(id), error })
+    log.error('a segment is corrupt', { name: segmentName(id), error })
   }
   for (const { state, error } of logs) {
     if (error !== undefined)
-      log.error('a log is damaged: it is not served', { id: state.id, error })
+      log.error('a partition log is corrupt and will not be served', { id: state.id, error })
   }
   if (lostTail === undefined) return
-  log.error('the newest commits are lost: any log may lack its end', { error: lostTail })
+  log.error('the newest commits are lost: any log may be missing its latest records', {
+    error: lostTail,
+  })
 }
 
 /**
- * A damaged segment is of no use here, but stays as long as it may hold the last copy of something:
- * until a start finds every log whole.
+ * Keeps corrupt segments while they may hold the last copy of some data, that is, until a startup
+ * finds every log intact.
  */
 function keepDamaged({ damagedSegments, logs, lostTail }: Recovered, segments: Segments): void {
   const isNeeded = lostTail !== undefined || logs.some(({ error }) => error !== undefined)
@@ -132,20 +134,20 @@ class Store implements SegmentStore {
       onFailure: error => this.#failed(error, options),
     })
     this.#reclaimer = new Reclaimer(options.log, number =>
-      this.#sound(table.get(number)?.id, number),
+      this.#intactLog(table.get(number)?.id, number),
     )
     this.#context = {
       queue: this.#queue,
       segments,
       cache,
-      refuse: () => this.#refuse(),
+      refuse: () => this.#ensureOpen(),
       create: (id, startOffset) => this.#newState(id, startOffset),
     }
     for (const { state, error } of recovered.logs) {
       this.#logs.set(state.id, new StoredLog(state, this.#context, Promise.resolve()))
       if (error !== undefined) this.#corrupt.set(state.id, error)
     }
-    if (active !== undefined) segments.dropUnwanted(active.id)
+    if (active !== undefined) segments.dropDead(active.id)
   }
 
   get lastItem(): number {
@@ -169,11 +171,11 @@ class Store implements SegmentStore {
   }
 
   log(id: string): PartitionLog {
-    this.#refuse()
+    this.#ensureOpen()
     const existing = this.find(id)
     if (existing !== undefined) return existing
     const idBytes = new TextEncoder().encode(id).length
-    assert(idBytes >= 1 && idBytes <= maxLogIdBytes, 'the id of a log fits its record', () => id)
+    assert(idBytes >= 1 && idBytes <= maxLogIdBytes, 'a log id must be 1 to 39 bytes', () => id)
     const state = this.#newState(id, 0)
     const created = this.#queue.change('create', state, 0)
     const log = new StoredLog(state, this.#context, created)
@@ -182,7 +184,7 @@ class Store implements SegmentStore {
   }
 
   find(id: string): PartitionLog | undefined {
-    this.#refuse()
+    this.#ensureOpen()
     const error = this.#corrupt.get(id)
     if (error !== undefined) throw error
     return this.#logs.get(id)
@@ -193,7 +195,7 @@ class Store implements SegmentStore {
   }
 
   markCorrupt(id: string, error: StorageError): void {
-    this.#refuse()
+    this.#ensureOpen()
     const log = this.#logs.get(id)
     if (log === undefined || this.#corrupt.has(id)) return
     this.#corrupt.set(id, error)
@@ -201,7 +203,7 @@ class Store implements SegmentStore {
   }
 
   async deleteLog(id: string): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     const log = this.#logs.get(id)
     if (log === undefined) return
     this.#logs.delete(id)
@@ -210,10 +212,10 @@ class Store implements SegmentStore {
   }
 
   async reclaim(roomBytes?: number): Promise<boolean> {
-    this.#refuse()
-    // The segment that is written to cannot go: another one takes its place.
+    this.#ensureOpen()
+    // The active segment cannot be reclaimed, so roll it first.
     if (roomBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
-    const segments = this.#segments.wantedBefore(this.#queue.checkpointedSegment)
+    const segments = this.#segments.liveBefore(this.#queue.checkpointedSegment)
     return this.#reclaimer.step(segments, roomBytes)
   }
 
@@ -228,8 +230,8 @@ class Store implements SegmentStore {
     await this.#segments.close()
   }
 
-  /** A log that has begun anew, or was deleted and made again, has its id and another number. */
-  #sound(id: string | undefined, number: number): StoredLog | undefined {
+  /** The log, unless it is corrupt or was restarted or recreated (same id, different number). */
+  #intactLog(id: string | undefined, number: number): StoredLog | undefined {
     const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)
     return log?.number === number ? log : undefined
   }
@@ -246,13 +248,15 @@ class Store implements SegmentStore {
     onFailure(error)
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     if (this.#queue.failure !== undefined) throw this.#queue.failure
     if (this.#isClosed) throw closedError()
   }
 }
 
-/** A flush costs the same for more bytes; without one, smaller commits are done sooner. */
+/**
+ * A flush has a fixed cost, which favors large commits. Otherwise small ones have lower latency.
+ */
 function defaultCommitBytes(durability: Durability): number {
   return durability === 'fsync' ? 4 * mebibyte : mebibyte
 }

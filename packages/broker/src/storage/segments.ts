@@ -1,5 +1,5 @@
-// The environments that hold the batches: opened in order, written to one at a time, removed whole
-// when nothing in them is wanted any more.
+// The environments that hold the batches. Segments are opened in order, written to one at a time,
+// and removed whole when they have no live batch (one that is still part of a log).
 
 import { assert } from '@klamm/base'
 import { type Environment, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -12,7 +12,7 @@ export function segmentName(id: number): string {
   return `${prefix}${`${id}`.padStart(10, '0')}`
 }
 
-/** Undefined: the environment is not a segment. */
+/** Returns undefined if the environment is not a segment. */
 export function segmentIdOf(name: string): number | undefined {
   return /^segment-\d{10}$/.test(name) ? Number(name.slice(prefix.length)) : undefined
 }
@@ -23,7 +23,7 @@ export function segmentIds(engine: StorageEngine): number[] {
   return ids.filter(id => id !== undefined).sort((a, b) => a - b)
 }
 
-/** Arrival sequences as keys: 8 bytes, big-endian, so that keys ascend as numbers do. */
+/** Encodes a sequence number as a key: 8 bytes, big-endian, so that keys sort numerically. */
 export function sequenceKey(sequence: number, key: Uint8Array = new Uint8Array(8)): Uint8Array {
   const high = Math.floor(sequence / 0x1_0000_0000)
   key[0] = high >>> 24
@@ -48,12 +48,12 @@ export interface Segment {
   readonly environment: Environment
   /** The key of its first record. */
   readonly firstSequence: number
-  /** Of all values. */
+  /** Total size of all values. */
   bytes: number
-  /** Batches in it that are wanted, over all logs, and their bytes, index rows included. */
+  /** The number and size (including index rows) of the segment's live batches, over all logs. */
   liveCount: number
   liveBytes: number
-  /** The change after which nothing of it was wanted: it is kept until that is durable. */
+  /** The change that last released a batch. The segment is kept until that change is durable. */
   releasedBy: number
 }
 
@@ -63,7 +63,7 @@ export class Segments {
   readonly #segments = new Map<number, Segment>()
   readonly #open = new Set<Environment>()
   readonly #expectedBytes: number
-  /** Segments of which nothing is wanted any more. */
+  /** Segments without live batches. */
   readonly #released = new Set<Segment>()
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
@@ -74,7 +74,7 @@ export class Segments {
     this.#log = log
   }
 
-  /** Opens or makes a segment's environment. It is closed by `close` or when it is dropped. */
+  /** Opens or creates a segment's environment. It is closed by `close` or when it is dropped. */
   openEnvironment(id: number): Environment {
     const options = { expectedBytes: this.#expectedBytes, appendOnly: true }
     const environment = this.#engine.open(segmentName(id), options)
@@ -89,8 +89,8 @@ export class Segments {
     return segment
   }
 
-  /** Segments below `beforeId` of which something is wanted. */
-  wantedBefore(beforeId: number): Segment[] {
+  /** Segments below `beforeId` that have live batches. */
+  liveBefore(beforeId: number): Segment[] {
     return [...this.#segments.values()].filter(
       ({ id, liveCount }) => id < beforeId && liveCount > 0,
     )
@@ -98,35 +98,35 @@ export class Segments {
 
   get(id: number): Segment {
     const segment = this.#segments.get(id)
-    assert(segment !== undefined, 'the segment of a batch is there', () => segmentName(id))
+    assert(segment !== undefined, 'the segment must exist', () => segmentName(id))
     return segment
   }
 
-  /** One batch more is in it. */
+  /** Counts a new live batch in a segment. */
   retain(id: number, sizeInBytes: number): void {
     const segment = this.get(id)
     segment.liveCount += 1
     segment.liveBytes += sizeInBytes + rowBytes
-    // The one that is written to may have been empty for a while.
+    // The active segment may have had no live batch until now.
     this.#released.delete(segment)
   }
 
-  /** One batch less is wanted; `change` is the number of the change by which. */
+  /** Counts a batch as no longer live. `change` is the number of the change that removed it. */
   release(id: number, sizeInBytes: number, change: number): void {
     const segment = this.get(id)
     segment.liveCount -= 1
     segment.liveBytes -= sizeInBytes + rowBytes
     segment.releasedBy = change
-    assert(segment.liveCount >= 0, 'a batch is released once')
+    assert(segment.liveCount >= 0, 'a batch must be released only once')
     if (segment.liveCount === 0) this.#released.add(segment)
   }
 
-  /** Keeps a segment until the next start, whatever becomes of the logs. */
+  /** Keeps a segment until the next startup, even if it has no live batches. */
   keep(id: number): void {
     if (this.#segments.has(id)) this.retain(id, 0)
   }
 
-  /** Removes, in the background, a segment of which nothing is wanted, and which was not added. */
+  /** Removes an unneeded, unreadable segment in the background, unless it was passed to `add`. */
   dropUnreadable(id: number): void {
     if (this.#segments.has(id)) return
     const name = segmentName(id)
@@ -136,29 +136,29 @@ export class Segments {
     })
   }
 
-  /** After recovery: removes the segments below `beforeId` of which nothing is wanted. */
-  dropUnwanted(beforeId: number): void {
+  /** After recovery: removes the segments below `beforeId` that have no live batches. */
+  dropDead(beforeId: number): void {
     for (const segment of this.#segments.values()) {
       if (segment.id < beforeId) this.sealed(segment)
     }
     this.dropReleased(beforeId, 0)
   }
 
-  /** To be called once for a segment that is not written to any more. */
+  /** Call once when a segment is no longer written to. */
   sealed(segment: Segment): void {
     if (segment.liveCount === 0) this.#released.add(segment)
   }
 
   /**
-   * Removes segments of which nothing is wanted, in the background: those below `beforeId`, whose
-   * last wanted batch went by a change that is durable, which all up to `durableChange` are.
+   * Removes segments without live batches, in the background: those below `beforeId` whose last
+   * batch was released by a durable change, that is, one numbered at most `durableChange`.
    */
   dropReleased(beforeId: number, durableChange: number): void {
     if (this.#released.size === 0) return
     for (const segment of this.#released) {
       if (segment.id >= beforeId || segment.releasedBy > durableChange) continue
       this.#released.delete(segment)
-      // Still counts as existing until it is gone: checkpoints must speak of what it holds.
+      // It counts as existing until it is removed: checkpoints must cover its contents.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
   }
@@ -171,10 +171,10 @@ export class Segments {
     return false
   }
 
-  /** As `Environment.copy`; else it is corrupt: what an index names was committed. */
+  /** Like `Environment.copy`, but throws `corrupt` on failure: an indexed value must exist. */
   copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
     if (this.get(id).environment.copy(sequenceKey(sequence, this.#key), from, target)) return
-    const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing or cut short`
+    const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing or truncated`
     throw new StorageError('corrupt', message)
   }
 
@@ -198,7 +198,7 @@ export class Segments {
       this.#log.info('removed a segment', { name })
       return true
     } catch (error) {
-      // It is found again, and removed, at the next start.
+      // The next startup finds the segment and removes it.
       this.#log.error('removing a segment failed', { name, error })
       return false
     }

@@ -1,11 +1,11 @@
-// Files of environments that were dropped, kept to become those of new ones: the operating system
-// has their pages in memory and their place on the disk, and both cost more than the writing.
+// Recycles the files of dropped environments for new ones. Their pages are already cached and their
+// disk blocks allocated, and allocating those costs more than the write itself.
 //
-//   <directory>/.spare-1/data.mdb    whatever was in it
-//   <directory>/.spare-1/spare       in place of `born`: what is in there is not wanted
+//   <directory>/.spare-1/data.mdb    stale contents
+//   <directory>/.spare-1/spare       marker in place of `born`: the contents are invalid
 //
-// An environment that was made of one has the mark until it is known to be durable. Before, a power
-// cut may bring back what the file held earlier; so whoever finds the mark removes the environment.
+// An environment created from a spare keeps the marker until its creation is durable. Until then a
+// power cut may bring back the stale contents, so startup removes any environment with the marker.
 
 import {
   closeSync,
@@ -22,17 +22,17 @@ import {
 import { join } from 'node:path'
 import { freeBytes, sync } from './disk-files.ts'
 
-/** Of an environment that is whole. */
+/** Marks an environment whose creation is durable. */
 export const bornFile = 'born'
-/** Of one whose file held something else. */
+/** Marks an environment whose file may hold stale contents. */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
 
-/** As many as one deleted topic may leave at once. */
+/** The number of segments that deleting one topic may free together. */
 const maxSpares = 4
-/** A spare file is kept while so many of its size have room beside it. */
+/** A spare file is kept only while the free disk space is at least this multiple of its size. */
 const leastFreeFiles = 20
-/** An LMDB file in which nothing was ever written has two pages, both of which describe it. */
+/** An empty LMDB file consists of two meta pages. */
 const maxEmptyBytes = 2 * 65_536
 
 export class SpareFiles {
@@ -40,10 +40,10 @@ export class SpareFiles {
   readonly #freeBytes: () => number
   readonly #names: string[] = []
   #count = 0
-  /** What LMDB makes of a file that is empty. */
+  /** The contents of a newly created LMDB file. */
   #empty: Uint8Array | undefined
 
-  /** Takes over those that the last owner of the directory has left. */
+  /** Adopts the spare files left by the previous run. */
   constructor(path: string, freeBytesNow = (): number => freeBytes(path)) {
     this.#path = path
     this.#freeBytes = freeBytesNow
@@ -56,29 +56,29 @@ export class SpareFiles {
     }
   }
 
-  /** Whether the disk has other use for their room. */
+  /** Whether free disk space is too low to keep the spare files. */
   get areTooMuch(): boolean {
     const [name] = this.#names
-    return name !== undefined && !this.#hasRoomBeside(join(this.#path, name))
+    return name !== undefined && !this.#hasSpaceToKeep(join(this.#path, name))
   }
 
-  /** Removes them all. */
+  /** Removes all spare files. */
   async giveUp(): Promise<void> {
     const names = this.#names.splice(0)
-    // Whatever is left of them is found at the next start.
+    // Ignore failures: the next startup finds any leftovers.
     await Promise.allSettled(
       names.map(name => promises.rm(join(this.#path, name), { recursive: true })),
     )
   }
 
-  /** Keeps the files of an environment that was dropped; false: there are enough. */
+  /** Keeps the files of a dropped environment as a spare. Returns false if they are not kept. */
   async keep(dropped: string): Promise<boolean> {
     const isKnown = existsSync(join(dropped, bornFile))
     const isEnough = this.#names.length >= maxSpares
-    if (!isKnown || isEnough || !this.#hasRoomBeside(dropped)) return false
+    if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
     await promises.rename(join(dropped, bornFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
-    // Whatever becomes of the directory, the mark is in it.
+    // Make the marker durable before the directory is renamed.
     await sync(dropped)
     this.#count += 1
     const name = `.spare-${this.#count}`
@@ -87,7 +87,7 @@ export class SpareFiles {
     return true
   }
 
-  /** Makes an empty environment of a spare file; false: there is none. */
+  /** Creates an empty environment from a spare file. Returns false if none is available. */
   take(environment: string): boolean {
     if (this.#empty === undefined || existsSync(environment)) return false
     const name = this.#names.pop()
@@ -97,19 +97,19 @@ export class SpareFiles {
       renameSync(join(this.#path, name), environment)
       return true
     } catch {
-      // A new file does as well, if the disk can do that much.
+      // The caller falls back to creating a new file.
       return false
     }
   }
 
-  /** An environment was opened for the first time: nothing has been written to it. */
+  /** Call when a new environment is still empty: its file is the template for resetting spares. */
   opened(environment: string): void {
     if (this.#empty !== undefined) return
     const file = join(environment, dataFile)
     if (statSync(file).size <= maxEmptyBytes) this.#empty = readFileSync(file)
   }
 
-  #hasRoomBeside(directory: string): boolean {
+  #hasSpaceToKeep(directory: string): boolean {
     const { size } = statSync(join(directory, dataFile))
     return this.#freeBytes() >= leastFreeFiles * size
   }

@@ -1,12 +1,10 @@
-// What the rest of the broker sees of the logs: one store per broker, one log per replica. Appends
-// and reads are synchronous; durability comes later and is told by promises and by `onDurable`.
+// The storage interface for the rest of the broker: one store per broker, one log per replica.
+// Appends and reads are synchronous; durability is reported later, by promises and `onDurable`.
 
 import type { Clock, Logger, StorageError } from '@klamm/base/env'
 import type { DiskPace } from './disk-pace.ts'
 
-/**
- * What the store keeps of a batch's header; the decoded header of the protocol has these fields.
- */
+/** The batch header fields that the store indexes: a subset of the protocol's decoded header. */
 export interface StoredBatchHeader {
   readonly baseOffset: number
   readonly partitionLeaderEpoch: number
@@ -20,7 +18,7 @@ export interface StoredBatchHeader {
   readonly recordCount: number
   /** The batch's own checksum, unsigned. */
   readonly crc: number
-  /** Of the whole batch: the 12 bytes of base offset and length included. */
+  /** Size of the whole batch, including the 12 bytes of base offset and length. */
   readonly sizeInBytes: number
 }
 
@@ -33,12 +31,12 @@ export interface StoredBatch {
 export interface BatchInfo extends StoredBatchHeader {
   /** Inclusive. */
   readonly lastOffset: number
-  /** Inclusive; -1 without sequences. */
+  /** Inclusive; -1 if the batch has no sequence numbers. */
   readonly lastSequence: number
 }
 
 export interface ReadResult {
-  /** Whole batches in offset order, one or more in each, as appended. They must not be changed. */
+  /** Whole batches in offset order, one or more per chunk, as appended. Must not be modified. */
   readonly chunks: readonly Uint8Array[]
   readonly sizeBytes: number
   /** The offset after the last batch returned; `fromOffset` when there is none. */
@@ -53,8 +51,8 @@ export class LogTruncatedError extends Error {
 export interface SegmentStoreOptions {
   readonly log: Logger
   /**
-   * Called once, when a commit has failed. Everything is refused afterwards, what was appended and
-   * not durable may be lost: the broker must end.
+   * Called once, when a commit fails. All later operations fail, and appends that were not yet
+   * durable may be lost: the broker must shut down.
    */
   readonly onFailure: (error: unknown) => void
   /**
@@ -62,67 +60,67 @@ export interface SegmentStoreOptions {
    * only when one is sealed or removed, and when the store is closed.
    */
   readonly clock?: Pick<Clock, 'setTimer'>
-  /** Makes the disk slower than it is. */
+  /** Throttles commits to emulate a slow disk. */
   readonly pace?: DiskPace
-  /** A segment that has reached this size is not written to any more. 256 MiB by default. */
+  /** The size at which the active segment is rolled. 256 MiB by default. */
   readonly segmentBytes?: number
-  /** Batches kept in memory after they were appended, over all logs. 16 MiB by default. */
+  /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
-  /** A commit takes what is waiting up to about this size. 4 MiB when it flushes, else 1 MiB. */
+  /** Approximate size limit of a commit. By default 4 MiB with durability 'fsync', else 1 MiB. */
   readonly commitBytes?: number
   /**
-   * More than this may never wait for commits: an invariant error, since the caller is to hold
-   * appends back by `queuedBytes` long before. 512 MiB by default.
+   * Exceeding this many queued bytes fails an assertion: the caller must apply backpressure based
+   * on `queuedBytes` well before. 512 MiB by default.
    */
   readonly maxQueuedBytes?: number
   /**
-   * What `endSequence` was when the store was last closed cleanly. When less is found, that is a
-   * `lostTail`: a lost end leaves no other trace.
+   * The `endSequence` at the last clean shutdown. Recovering less than this sets `lostTail`; there
+   * is no other way to detect that the last commits are missing.
    */
   readonly minEndSequence?: number
 }
 
 export interface SegmentStore {
   /**
-   * The log with this id (1 to 39 bytes; `topicId-partition`), made when there is none. Throws
-   * StorageError `corrupt` when batches of it are missing: see `corruptLogs`.
+   * Returns the log with this id (1 to 39 bytes; `topicId-partition`), creating it if needed.
+   * Throws StorageError `corrupt` if it is missing batches: see `corruptLogs`.
    */
   log(id: string): PartitionLog
-  /** Throws as `log` does. */
+  /** Returns the log if it exists. Throws like `log`. */
   find(id: string): PartitionLog | undefined
   /** Ids of all logs, the corrupt ones included. */
   logIds(): string[]
   /**
-   * Logs that are not what was appended, with the reason. They serve nothing; `deleteLog` makes
-   * room for a new log under the same id, which is then filled from another replica.
+   * Corrupt logs, with the cause. They cannot be read. After `deleteLog`, a new log with the same
+   * id can be created and replicated from another broker.
    */
   readonly corruptLogs: ReadonlyMap<string, Error>
   /**
-   * Set when commits at the end were found missing that had been acknowledged. Every log is what it
-   * once was, and any may lack its end, or have been deleted, or not be there at all. That cannot
-   * be found out again once the store has been written to.
+   * Set if recovery found the newest acknowledged commits missing. The store is in a consistent
+   * earlier state: any log may lack its latest records, exist although deleted, or be missing. The
+   * loss can no longer be detected once the store has been written to.
    */
   readonly lostTail: Error | undefined
-  /** A read of this log gave something else than was appended: it serves nothing from now on. */
+  /** Marks a log as corrupt after a read failed verification. It can no longer be read. */
   markCorrupt(id: string, error: StorageError): void
-  /** Gone at once for readers; resolves when that is durable. An unknown id is harmless. */
+  /** Deletes a log, immediately for readers; resolves when durable. Ignores an unknown id. */
   deleteLog(id: string): Promise<void>
   /**
-   * Makes room on the disk: moves a little of what is wanted out of a segment that is mostly
-   * unwanted. Resolves with true when there may be more to do. `roomBytes`: the disk is full, so
-   * that much work for little room is worth it, as long as what has to move fits into them.
+   * Reclaims disk space by moving a few live batches out of a mostly dead segment. Resolves to true
+   * if there may be more to do. Pass `roomBytes` when the disk is full: smaller gains are then
+   * worthwhile, provided that the batches to move fit into `roomBytes`.
    */
   reclaim(roomBytes?: number): Promise<boolean>
   /**
-   * Goes on with commits that wait for room on the disk, if there is some now. They wait rather
-   * than fail, since what a failed one held is lost; it is for the caller to ask again and again.
+   * Retries commits that are waiting for disk space. They wait because a failed commit would lose
+   * its data. The caller must call this periodically.
    */
   resume(): void
-  /** Bytes appended and not yet durable. The caller holds appends back when they are too many. */
+  /** Bytes appended and not yet durable. The caller uses this for backpressure. */
   readonly queuedBytes: number
   /** Bytes appended since the store was opened, durable or not. */
   readonly appendedBytes: number
-  /** Grows with every commit. After `close` it says where the store ends: see `minEndSequence`. */
+  /** Grows with every commit. After `close` it marks the end of the store: see `minEndSequence`. */
   readonly endSequence: number
   /** Waits until everything appended is durable, then closes. */
   close(): Promise<void>
@@ -130,24 +128,25 @@ export interface SegmentStore {
 
 /**
  * The log of one replica.
- * Always true: logStartOffset <= logEndOffset and durableEndOffset <= logEndOffset; batches lie in
- * the order of their offsets. There may be gaps between them, where batches were compacted away.
+ *
+ * Invariants: logStartOffset <= logEndOffset, durableEndOffset <= logEndOffset, and batches are in
+ * offset order. Compaction may leave gaps between batches.
  */
 export interface PartitionLog {
   readonly id: string
   readonly logStartOffset: number
-  /** What was deleted before it does not come back after a power cut. */
+  /** Records deleted below this offset do not reappear after a power cut. */
   readonly durableStartOffset: number
-  /** Exclusive. Appended, and readable; perhaps not durable. */
+  /** Exclusive. Records below it are readable, but not necessarily durable. */
   readonly logEndOffset: number
-  /** Exclusive. What counts for the high watermark, for acknowledgements and for fetch offsets. */
+  /** Exclusive. The offset used for the high watermark, acknowledgements and fetch offsets. */
   readonly durableEndOffset: number
   /**
-   * Up to where the log was committed at the last `checkpointHighWatermark` that has become
-   * durable before the store was opened, or later. Within the start and the durable end.
+   * The value of the last `checkpointHighWatermark`; after a restart, of the last durable one.
+   * Between the log start offset and the durable end offset.
    */
   readonly checkpointedHighWatermark: number
-  /** Everything before it was compacted, as `compactedTo` has noted; 0: nothing was. */
+  /** The offset up to which the log is compacted, as set by `compactedTo`; 0 if it never was. */
   readonly cleanEndOffset: number
   /** Bytes of all batches from the start to the end. */
   readonly sizeBytes: number
@@ -161,54 +160,53 @@ export interface PartitionLog {
    */
   append(batch: Uint8Array, header: StoredBatchHeader): void
   /**
-   * Resolves when `durableEndOffset >= offset`; rejects with LogTruncatedError when the log was cut
-   * below it first, and with StorageError when the store failed.
+   * Resolves when `durableEndOffset >= offset`. Rejects with LogTruncatedError if the log is
+   * truncated below `offset` first, and with StorageError if the store fails.
    */
   whenDurable(offset: number): Promise<void>
   /**
-   * Whole batches from the one that holds `fromOffset` on, none with a record at or after
-   * `upToOffset`, together at most `maxBytes`, but the first one in any case with `minOneBatch`.
-   * `fromOffset` must be in [logStartOffset, logEndOffset]. Throws StorageError `corrupt` when what
-   * the disk gives is not what was appended, and `io` when it gives nothing.
+   * Reads whole batches, starting with the one that contains `fromOffset` and excluding any with a
+   * record at or after `upToOffset`. Returns at most `maxBytes`, except that `minOneBatch` allows
+   * an oversized first batch. `fromOffset` must be in [logStartOffset, logEndOffset]. Throws
+   * StorageError `corrupt` if the data fails verification, and `io` if the disk read fails.
    */
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult
-  /** Nobody is expected to read before `offset` soon: what is durable of it leaves memory. */
+  /** Evicts durable batches below `offset` from the cache, as they are unlikely to be read soon. */
   uncache(offset: number): void
   /**
-   * Cuts off every batch with a record at or after `toOffset`: the log then ends there, or before
-   * when `toOffset` was inside a batch or a gap. At once for readers; resolves when it is durable.
-   * Below `logStartOffset` it is the same as `restart(toOffset)`.
+   * Removes every batch with a record at or after `toOffset`. The log then ends at `toOffset`, or
+   * earlier if that was inside a batch or a gap. Takes effect immediately for readers; resolves
+   * when durable. Below `logStartOffset` it is the same as `restart(toOffset)`.
    */
   truncate(toOffset: number): Promise<void>
-  /** The log is empty and begins at `offset`, wherever it was. Resolves when that is durable. */
+  /** Truncates the log fully and starts it at `offset`. Resolves when that is durable. */
   restart(offset: number): Promise<void>
   /**
-   * Nothing before `offset` is wanted any more; the start never goes back. Must not be above
-   * `logEndOffset`. At once for readers; resolves when it is durable. Space is given back when all
-   * that shares a segment is gone. Of the batches with these base offsets, which lie before
-   * `offset` or are remembered already, the headers are kept.
+   * Advances the log start offset; it never moves back. `offset` must not exceed `logEndOffset`.
+   * Takes effect immediately for readers; resolves when durable. Space is freed once a segment has
+   * no live batches. `remember` lists the base offsets of batches whose headers are retained; each
+   * must be below `offset` or already retained.
    */
   setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
-  /** Batches before the start whose headers are kept, in order. */
+  /** The retained headers of batches below the log start offset, in order. */
   remembered(): Iterable<BatchInfo>
   /**
-   * Puts other batches in the place of these, which `batches` has given, one after the other, all
-   * of them before the durable end. The new ones are within the same offsets, and the last one ends
-   * where the last of the old ones did; they may be the same, which then lie in the newest segment.
-   * Resolves with true when it is durable, and with false when the log is not like that any more.
-   * One after the other for each log.
+   * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
+   * within the same offsets, and the last must end where the last replaced one did. Passing the
+   * same batches moves them to the newest segment. Resolves to true when durable, or to false if
+   * the log no longer contains `replaced`. Replacements on one log run one at a time.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
   /**
-   * Notes, with the next commit, how far the log is committed; at most `durableEndOffset`. For
-   * calls at intervals, not with every change.
+   * Records the high watermark (at most `durableEndOffset`) with the next commit. Call this
+   * periodically, not on every change.
    */
   checkpointHighWatermark(highWatermark: number): void
-  /** Notes, with the next commit, how far the log is compacted; at most `durableEndOffset`. */
+  /** Records the clean end offset (at most `durableEndOffset`) with the next commit. */
   compactedTo(cleanEndOffset: number): void
   /** The batch that holds `offset`; undefined when that is in a gap. */
   batchAt(offset: number): BatchInfo | undefined
-  /** Of all batches of the log that end before `offset`. */
+  /** Total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number
   /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
   batches(from: number, to: number): Iterable<BatchInfo>

@@ -1,4 +1,4 @@
-// Reads batches from their segments and checks that they are what was appended.
+// Reads batches from their segments and verifies them against the index.
 
 import { crcSeries } from '@klamm/protocol'
 import type { BatchIndex } from './batch-index.ts'
@@ -7,9 +7,9 @@ import type { Segments } from './segments.ts'
 import { uninitialized } from './uninitialized.ts'
 
 /**
- * The batches at these rows, as chunks of whole ones. One that is still in memory is a chunk.
- * Others that follow each other are one together, which a socket takes as it is however small they
- * are. Throws StorageError `corrupt`, naming `where`.
+ * Returns the batches at these rows, as chunks of whole batches. Each cached batch is its own
+ * chunk. Consecutive batches from disk share one chunk, so that even small ones can be written to a
+ * socket without another copy. Throws StorageError `corrupt`, naming `where`.
  */
 export function storedBatches(
   segments: Segments,
@@ -49,13 +49,13 @@ function fromSegments(
       segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
       copiedBytes += run.length
     }
-    // The copy is what is handed out, and the processor still has it at hand.
+    // Verify the copy: it is what the caller receives, and it is still in the CPU cache.
     const expected = index.expected(n)
     series.add(checkedPart(chunk, at, expected, where), expected.crc)
     at += expected.size
   }
   if (!series.end()) {
-    // Which one it is.
+    // Find the corrupt batch, for the error message.
     let at = 0
     for (const n of rows) {
       verifyBatch(chunk.subarray(at, at + index.sizeOf(n)), index.expected(n), where)
@@ -65,7 +65,7 @@ function fromSegments(
   return chunk
 }
 
-/** Where in their value those end that lie in one piece from `rows[first]` on. */
+/** The end position, within their value, of the contiguous batches starting at `rows[first]`. */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)
   let end = index.offsetInValue(rows[first] as number)

@@ -1,5 +1,5 @@
-// A PartitionLog on the segment store. Holds the present incarnation of the log and passes changes
-// on to the queue; what is not in memory is read from the segments and checked.
+// A PartitionLog on the segment store. Holds the current incarnation of the log and forwards
+// changes to the commit queue. Batches that are not cached are read from the segments and verified.
 
 import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -26,7 +26,7 @@ export interface StoredLogContext {
   readonly cache: TailCache
   /** Throws when the store is closed or has failed. */
   readonly refuse: () => void
-  /** A new incarnation of a log. */
+  /** Creates a new incarnation of a log. */
   readonly create: (id: string, startOffset: number) => LogState
 }
 
@@ -34,13 +34,13 @@ export class StoredLog implements PartitionLog {
   readonly id: string
   readonly #context: StoredLogContext
   #state: LogState
-  /** Resolves when the last change is durable: what changes nothing is durable with it. */
+  /** Resolves when the last change is durable. Calls that change nothing return this promise. */
   #changed: Promise<void>
   #onDurable: ((durableEndOffset: number) => void) | undefined
-  /** Until the last replacement is durable. */
+  /** Set while a replacement is not yet durable. */
   #replacing: Promise<void> | undefined
 
-  /** `created` is when the log itself is durable. */
+  /** `created` resolves when the creation of the log is durable. */
   constructor(state: LogState, context: StoredLogContext, created: Promise<void>) {
     this.id = state.id
     this.#state = state
@@ -48,7 +48,7 @@ export class StoredLog implements PartitionLog {
     this.#changed = created
   }
 
-  /** Of its present incarnation. */
+  /** The log number of the current incarnation. */
   get number(): number {
     return this.#state.number
   }
@@ -91,10 +91,10 @@ export class StoredLog implements PartitionLog {
   }
 
   append(batch: Uint8Array, header: StoredBatchHeader): void {
-    this.#refuse()
+    this.#ensureOpen()
     const { queue, cache } = this.#context
     const state = this.#state
-    assert(header.baseOffset >= state.endOffset, 'a batch begins where the log ends, or later')
+    assert(header.baseOffset >= state.endOffset, 'a batch must not start before the log end offset')
     checkBatch(batch, header)
     const appended = state.append(header, batch)
     cache.add(appended)
@@ -103,7 +103,7 @@ export class StoredLog implements PartitionLog {
 
   whenDurable(offset: number): Promise<void> {
     try {
-      this.#refuse()
+      this.#ensureOpen()
     } catch (error) {
       return Promise.reject(error)
     }
@@ -111,9 +111,9 @@ export class StoredLog implements PartitionLog {
   }
 
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult {
-    this.#refuse()
+    this.#ensureOpen()
     const { index, startOffset, endOffset } = this.#state
-    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'a read begins in the log')
+    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'a read must start within the log')
     const rows: number[] = []
     let sizeBytes = 0
     let nextOffset = fromOffset
@@ -134,13 +134,13 @@ export class StoredLog implements PartitionLog {
   }
 
   truncate(toOffset: number): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     const state = this.#state
     if (toOffset >= state.endOffset) return this.#changed
     if (toOffset < state.startOffset) return this.restart(toOffset)
     const { index } = state
     const n = index.holding(toOffset)
-    // The batch that holds the start goes as a whole: the log begins where it began.
+    // The batch that contains the log start offset is removed whole: restart at its base offset.
     const isHeld = n < index.end && index.baseOffset(n) < state.startOffset
     if (isHeld) return this.restart(index.baseOffset(n))
     const before = index.previous(n)
@@ -155,7 +155,7 @@ export class StoredLog implements PartitionLog {
   }
 
   restart(offset: number): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     const { queue, create } = this.#context
     const old = this.#state
     const state = create(this.id, offset)
@@ -167,10 +167,10 @@ export class StoredLog implements PartitionLog {
   }
 
   setLogStartOffset(offset: number, remember: readonly number[] = []): Promise<void> {
-    this.#refuse()
+    this.#ensureOpen()
     const state = this.#state
     if (offset <= state.startOffset) return this.#changed
-    assert(offset <= state.endOffset, 'a log does not start after its end')
+    assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
     const removed = state.index.fingerprint(state.first, state.index.holding(offset))
     const remembered = headersOf(state, remember)
     this.#changed = this.#context.queue.change('start', state, offset, { removed, remembered })
@@ -180,7 +180,7 @@ export class StoredLog implements PartitionLog {
 
   async replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
     while (this.#replacing !== undefined) await this.#replacing
-    // Not whether the log is there still: one that was deleted meanwhile has none of these.
+    // Check only the store: if the log was deleted meanwhile, `find` returns undefined.
     this.#context.refuse()
     const range = this.#state.find(replaced)
     if (range === undefined || range.from === range.to) return false
@@ -193,7 +193,7 @@ export class StoredLog implements PartitionLog {
     return true
   }
 
-  /** Whether the batch that begins at this offset lies there. */
+  /** Whether the batch with this base offset is stored in this segment under this key. */
   isAt(baseOffset: number, segmentId: number, sequence: number): boolean {
     const { index, first } = this.#state
     const n = index.holding(baseOffset)
@@ -201,7 +201,7 @@ export class StoredLog implements PartitionLog {
     return index.segmentId(n) === segmentId && index.sequence(n) === sequence
   }
 
-  /** Batches in the same segment that follow each other, from the one at this offset on. */
+  /** Consecutive batches in one segment, starting at `baseOffset`, until `maxBytes` is reached. */
   runFrom(baseOffset: number, maxBytes: number): BatchInfo[] {
     const { index } = this.#state
     const run: BatchInfo[] = []
@@ -225,7 +225,7 @@ export class StoredLog implements PartitionLog {
   }
 
   checkpointHighWatermark(highWatermark: number): void {
-    this.#refuse()
+    this.#ensureOpen()
     const state = this.#state
     if (highWatermark === state.highWatermark) return
     state.committedTo(highWatermark)
@@ -233,7 +233,7 @@ export class StoredLog implements PartitionLog {
   }
 
   compactedTo(cleanEndOffset: number): void {
-    this.#refuse()
+    this.#ensureOpen()
     this.#state.compactedTo(cleanEndOffset)
     this.#noteMarks()
   }
@@ -283,7 +283,7 @@ export class StoredLog implements PartitionLog {
     return n === undefined ? undefined : index.info(n)
   }
 
-  /** Deletes the log. It is of no use afterwards. */
+  /** Deletes the log. It must not be used afterwards. */
   delete(): Promise<void> {
     const state = this.#state
     const done = this.#context.queue.change('delete', state, state.endOffset)
@@ -291,12 +291,12 @@ export class StoredLog implements PartitionLog {
     return done
   }
 
-  /** Notes that it is not what was appended. Nothing of it may be read any more. */
+  /** Records that the log is corrupt. It must no longer be read. */
   damaged(): void {
     void this.#context.queue.change('damage', this.#state, 0)
   }
 
-  /** The store has failed. */
+  /** Rejects all waiters because the store has failed. */
   fail(error: Error): void {
     this.#state.fail(error)
   }
@@ -334,30 +334,30 @@ export class StoredLog implements PartitionLog {
     return storedBatches(this.#context.segments, index, rows, `log ${id}`)
   }
 
-  #refuse(): void {
+  #ensureOpen(): void {
     this.#context.refuse()
     if (this.#state.deletedBy > 0) throw new StorageError('closed', `log ${this.id} was deleted`)
   }
 }
 
 function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
-  assert(batch.length >= batchHeaderBytes, 'a batch is whole')
-  assert(header.lastOffsetDelta >= 0, 'a batch ends at or after its beginning')
-  assert(header.sizeInBytes === batch.length, 'one whole batch is stored at a time')
-  assert(carries(batch, header), 'a batch carries its offset and its checksum')
+  assert(batch.length >= batchHeaderBytes, 'a batch must have a complete header')
+  assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
+  assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
+  assert(carries(batch, header), 'a batch must contain its offset and its checksum')
 }
 
 function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset: number): void {
   let offset = fromOffset
   for (const { chunk, row, endOffset } of batches) {
-    assert(chunk.baseOffset(row) >= offset, 'batches that replace others are in order')
+    assert(chunk.baseOffset(row) >= offset, 'replacement batches must be in offset order')
     offset = endOffset
   }
-  // Else what lay there could come back: no later record of the log speaks of that gap.
-  assert(offset === toOffset, 'the last batch ends where the last one replaced did')
+  // Otherwise replaced batches could reappear in recovery: no later record covers that gap.
+  assert(offset === toOffset, 'a replacement must end where the replaced batches end')
 }
 
-/** Of batches by their base offsets: in the log, or remembered already. */
+/** Copies the headers with these base offsets, from the log or its already retained headers. */
 function headersOf({ index, remembered }: LogState, baseOffsets: readonly number[]): BatchIndex {
   const headers = new BatchIndex()
   for (const offset of [...new Set(baseOffsets)].sort((a, b) => a - b)) {
@@ -365,7 +365,7 @@ function headersOf({ index, remembered }: LogState, baseOffsets: readonly number
       const n = rows.holding(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'what is to be remembered is known', () => `${offset}`)
+    assert(source !== undefined, 'a batch to remember must exist', () => `${offset}`)
     headers.appendCopy(source, source.holding(offset))
   }
   return headers

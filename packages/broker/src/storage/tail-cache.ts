@@ -1,13 +1,13 @@
-// The batches appended last, over all logs, so that those who read at the end of a log (followers,
-// and consumers that keep up) need not touch the disk. See also `PartitionLog.uncache`.
+// Caches the most recently appended batches of all logs, so that followers and caught-up consumers
+// do not read from disk. See also `PartitionLog.uncache`.
 
 import type { Appended } from './appended.ts'
 import { Fifo } from './fifo.ts'
 
 /**
- * Always true: everything that is not durable is in it, whatever that takes; beyond that only
- * what is among the last `maxBytes` that were appended. Those that left early count for these too:
- * else the others would stay for longer, and grow old enough to be costly garbage.
+ * Invariant: holds every batch that is not yet durable, regardless of size, and otherwise only
+ * batches among the last `maxBytes` appended. Batches evicted early still count toward that limit;
+ * otherwise the rest would live longer and reach V8's old generation, which is costly to collect.
  */
 export class TailCache {
   readonly #maxBytes: number
@@ -23,11 +23,11 @@ export class TailCache {
     this.#bytes += item.sizeInBytes
   }
 
-  /** Lets go of the oldest. To be called when batches have become durable. */
+  /** Evicts the oldest batches. Call when batches have become durable. */
   trim(): void {
     while (this.#bytes > this.#maxBytes) {
       const oldest = this.#items.peek()
-      // Durability comes in order, so nothing behind it is durable either.
+      // Batches become durable in order, so no later batch is durable either.
       if (oldest === undefined || !oldest.isDurable) return
       this.#items.shift()
       this.#bytes -= oldest.sizeInBytes

@@ -1,6 +1,6 @@
-// Memory for bytes that are about to be copied into it.
+// Allocates memory that the caller is about to overwrite.
 
-/** Of its own, and not cleared: no part may be shown to anybody before it is written over. */
+/** An unpooled buffer that is not zeroed. No part may be exposed before it is overwritten. */
 export function uninitialized(byteLength: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(byteLength).buffer)
 }

@@ -1,23 +1,23 @@
-// The file `.unsynced` of a data directory. It exists while segments are written without flushes,
-// and says in which run of the operating system, and how far they are flushed nevertheless.
+// The `.unsynced` file of a data directory. It exists while segments are written without a flush
+// per commit, and records the boot id of the operating system and the latest flush point.
 
 import { existsSync, promises, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isObject, parse } from './directory-lock.ts'
 import { sync, syncFile } from './disk-files.ts'
 
-/** Metadata, Raft state and all segments before `segment` are flushed; that one up to `edge`. */
+/** The meta and Raft stores and all earlier segments are flushed; `segment` is, up to `edge`. */
 export interface FlushPoint {
-  /** Empty: there is no segment yet. */
+  /** Empty if there is no segment yet. */
   readonly segment: string
-  /** See `LmdbPages.rightEdge`. Empty: nothing of the segment is known to be flushed. */
+  /** See `LmdbPages.rightEdge`. Empty if no part of the segment is known to be flushed. */
   readonly edge: readonly Buffer[]
 }
 
 export interface UnsyncedMarker {
-  /** Undefined: an earlier run. */
+  /** Undefined stands for some earlier boot. */
   readonly bootId: string | undefined
-  /** Undefined: any environment may have unflushed writes, as Klamm 0.1.0 leaves them. */
+  /** If undefined, as written by Klamm 0.1.0, any environment may have unflushed writes. */
   readonly flushed: FlushPoint | undefined
 }
 
@@ -33,7 +33,7 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }
 
-/** Durable when it returns. */
+/** Writes the marker atomically and durably. */
 export function writeMarkerSync(directory: string, marker: UnsyncedMarker): void {
   const path = join(directory, fileName)
   writeFileSync(`${path}.new`, textOf(marker), { flush: true })
@@ -41,7 +41,7 @@ export function writeMarkerSync(directory: string, marker: UnsyncedMarker): void
   syncFile(directory)
 }
 
-/** The same in the thread pool. One at a time. */
+/** Like `writeMarkerSync`, but on the thread pool. Calls must not overlap. */
 export async function writeMarker(directory: string, marker: UnsyncedMarker): Promise<void> {
   const path = join(directory, fileName)
   await promises.writeFile(`${path}.new`, textOf(marker), { flush: true })

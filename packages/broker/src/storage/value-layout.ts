@@ -1,31 +1,31 @@
-// Which batches of a commit share a value. LMDB rounds each value up to whole pages, which speaks
-// for few; and it reads no less than a whole one, which speaks against strangers in it
-// (decision 22).
+// Decides which batches of a commit share an LMDB value. LMDB rounds each value up to whole pages,
+// which favors few values; but it only reads whole values, which favors not mixing logs in one
+// value (decision 22).
 
 import type { Appended } from './appended.ts'
 import { uninitialized } from './uninitialized.ts'
 
-/** Batches from this size on are a value of their own: copying them costs more than padding. */
+/** Batches of at least this size get their own value: copying them costs more than padding. */
 const loneBytes = 16 * 1024
 /**
- * A log whose smaller batches come to so much shares no value with others. One full batch of a
- * producer with Kafka's default, a little less than 16 KiB, is enough.
+ * A log whose small batches total at least this size shares no value with other logs. One full
+ * batch at Kafka's default batch.size, a little under 16 KiB, is enough.
  */
 const ownFromBytes = 14 * 1024
-/** The most in a block of one log, and in one of several. */
+/** Maximum size of a block that holds one log's batches, and of one shared by several logs. */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
-/** A batch as far as it matters here. */
+/** The fields of a batch that the layout reads and sets. */
 export interface Placed extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
   readonly state: { readonly number: number }
 }
 
-/** The values that hold these batches. Each is told where it is. */
+/** Returns the values that hold these batches, and sets each batch's position in them. */
 export function layOut(batches: readonly Placed[]): Uint8Array[] {
   const values: Uint8Array[] = []
   const small: Placed[] = []
   for (const batch of batches) {
-    if (batch.bytes.length >= loneBytes) addAsItIs(batch, values)
+    if (batch.bytes.length >= loneBytes) addUnpacked(batch, values)
     else small.push(batch)
   }
   small.sort((a, b) => a.state.number - b.state.number)
@@ -36,7 +36,7 @@ export function layOut(batches: readonly Placed[]): Uint8Array[] {
     bytes += last.bytes.length
     if (small[end]?.state === last.state) continue
     if (bytes < ownFromBytes) for (let i = first; i < end; i++) shared.push(small[i] as Placed)
-    else if (end - first === 1) addAsItIs(last, values)
+    else if (end - first === 1) addUnpacked(last, values)
     else pack(small.slice(first, end), blockBytes.own, values)
     first = end
     bytes = 0
@@ -45,7 +45,7 @@ export function layOut(batches: readonly Placed[]): Uint8Array[] {
   return values
 }
 
-function addAsItIs(batch: Placed, values: Uint8Array[]): void {
+function addUnpacked(batch: Placed, values: Uint8Array[]): void {
   batch.valueIndex = values.length
   batch.offsetInValue = 0
   values.push(batch.bytes)
