@@ -1,12 +1,12 @@
-// What a member is told when the log of its coordinator is in trouble. Members know the errors of
-// coordinators, not those of partitions.
+// Maps errors of the coordinator's log to errors for group clients, which handle coordinator errors
+// but not partition errors.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 
-/** The error for the client, by the error of the log. Others pass as they are. */
+/** Returns the client's error for a log error. Other errors pass through unchanged. */
 export function coordinatorError(error: ErrorName): ErrorName {
   switch (error) {
-    // Try again, here or wherever FindCoordinator says.
+    // The client retries, on the broker that FindCoordinator returns.
     case 'UNKNOWN_TOPIC_OR_PARTITION':
     case 'NOT_ENOUGH_REPLICAS':
     case 'NOT_ENOUGH_REPLICAS_AFTER_APPEND':
@@ -25,9 +25,12 @@ export function coordinatorError(error: ErrorName): ErrorName {
 }
 
 export function notCoordinator(): KafkaError {
-  return new KafkaError('NOT_COORDINATOR', 'the partition of the group is not led here')
+  return new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator of the group')
 }
 
 export function loadInProgress(): KafkaError {
-  return new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', 'the groups of the partition are loading')
+  return new KafkaError(
+    'COORDINATOR_LOAD_IN_PROGRESS',
+    'the coordinator is still loading its groups',
+  )
 }

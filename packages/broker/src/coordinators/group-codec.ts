@@ -1,5 +1,5 @@
-// The records of a group shard as Kafka stores them in __consumer_offsets, so that its tools read
-// our log and we could read its.
+// Serializes the records of a group shard in Kafka's __consumer_offsets format, so that Kafka's
+// tools can read Klamm's log and Klamm could read Kafka's.
 
 import {
   type CoordinatorKey,
@@ -32,7 +32,7 @@ export const groupCodec: ShardCodec<GroupRecord> = {
 
   *decodeBatch(batch): Iterable<GroupRecord> {
     const header = readBatchHeader(batch)
-    // Offsets of a transaction count when its marker says so, and this broker writes none.
+    // Transactional offsets need a commit marker to take effect, and this broker writes none.
     if (isControlBatch(header) || isTransactionalBatch(header)) return
     for (const { key, value } of readRecords(batch, header)) {
       const record = key === null ? undefined : decode(decodeCoordinatorKey(key), value)
@@ -66,7 +66,7 @@ function bytesOf(record: GroupRecord): Uint8Array | null {
   }
 }
 
-/** Undefined for a record of a kind that groups here do not know. */
+/** Returns undefined for an unknown record type. */
 function decode(key: CoordinatorKey, value: Uint8Array | null): GroupRecord | undefined {
   switch (key.kind) {
     case 'groupMetadata':
@@ -167,7 +167,7 @@ function decodeGroup(groupId: string, bytes: Uint8Array): GroupMetadataRecord {
   }
 }
 
-/** Copies: the batch they came in need not stay in memory for as long as the group does. */
+/** Copies the bytes, so that the group does not keep the whole batch in memory. */
 function protocolsOf(
   { protocols, subscription }: GroupMetadataValueMessage['members'][number],
   chosen: string,

@@ -1,4 +1,4 @@
-// What the handlers of group APIs may ask. Implemented by GroupService; tests pass fakes.
+// The interface that the group API handlers call. Implemented by GroupService; tests pass fakes.
 
 import type { ErrorName } from '@klamm/protocol'
 import type {
@@ -27,17 +27,18 @@ export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
 }
 
 /**
- * Every method runs its decision before it returns, so requests keep their order, and resolves
- * when the answer may be given: for whatever was logged, when it is committed.
+ * Every method runs its operation synchronously, so requests keep their order, and resolves when
+ * the response may be sent, that is, after any records it appended are committed.
  *
- * All reject with KafkaError when the request as a whole is refused: NOT_COORDINATOR (the group
- * lives elsewhere), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID. They
- * reject with `signal.reason` when the signal aborts first; what was decided stays decided.
+ * All reject with KafkaError if the whole request fails: NOT_COORDINATOR (another broker
+ * coordinates the group), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+ * INVALID_GROUP_ID. They reject with `signal.reason` if the signal aborts first, which does not
+ * undo the operation.
  */
 export interface GroupCoordinator {
-  /** The partition of `__consumer_offsets` that is home to a group. */
+  /** The partition of `__consumer_offsets` that owns a group. */
   partitionFor(groupId: string): number
-  /** Resolves when the rebalance that the member takes part in is complete. */
+  /** Resolves when the join phase of the member's rebalance is complete. */
   joinGroup(request: JoinGroupCall, signal: AbortSignal): Promise<JoinReply>
   /** Resolves when the leader's assignment is committed. */
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply>
@@ -46,12 +47,12 @@ export interface GroupCoordinator {
   commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply>
   fetchOffsets(request: OffsetFetchRequest, signal: AbortSignal): Promise<OffsetFetchReply>
   deleteOffsets(request: OffsetDeleteRequest, signal: AbortSignal): Promise<OffsetDeleteReply>
-  /** One per group, in order; a group that lives elsewhere has the error NOT_COORDINATOR. */
+  /** One result per group, in order; NOT_COORDINATOR for groups coordinated by another broker. */
   describeGroups(
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedGroup[]>
-  /** The groups of the shards led here. Rejects while one of them is loading. */
+  /** The groups that this broker coordinates. Rejects while any shard is loading. */
   listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]>
   /** One per group, in order. */
   deleteGroups(groupIds: readonly string[], signal: AbortSignal): Promise<readonly DeletedGroup[]>

@@ -1,5 +1,5 @@
-// Tells the group coordinator which partitions of __consumer_offsets are led here, which topics are
-// gone, and how it is configured.
+// Notifies the group coordinator of leadership changes in __consumer_offsets, topic deletions and
+// config changes.
 
 import type { GroupConfig } from '../coordinator/groups/types.ts'
 import { offsetsTopic } from '../group-config.ts'

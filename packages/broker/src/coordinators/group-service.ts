@@ -1,5 +1,5 @@
-// Finds the shard a group lives in and runs the operation there. Learns from the metadata
-// publishers which partitions of __consumer_offsets are led here.
+// Routes each group operation to the shard that owns the group. The metadata publishers report
+// which partitions of __consumer_offsets this broker leads.
 
 import type { Env } from '@klamm/base/env'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
@@ -41,7 +41,7 @@ import type { ShardLog } from './shard-log.ts'
 
 export interface GroupServiceOptions {
   readonly env: Env
-  /** Until it is configured otherwise. */
+  /** The initial configuration; see `configure`. */
   readonly config: GroupConfig
   /** Partitions of `__consumer_offsets`; 0 while the topic does not exist. */
   readonly partitionCount: () => number
@@ -49,7 +49,7 @@ export interface GroupServiceOptions {
   readonly topicIdOf: (topic: string) => string | undefined
   /** See `BrokerOptions`. */
   readonly runId?: string | undefined
-  /** A bug in a shard: the broker cannot be trusted any more. */
+  /** Called on an unexpected error in a shard, after which the broker must shut down. */
   readonly onBug: (error: unknown) => void
 }
 
@@ -58,9 +58,9 @@ type GroupShard = ShardDriver<GroupOperation, GroupRecord, GroupChange>
 export class GroupService implements GroupCoordinator, AsyncDisposable {
   readonly #options: GroupServiceOptions
   readonly #shards = new Map<number, GroupShard>()
-  /** What the shards are about; only read here. */
+  /** The state machines of the shards. Only the shards run operations on them. */
   readonly #machines = new Map<number, Groups>()
-  /** Shards that have resigned and are winding up. */
+  /** Shards that have resigned and are still closing. */
   readonly #closing = new Set<Promise<void>>()
   #config: GroupConfig
   #lastTurn: Promise<void> = Promise.resolve()
@@ -70,13 +70,13 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     this.#config = options.config
   }
 
-  /** Holds for groups that exist as for others. */
+  /** Applies a new configuration to both existing and future groups. */
   configure(config: GroupConfig): void {
     this.#config = config
     for (const machine of this.#machines.values()) machine.configure(config)
   }
 
-  /** This broker leads the partition from now on: its groups are loaded from `log`, then served. */
+  /** Called when this broker becomes the partition's leader: loads its groups, then serves them. */
   elected(partition: number, log: ShardLog): void {
     this.resigned(partition)
     const { env, onBug, runId, topicIdOf } = this.#options
@@ -102,7 +102,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     this.#machines.set(partition, machine)
   }
 
-  /** This broker leads the partition no more. Whoever waits is answered NOT_COORDINATOR. */
+  /** Called when this broker loses leadership. Parked requests fail with NOT_COORDINATOR. */
   resigned(partition: number): void {
     const shard = this.#shards.get(partition)
     if (shard === undefined) return
@@ -113,7 +113,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     this.#closing.add(closing)
   }
 
-  /** The topics are gone: what was committed for their partitions is forgotten. */
+  /** Deletes the committed offsets of deleted topics. */
   topicsDeleted(topics: readonly { readonly name: string; readonly id: string | undefined }[]) {
     for (const shard of this.#shards.values()) {
       for (const { name, id } of topics) {
@@ -123,7 +123,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     }
   }
 
-  /** The groups of the shards led here. */
+  /** Reports on the groups that this broker coordinates. */
   report(): GroupReport[] {
     return [...this.#machines.values()].flatMap(groupReports)
   }
@@ -156,7 +156,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   async heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName> {
-    // While the group is loading nothing can be said against the member, and it need not know.
+    // The member cannot be validated while the group is loading, so let the heartbeat succeed.
     if (this.#shardOf(request.groupId)?.state === 'loading') return 'NONE'
     return this.#runNamed<ErrorName>(
       request.groupId,
@@ -221,7 +221,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         shard
           .run<readonly ListedGroup[]>(ticket => ({ kind: 'listGroups', request, ticket }), signal)
           .catch((error: unknown): readonly ListedGroup[] => {
-            // A shard that moves away meanwhile is listed where it goes.
+            // If the shard moved meanwhile, its new coordinator lists its groups.
             if (errorNameOf(error) === 'NOT_COORDINATOR') return []
             throw error
           }),
@@ -249,15 +249,16 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   /**
-   * When a broker is lost, another may have to load many shards at once: one of them goes on in
-   * each turn of the event loop, or heartbeats would wait until this broker is taken for lost, too.
+   * After a broker fails, this one may load many shards concurrently. Only one loads a chunk per
+   * event loop iteration; otherwise this broker's heartbeats could be delayed until it is fenced
+   * too.
    */
   #nextTurn(): Promise<void> {
     this.#lastTurn = this.#lastTurn.then(() => this.#options.env.clock.sleep(0))
     return this.#lastTurn
   }
 
-  /** What clients may still have kept in memory. */
+  /** The remaining memory budget for client-supplied group data. */
   get #roomBytes(): number {
     let heldBytes = 0
     for (const { heldBytes: bytes } of this.#machines.values()) heldBytes += bytes
@@ -273,17 +274,17 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return shard === undefined ? Promise.reject(notCoordinator()) : shard.run(make, signal)
   }
 
-  /** The same for what makes no sense without a group id. Offsets under the empty one exist. */
+  /** Like `#run`, but rejects the empty group id, which is valid only for storing offsets. */
   #runNamed<Reply>(
     groupId: string,
     make: (ticket: Ticket<Reply>) => RequestOperation,
     signal: AbortSignal,
   ): Promise<Reply> {
     if (groupId !== '') return this.#run(groupId, make, signal)
-    return Promise.reject(new KafkaError('INVALID_GROUP_ID', 'the group id is empty'))
+    return Promise.reject(new KafkaError('INVALID_GROUP_ID', 'the group id must not be empty'))
   }
 
-  /** Undefined when the group lives elsewhere. */
+  /** Returns undefined if this broker is not the group's coordinator. */
   #shardOf(groupId: string): GroupShard | undefined {
     const count = this.#options.partitionCount()
     return count === 0 ? undefined : this.#shards.get(shardPartition(groupId, count))
@@ -296,7 +297,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 }
 
-/** The name of an answer; anything else is a failure and goes on as one. */
+/** The error name of a KafkaError. Rethrows any other error. */
 function errorNameOf(error: unknown): ErrorName {
   if (error instanceof KafkaError) return error.errorName
   throw error

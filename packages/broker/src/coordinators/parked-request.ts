@@ -1,4 +1,4 @@
-// Somebody who waits for a shard's answer: the ticket the shard keeps, and the promise behind it.
+// A request that awaits a shard's response: the ticket that the shard holds, and its promise.
 
 import type { Ticket } from '../coordinator/shard/outcome.ts'
 
@@ -10,12 +10,12 @@ export class ParkedRequest<Reply> implements Ticket<Reply> {
   readonly #resolve: (reply: unknown) => void
   readonly #reject: (error: unknown) => void
 
-  /** `onAbort` runs when the signal aborts before there is an answer. */
+  /** `onAbort` is called if the signal aborts before the response. */
   constructor(id: number, signal: AbortSignal, onAbort: (request: ParkedRequest<unknown>) => void) {
     this.id = id
     const { promise, resolve, reject } = Promise.withResolvers<Reply>()
     this.promise = promise
-    // The ticket has vouched for the type of its answer.
+    // Safe: `answer` ties the type of a reply to its ticket.
     this.#resolve = reply => resolve(reply as Reply)
     this.#reject = reject
     this.#signal = signal

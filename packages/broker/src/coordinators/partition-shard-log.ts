@@ -1,4 +1,4 @@
-// The log of a coordinator shard on a partition that is led here, for one leader epoch.
+// The log of a coordinator shard, on a partition that this broker leads, for one leader epoch.
 
 import { BatchBuilder, KafkaError, maxOpenedBatchBytes, splitBatches } from '@klamm/protocol'
 import { appendProduced } from '../partition/append.ts'
@@ -38,7 +38,7 @@ export class PartitionShardLog implements ShardLog {
       zstdIsAllowed: true,
       wallMs,
     })
-    // The disk is full for now. For any other error of the log the shard would resign for good.
+    // The disk is temporarily full. Passing the storage error on would make the shard resign.
     if (outcome.error === 'KAFKA_STORAGE_ERROR') {
       throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
     }
@@ -46,14 +46,14 @@ export class PartitionShardLog implements ShardLog {
     return outcome.endOffset
   }
 
-  /** What is larger than clients may send is compressed: members of a group are much alike. */
+  /** Compresses batches above max.message.bytes; the members of a group compress well. */
   #batchOf(records: readonly ShardLogRecord[], wallMs: number): Uint8Array {
     const builder = new BatchBuilder()
     for (const { key, value } of records) {
       builder.append({ key, value, headers: [], timestamp: wallMs })
       if (builder.sizeInBytes <= maxOpenedBatchBytes) continue
       // The next coordinator could not read it.
-      throw new KafkaError('MESSAGE_TOO_LARGE', `more than ${maxOpenedBatchBytes} bytes at once`)
+      throw new KafkaError('MESSAGE_TOO_LARGE', `the batch exceeds ${maxOpenedBatchBytes} bytes`)
     }
     const isLarge = builder.sizeInBytes > this.#partition.config.maxMessageBytes
     return builder.build({ compression: isLarge ? 'zstd' : 'none' })
@@ -66,7 +66,7 @@ export class PartitionShardLog implements ShardLog {
         return
       }
       this.#partition.whenCommitted(offset, error => {
-        // The ISR may have shrunk since: for a coordinator committed is committed.
+        // The records are committed even if the ISR has since shrunk, which is enough here.
         if (error === 'NONE' || error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') resolve()
         else reject(new KafkaError(error, 'the records of a coordinator were not committed'))
       })
@@ -76,12 +76,12 @@ export class PartitionShardLog implements ShardLog {
   async read(fromOffset: number, maxBytes: number): Promise<ShardLogChunk> {
     const { logEndOffset } = this.#partition.log
     const found = this.#partition.read(fromOffset, maxBytes, logEndOffset, true)
-    // Its log is damaged: another broker is about to lead it.
+    // The log is corrupt, and leadership is about to move to another broker.
     if (found === undefined) throw notLeader()
     return { batches: found.chunks.flatMap(splitBatches), nextOffset: found.nextOffset }
   }
 }
 
 function notLeader(): KafkaError {
-  return new KafkaError('NOT_COORDINATOR', 'the partition is led by another broker now')
+  return new KafkaError('NOT_COORDINATOR', 'this broker no longer leads the partition')
 }

@@ -1,4 +1,5 @@
-// Hands out producer ids, from blocks that the controller gives to this broker for ever (IDEM-5).
+// Allocates producer ids from blocks that the controller permanently assigns to this broker
+// (IDEM-5).
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import { AllocateProducerIds, errorCodes, errorNameOf, KafkaError } from '@klamm/protocol'
@@ -28,7 +29,7 @@ export class ProducerIds implements ProducerIdSource {
 
   async next(signal: AbortSignal): Promise<number> {
     while (this.#nextId >= this.#blockEnd) {
-      // One request for all who wait; the one that came first must not end it for the others.
+      // All callers share one request, so the first caller's signal must not abort it.
       this.#fetching ??= this.#fetchBlock().finally(() => {
         this.#fetching = undefined
       })
@@ -41,7 +42,7 @@ export class ProducerIds implements ProducerIdSource {
   }
 
   stop(): void {
-    this.#stop.abort(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'the broker stops'))
+    this.#stop.abort(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'the broker is shutting down'))
   }
 
   async #fetchBlock(): Promise<void> {
@@ -58,18 +59,19 @@ export class ProducerIds implements ProducerIdSource {
         },
       )
       if (block.errorCode !== errorCodes.NONE) {
-        throw unavailable(`the controller refused: ${errorNameOf(block.errorCode)}`)
+        throw unavailable(`producer id allocation failed: ${errorNameOf(block.errorCode)}`)
       }
       this.#nextId = block.producerIdStart
       this.#blockEnd = block.producerIdStart + block.producerIdLen
     } catch (error) {
-      if (error instanceof TimeoutError) throw unavailable('the controller did not answer in time')
+      if (error instanceof TimeoutError)
+        throw unavailable('timed out requesting producer ids from the controller')
       throw error
     }
   }
 }
 
-/** What clients retry. */
+/** An error that clients retry. */
 function unavailable(message: string): KafkaError {
   return new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message)
 }

@@ -1,6 +1,5 @@
-// Drives one coordinator shard on the partition it lives in: loads it from the log, runs
-// operations, appends what they decide, waits for commits and timers, answers whoever waits.
-// Decides nothing.
+// Drives one coordinator shard on its partition: loads it from the log, runs operations, appends
+// their records, waits for commits and timers, and sends the responses. Contains no group logic.
 
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { TaskScope } from '@klamm/base/env'
@@ -12,10 +11,10 @@ import { coordinatorError, loadInProgress, notCoordinator } from './coordinator-
 import { ParkedRequest } from './parked-request.ts'
 import type { ShardLog, ShardLogRecord } from './shard-log.ts'
 
-/** Between the records of a shard and the bytes in its log. */
+/** Converts between the records of a shard and the bytes in its log. */
 export interface ShardCodec<Entry> {
   encode(entry: Entry): ShardLogRecord
-  /** The records of a stored batch, in order; those that mean nothing to the shard are left out. */
+  /** The records of a stored batch, in order, skipping those that the shard does not know. */
   decodeBatch(batch: Uint8Array): Iterable<Entry>
 }
 
@@ -24,28 +23,28 @@ export interface ShardDriverOptions<Operation, Entry, Change> {
   readonly codec: ShardCodec<Entry>
   readonly log: ShardLog
   readonly clock: Clock
-  /** With the fields that tell which shard it is. */
+  /** A logger with fields that identify the shard. */
   readonly logger: Logger
-  /** How long an answer may wait for its records to be committed. */
+  /** How long a response may wait for its records to be committed. */
   readonly commitTimeoutMs: number
-  /** Resolves in another turn of the event loop, when this shard may go on loading. */
+  /** Resolves in a later event loop iteration, when this shard may continue loading. */
   readonly nextTurn: () => Promise<void>
   /** Called when the log has been replayed, before the first request is served. */
   readonly onLoaded?: () => void
-  /** The shard or its log is broken in a way nobody foresaw. The broker must end. */
+  /** Called on an unexpected error in the shard or its log. The broker must shut down. */
   readonly onBug: (error: unknown) => void
 }
 
 /**
- * About how much of the log is loaded in one turn of the event loop. It takes some ms, in which
- * nobody else is served; a log may have hundreds of MiB.
+ * Approximate bytes loaded per event loop iteration. A chunk blocks other requests for a few ms,
+ * and a log may have hundreds of MiB.
  */
 const loadChunkBytes = 64 * 1024
 
-/** When a timer whose records could not be appended is tried again. */
+/** Delay before retrying a timer whose records could not be appended. */
 const appendRetryMs = 1_000
 
-/** Timers that may run before everybody else has a turn again. */
+/** Maximum timers to run before yielding to the event loop. */
 const maxTimersPerTurn = 200
 
 export type ShardState = 'loading' | 'active' | 'resigned'
@@ -55,8 +54,8 @@ interface AnyOperation {
 }
 
 /**
- * One shard during one leadership of its partition. Whatever happens to the leadership, whoever
- * waits gets an answer, and a shard that has resigned appends nothing.
+ * One shard during one leader epoch of its partition. Every parked request gets a response even if
+ * leadership is lost, and a shard that has resigned appends nothing.
  */
 export class ShardDriver<Operation extends AnyOperation, Entry, Change> implements AsyncDisposable {
   readonly #options: ShardDriverOptions<Operation, Entry, Change>
@@ -78,7 +77,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     this.#scope = new TaskScope((_task, error) => this.#failed(error))
   }
 
-  /** Begins to load. */
+  /** Creates the driver and starts loading the shard. */
   static start<Operation extends AnyOperation, Entry, Change>(
     options: ShardDriverOptions<Operation, Entry, Change>,
   ): ShardDriver<Operation, Entry, Change> {
@@ -92,9 +91,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
   }
 
   /**
-   * Runs an operation now; resolves with its answer. Rejects with KafkaError: NOT_COORDINATOR,
-   * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, or what the operation is refused with;
-   * or with `signal.reason`.
+   * Runs an operation synchronously and resolves with its response. Rejects with KafkaError
+   * (NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, or the operation's
+   * own error) or with `signal.reason`.
    */
   run<Reply>(make: (ticket: Ticket<Reply>) => Operation, signal: AbortSignal): Promise<Reply> {
     if (signal.aborted) return Promise.reject(signal.reason)
@@ -108,7 +107,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     try {
       this.#run(make(request), undefined)
     } catch (error) {
-      // Nobody has its promise: it must not be rejected later.
+      // The caller never receives this promise, so a later rejection would be unhandled.
       this.#parked.delete(request)
       request.resolve(undefined)
       throw error
@@ -117,7 +116,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     return request.promise
   }
 
-  /** Runs an operation nobody waits for, again and again until the log takes it. */
+  /** Schedules a background operation, which is retried until its append succeeds. */
   schedule(key: string, operation: Operation): void {
     if (this.#state === 'loading') this.#scheduled.push({ key, operation })
     if (this.#state !== 'active') return
@@ -125,7 +124,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     this.#arm()
   }
 
-  /** The partition is not led here any more. */
+  /** Stops serving after a loss of leadership. Parked requests fail with NOT_COORDINATOR. */
   resign(): void {
     if (this.#state === 'resigned') return
     this.#state = 'resigned'
@@ -152,8 +151,8 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     let offset = log.logStartOffset
     do {
       offset = await this.#loadFrom(offset, signal)
-      // What the log holds beyond the high watermark may have been acknowledged by the last leader,
-      // which knew a higher one. To serve less than that would be to go back (GRP-3).
+      // The previous leader may have acknowledged records beyond our high watermark. Serving before
+      // they are committed here could move offsets backwards (GRP-3).
       await untilAborted(log.whenCommitted(offset), signal)
       if (this.#state !== 'loading') return
     } while (offset < log.logEndOffset)
@@ -169,7 +168,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     })
   }
 
-  /** Loads what there is from `offset` on; resolves with where that ends. */
+  /** Loads the records from `offset` to the end of the log; resolves with the offset reached. */
   async #loadFrom(offset: number, signal: AbortSignal): Promise<number> {
     const { log, codec, nextTurn } = this.#options
     let nextOffset = offset
@@ -204,17 +203,17 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
   #refused(operation: Operation, timer: DueTimer<Operation> | undefined, error: unknown): void {
     if (!(error instanceof KafkaError)) throw error
     const name = coordinatorError(error.errorName)
-    this.#options.logger.debug('coordinator records refused by the log', { error: error.errorName })
+    this.#options.logger.debug('appending coordinator records failed', { error: error.errorName })
     this.#shard.refused(operation, name, timer, this.#at)
     if (name === 'NOT_COORDINATOR') this.resign()
   }
 
-  /** After anything that may have changed the shard: answers leave, timers and waits are set. */
+  /** Call after any change to the shard: sends responses, awaits commits and sets the timer. */
   #settle(): void {
     for (const { ticket, reply, error } of this.#shard.takeAnswers()) {
       if (!(ticket instanceof ParkedRequest) || !this.#parked.delete(ticket)) continue
       if (error === undefined) ticket.resolve(reply)
-      else ticket.reject(new KafkaError(coordinatorError(error), 'refused by the coordinator'))
+      else ticket.reject(new KafkaError(coordinatorError(error), 'rejected by the coordinator'))
     }
     if (this.#state !== 'active') return
     this.#awaitCommits()
@@ -230,7 +229,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
         const offset = this.#shard.nextPendingOffset
         if (offset === undefined) break
         await untilAborted(log.whenCommitted(offset), signal)
-        // After the wait the leadership may be another's; what the log says now is not ours.
+        // Leadership may have moved during the wait, making the high watermark meaningless here.
         if (this.#state !== 'active') return
         this.#shard.committed(Math.max(offset, log.highWatermark), this.#at)
         this.#settle()
@@ -239,7 +238,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     })
   }
 
-  /** Has the clock call when the shard has something to do, or earlier: that does no harm. */
+  /** Sets the timer for the shard's next deadline. A timer that fires early is harmless. */
   #arm(): void {
     const deadlineMs = this.#shard.nextDeadlineMs()
     if (deadlineMs === undefined || deadlineMs >= this.#timerDeadlineMs) return
@@ -278,7 +277,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
   }
 }
 
-/** The promise's outcome, or the signal's reason if that comes first: nothing holds up the end. */
+/** Settles like `promise`, or rejects when the signal aborts, so that shutdown is not blocked. */
 function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   const { promise: aborted, reject } = Promise.withResolvers<never>()
   const onAbort = () => reject(signal.reason)

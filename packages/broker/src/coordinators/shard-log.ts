@@ -1,4 +1,4 @@
-// What a coordinator shard needs of the log of the partition it lives in, and no more.
+// The minimal interface that a coordinator shard needs from its partition's log.
 
 /** One record of an internal topic. A null value is a tombstone. */
 export interface ShardLogRecord {
@@ -7,26 +7,26 @@ export interface ShardLogRecord {
 }
 
 export interface ShardLogChunk {
-  /** Whole record batches as stored, in order. Empty: `nextOffset` is the end of the log. */
+  /** Whole record batches as stored, in order. If empty, `nextOffset` is the end of the log. */
   readonly batches: readonly Uint8Array[]
-  /** Where the next read goes on. */
+  /** The offset at which the next read continues. */
   readonly nextOffset: number
 }
 
 /**
- * One internal partition during one leader epoch. A partition that is led again later is another
- * ShardLog, so that a shard that has lost its partition cannot write into its successor's log.
+ * One internal partition during one leader epoch. Each epoch gets a new ShardLog, so that a shard
+ * that has lost leadership cannot write to the log in a later epoch.
  */
 export interface ShardLog {
   readonly logStartOffset: number
-  /** Exclusive; appended here, perhaps not committed. */
+  /** Exclusive. Records below it are appended locally, but not necessarily committed. */
   readonly logEndOffset: number
   /** Exclusive; everything before it is committed. */
   readonly highWatermark: number
   /**
-   * Appends one batch. Returns the new end of the log (exclusive). Throws KafkaError when it
-   * cannot: NOT_COORDINATOR (or NOT_LEADER_OR_FOLLOWER) when this broker leads no more,
-   * NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE. Then nothing has been appended.
+   * Appends one batch and returns the new log end offset. On failure it appends nothing and throws
+   * KafkaError: NOT_COORDINATOR (or NOT_LEADER_OR_FOLLOWER) if this broker is no longer the leader,
+   * NOT_ENOUGH_REPLICAS, or MESSAGE_TOO_LARGE.
    */
   append(records: readonly ShardLogRecord[]): number
   /**
@@ -34,6 +34,6 @@ export interface ShardLog {
    * leadership is lost first.
    */
   whenCommitted(offset: number): Promise<void>
-  /** Batches from the one that holds `fromOffset` on, about `maxBytes` of them. */
+  /** Reads about `maxBytes` of batches, starting with the one that contains `fromOffset`. */
   read(fromOffset: number, maxBytes: number): Promise<ShardLogChunk>
 }

@@ -1,5 +1,5 @@
-// Creates topics through the controller when they are first asked for: the broker's own ones, and
-// those of clients where `auto.create.topics.enable` lets them.
+// Creates topics through the controller on first use: internal topics, and client topics if
+// `auto.create.topics.enable` is set.
 
 import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
 import { CreateTopics, errorCodes, errorNameOf } from '@klamm/protocol'
@@ -7,10 +7,10 @@ import { isInternalTopic } from '../metadata/index.ts'
 import type { ControllerChannel } from '../network/controller-channel.ts'
 import type { TopicsOnDemand } from './topics-on-demand.ts'
 
-/** How a topic is made; -1: as the controller's configuration says. */
+/** The settings of a new topic; -1 selects the controller's default. */
 export interface TopicSpec {
   readonly partitionCount: number
-  /** Fewer when the cluster has fewer brokers. */
+  /** Capped at the number of brokers in the cluster. */
   readonly replicationFactor: number
   readonly configs: ReadonlyMap<string, string>
 }
@@ -19,7 +19,7 @@ export interface TopicCreatorOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** How many brokers the cluster has or, when it has just been started, is about to have. */
+  /** The number of brokers in the cluster or, just after startup, the expected number. */
   readonly clusterSize: () => number
   readonly specs: ReadonlyMap<string, TopicSpec>
   readonly onFailure: (error: unknown) => void
@@ -28,10 +28,10 @@ export interface TopicCreatorOptions {
 const timeoutMs = 10_000
 const version = 7
 
-/** At a time; a client that asks for more names at once asks again for the rest. */
+/** Maximum concurrent creations. Further topics are created when the client retries. */
 const maxCreating = 100
 
-/** A topic that a client has asked for. */
+/** The settings of an auto-created client topic. */
 const ordinary: TopicSpec = {
   partitionCount: -1,
   replicationFactor: -1,
@@ -66,7 +66,7 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
     await this.#scope[Symbol.asyncDispose]()
   }
 
-  /** Undefined: an internal topic of something that is not here. */
+  /** Returns undefined for an internal topic of a feature that this broker does not provide. */
   #specOf(name: string): TopicSpec | undefined {
     const spec = this.#options.specs.get(name)
     return spec === undefined && !isInternalTopic(name) ? ordinary : spec
@@ -90,10 +90,10 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
       )
       const errorCode = response.topics[0]?.errorCode ?? errorCodes.NONE
       if (errorCode === errorCodes.NONE || errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
-      log.warn('a topic was not created', { topic: name, error: errorNameOf(errorCode) })
+      log.warn('automatic topic creation failed', { topic: name, error: errorNameOf(errorCode) })
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      log.warn('a topic was not created: no controller answered', { topic: name })
+      log.warn('automatic topic creation timed out waiting for the controller', { topic: name })
     }
   }
 }

@@ -1,10 +1,10 @@
-// Topics that come into being when they are first asked for.
+// Automatic creation of topics on first use.
 
 export interface TopicsOnDemand {
   /**
-   * Has the controller create the topic if it does not exist yet: an internal one with its own
-   * partition count, replication and configuration, any other as `num.partitions` and
-   * `default.replication.factor` say. Returns at once; whoever needs the topic asks again.
+   * Asks the controller to create the topic if it does not exist. An internal topic has its own
+   * partition count, replication factor and configs; others use `num.partitions` and
+   * `default.replication.factor`. Returns immediately; a client that needs the topic retries.
    */
   ensure(name: string): void
 }

@@ -1,5 +1,4 @@
-// Gathers what one operation on a group decides, in the group's vocabulary, and hands it over as an
-// outcome.
+// Collects the records, responses and timer changes of one group operation into an `Outcome`.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { TimerChange } from '../shard/outcome.ts'
@@ -16,15 +15,15 @@ import type { GroupOperation, TopicDeletedOperation } from './operation.ts'
 import type { GroupRecord } from './records.ts'
 import type { GroupConfig } from './types.ts'
 
-/** What changes in memory only. */
+/** A change to in-memory state only. */
 export type GroupChange =
-  /** The group is now as given; it is nobody's to change any more. */
+  /** Replaces the group. The given object must not be modified afterwards. */
   | { readonly kind: 'groupChanged'; readonly group: ClassicGroup }
   | { readonly kind: 'groupForgotten'; readonly groupId: string }
 
 export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange>
 
-/** Changes nothing, says nothing. */
+/** An outcome without any effect. */
 export const nothing: GroupOutcome = {
   records: [],
   changes: [],
@@ -33,7 +32,7 @@ export const nothing: GroupOutcome = {
   waitsForAppended: false,
 }
 
-/** Between batches of one long job, so that it does not hold up everything else. */
+/** Pause between the batches of a long job, so that it does not block other operations. */
 const pauseMs = 10
 
 export class Effects {
@@ -66,12 +65,12 @@ export class Effects {
     this.#answers.push(refusal(ticket, error))
   }
 
-  /** The answers tell of what may not be committed yet. */
+  /** Delays the responses until all appended records, which they may reflect, are committed. */
   waitForAppended(): void {
     this.#waitsForAppended = true
   }
 
-  /** From now on the member has `timeoutMs` to be heard of again. */
+  /** Starts or restarts the member's session timer. */
   startSession(groupId: string, memberId: string, timeoutMs: number): void {
     this.#set(sessionKey(groupId, memberId), timeoutMs, {
       kind: 'sessionExpired',
@@ -100,13 +99,13 @@ export class Effects {
     this.#cancel(syncKey(groupId))
   }
 
-  /** The next look at the offsets: after the usual interval, or soon. */
+  /** Schedules the next offset expiration check, after the configured interval or a short pause. */
   startExpiryTimer(isSoon: boolean): void {
     const timeoutMs = isSoon ? pauseMs : this.config.offsetsRetentionCheckIntervalMs
     this.#set('expireOffsets', timeoutMs, { kind: 'expireOffsets' })
   }
 
-  /** The operation has more to do than fits one batch. */
+  /** Reschedules an operation whose work did not fit into one batch. */
   continueSoon(operation: TopicDeletedOperation): void {
     this.#set(topicKey(operation), pauseMs, operation)
   }
@@ -130,7 +129,7 @@ export class Effects {
   }
 }
 
-/** The length keeps group `a b` apart from group `a` with a member `b ...`. */
+/** The length prefix distinguishes group `a b` from group `a` with a member `b ...`. */
 function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`
 }

@@ -1,5 +1,5 @@
-// The groups of one shard: finds the group an operation is about, lets it decide on a copy, and
-// hands over the outcome. The state that is logged changes in `replay` only.
+// The group state machine of one shard: looks up the group of an operation, runs the operation on a
+// copy, and returns the outcome. Persisted state changes only in `replay`.
 
 import { assert, unreachable } from '@klamm/base'
 import type { Instant } from '../shard/outcome.ts'
@@ -32,26 +32,26 @@ type Operation<Kind extends GroupOperation['kind']> = Extract<
 >
 
 /**
- * Always true: a group that is logged is in memory; a group in memory that is not logged has
- * members, expects some, or has been in a generation.
+ * Invariants: every group in the log is in memory; a group that is only in memory has members or
+ * pending members, or has had a generation.
  */
 export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange> {
   #config: GroupConfig
   readonly #runId: string | undefined
   readonly #groups = new Map<string, ClassicGroup>()
-  /** What the log says of each group. */
+  /** The latest record of each group in the log. */
   readonly #logged = new Map<string, GroupMetadataRecord>()
   readonly #offsets = new Offsets()
-  /** Of `#groups`. */
+  /** Approximate memory used by `#groups`. */
   #groupBytes = 0
 
-  /** `runId`: of the current run of an embedded cluster, see `JoinRequest`. */
+  /** `runId` identifies the current run of an embedded cluster; see `JoinRequest`. */
   constructor(config: GroupConfig, runId?: string) {
     this.#config = config
     this.#runId = runId
   }
 
-  /** What is decided from now on goes by this. */
+  /** Sets the configuration for all later operations. */
   configure(config: GroupConfig): void {
     this.#config = config
   }
@@ -68,7 +68,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     return this.#offsets
   }
 
-  /** About what is kept in memory because clients have said so. */
+  /** Approximate memory used by client-supplied member data and offset metadata. */
   get heldBytes(): number {
     return this.#groupBytes + this.#offsets.metadataBytes
   }
@@ -89,7 +89,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
       case 'expireOffsets':
         return this.#expireOffsets(effects)
       case 'topicDeleted':
-        decisions.forgetTopic(this.#offsets, operation, effects)
+        decisions.deleteTopicOffsets(this.#offsets, operation, effects)
         return effects.outcome([])
       default:
         return this.#decideRequest(operation, effects)
@@ -120,7 +120,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     }
     const group = this.#groups.get(record.groupId)
     if (record.kind === 'groupTombstone' || group === undefined) return nothing
-    // If another rebalance has begun meanwhile, the assignment comes too late: nobody gets it.
+    // Discard the assignment if another rebalance has started meanwhile.
     const isAwaited =
       group.state === 'completingRebalance' && group.generationId === record.generationId
     if (!isAwaited) return nothing
@@ -159,17 +159,17 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     return effects.outcome(changes)
   }
 
-  /** Throws InvariantError when the state contradicts itself. For tests and simulation. */
+  /** Throws InvariantError if an invariant is violated. For tests and simulation. */
   check(): void {
     let bytes = 0
     for (const group of this.#groups.values()) {
       group.check()
       bytes += group.bytes
-      assert(this.#logged.has(group.groupId) || !isUnused(group), 'an unused group is forgotten')
+      assert(this.#logged.has(group.groupId) || !isUnused(group), 'an unused group must be removed')
     }
-    assert(this.#groupBytes === bytes, 'what groups hold is counted')
+    assert(this.#groupBytes === bytes, 'the byte count must match the groups')
     for (const groupId of this.#logged.keys()) {
-      assert(this.#groups.has(groupId), 'a group that is logged is in memory')
+      assert(this.#groups.has(groupId), 'a group in the log must be in memory')
     }
   }
 
@@ -230,7 +230,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
   }
 
   #heartbeat({ request, ticket }: Operation<'heartbeat'>, effects: Effects): GroupOutcome {
-    // Not a copy: a heartbeat only sets a timer, and is the most frequent of all.
+    // No clone: a heartbeat only sets a timer, and it is the most frequent operation.
     const group = this.#groups.get(request.groupId)
     const isKnown = group !== undefined
     effects.answer(ticket, isKnown ? heartbeat(group, request, effects) : 'UNKNOWN_MEMBER_ID')
@@ -299,7 +299,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     return this.#forgotten(group, effects)
   }
 
-  /** Once per interval, and again soon when there was more than fits one batch. */
+  /** Runs once per interval, and again after a short pause if the tombstones filled a batch. */
   #expireOffsets(effects: Effects): GroupOutcome {
     const changes: GroupChange[] = []
     let left = decisions.maxTombstonesPerBatch
@@ -333,7 +333,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     if (logged === undefined) {
       if (isUnused(group)) return effects.outcome([{ kind: 'groupForgotten', groupId }])
     } else if (!effects.hasRecords) {
-      // Otherwise the operation has appended the group with its current members.
+      // An operation with records has already appended the group with its current members.
       const departure = departureRecord(logged, group)
       if (departure !== undefined) effects.append(departure)
     }
@@ -346,7 +346,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     return effects.outcome([{ kind: 'groupForgotten', groupId }])
   }
 
-  /** The group, or an empty one for an id under which only offsets are stored. */
+  /** Returns the group, or an empty group if only offsets are stored under this id. */
   #find(groupId: string): ClassicGroup | undefined {
     const group = this.#groups.get(groupId)
     if (group !== undefined) return group
@@ -354,7 +354,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
   }
 }
 
-/** Nobody has ever been in it, and nobody is expected. */
+/** Whether the group has never had members and has no pending ones. */
 function isUnused(group: ClassicGroup): boolean {
   return group.state === 'empty' && group.generationId === 0 && group.pendingJoins.size === 0
 }

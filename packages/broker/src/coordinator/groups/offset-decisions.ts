@@ -1,4 +1,4 @@
-// What is decided about committed offsets: who may commit, what a fetch sees, what is forgotten.
+// The logic for committed offsets: commit validation, fetching, deletion and expiration.
 
 import { zeroUuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -22,12 +22,12 @@ import type {
   OffsetFetchTopic,
 } from './types.ts'
 
-/** Tombstones that one batch may have; expiry goes on with the next. */
+/** Maximum tombstones per batch; any further ones go into the next batch. */
 export const maxTombstonesPerBatch = 1_000
 
 /**
- * Whether the offsets may be committed. Nobody but a member of the current generation may while
- * there are members: whatever else writes here is a zombie (GRP-4).
+ * Validates an offset commit. While a group has members, only a member of the current generation
+ * may commit; any other committer is a zombie (GRP-4).
  */
 export function validateCommit(
   group: ClassicGroup | undefined,
@@ -35,7 +35,7 @@ export function validateCommit(
 ): ErrorName {
   const { generationId, memberId, groupInstanceId } = request
   if (group === undefined) {
-    // A consumer that assigns partitions to itself, or an administrator, uses the group as a store.
+    // A consumer with manual assignment, or an admin client, uses the group only to store offsets.
     if (generationId < 0) return 'NONE'
     return request.knowsGroupIdNotFound ? 'GROUP_ID_NOT_FOUND' : 'ILLEGAL_GENERATION'
   }
@@ -49,7 +49,7 @@ export function validateCommit(
   return group.state === 'completingRebalance' ? 'REBALANCE_IN_PROGRESS' : 'NONE'
 }
 
-/** The request has been validated. Commits keep a member's session alive. */
+/** Commits the offsets of a validated request. Also extends the member's session. */
 export function commit(
   group: ClassicGroup | undefined,
   offsets: Offsets,
@@ -81,8 +81,8 @@ export function commit(
 }
 
 /**
- * Committed offsets only. A fetch that requires stable ones waits for the commits that are under
- * way, if there are any for what it asks.
+ * Handles OffsetFetch; never responds with uncommitted records. With `requireStable`, the response
+ * waits for pending commits to the requested partitions.
  */
 export function fetch(
   offsets: Offsets,
@@ -110,7 +110,7 @@ export function fetch(
   return { topics }
 }
 
-/** Forgets offsets on an administrator's demand; not of topics the group consumes. */
+/** Handles OffsetDelete. Offsets of topics that the group is subscribed to are not deleted. */
 export function deleteOffsets(
   group: ClassicGroup | undefined,
   offsets: Offsets,
@@ -139,7 +139,7 @@ export function deleteOffsets(
   return { error: 'NONE', topics }
 }
 
-/** Forgets everything the group has committed. */
+/** Deletes all offsets of a group. */
 export function deleteAllOffsets(offsets: Offsets, groupId: string, effects: Effects): void {
   offsets.visit('appended', groupId, (topic, partition) => {
     effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
@@ -148,8 +148,8 @@ export function deleteAllOffsets(offsets: Offsets, groupId: string, effects: Eff
 }
 
 /**
- * Forgets the offsets of a group without members whose time has passed. Returns how many, and
- * whether none is left.
+ * Deletes up to `limit` expired offsets of a group without members. Returns the number deleted and
+ * whether the group has no offsets left.
  */
 export function expireOffsets(
   group: ClassicGroup | undefined,
@@ -172,8 +172,8 @@ export function expireOffsets(
   return { count, isNoneLeft }
 }
 
-/** Forgets what was committed for a topic that is gone. */
-export function forgetTopic(
+/** Deletes all groups' offsets for a deleted topic. */
+export function deleteTopicOffsets(
   offsets: Offsets,
   operation: TopicDeletedOperation,
   effects: Effects,
@@ -195,8 +195,8 @@ export function forgetTopic(
 }
 
 /**
- * The deletions that the coordinator missed while the shard had no leader, or whose tombstones were
- * lost in a fail-over. `topicIdOf` returns the id of the current topic of a name.
+ * The topic deletions that the coordinator missed while the shard had no leader, or whose
+ * tombstones were lost in a failover. `topicIdOf` returns the current id of a topic name.
  */
 export function missedDeletions(
   offsets: Offsets,
@@ -207,7 +207,7 @@ export function missedDeletions(
     offsets.visit('appended', groupId, (topic, _partition, value) => {
       const currentId = topicIdOf(topic)
       if (currentId !== undefined && isOfTopic(value, currentId)) return true
-      // The zero id spares what is committed for a topic that is created before the operation runs.
+      // The zero id protects offsets of a topic that is recreated before the operation runs.
       const operation = { kind: 'topicDeleted', topic, topicId: value.topicId ?? zeroUuid } as const
       missed.set(topicKey(operation), operation)
       return true
@@ -216,7 +216,7 @@ export function missedDeletions(
   return missed.values()
 }
 
-/** From when on the retention counts: the group being empty, or the commit if that came later. */
+/** Retention starts when the group became empty or at the commit, whichever is later. */
 function isExpired(
   value: CommittedOffset,
   group: ClassicGroup | undefined,
@@ -227,7 +227,7 @@ function isExpired(
   return at.wallMs - sinceWallMs >= config.offsetsRetentionMs
 }
 
-/** An offset that does not say which topic it is of counts for any topic of the name. */
+/** An offset without a topic id matches any topic with that name. */
 function isOfTopic(value: CommittedOffset | undefined, topicId: string | undefined): boolean {
   return value?.topicId === undefined || topicId === undefined || value.topicId === topicId
 }

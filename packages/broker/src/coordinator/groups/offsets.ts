@@ -1,15 +1,15 @@
-// The committed offsets of the groups of one shard: as they were appended last, on which decisions
-// rest, and as they are committed, which is what is served.
+// The group offsets of one shard, in two views: the latest appended values, which operations are
+// based on, and the values below the high watermark, which are served to clients.
 
 import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from './records.ts'
 
-/** What is known of one partition of one group. */
+/** The offset of one group for one partition. */
 interface Cell {
-  /** After everything in the log. */
+  /** The value according to all appended records. */
   appended: CommittedOffset | undefined
-  /** After everything committed. */
+  /** The value according to the committed records. */
   committed: CommittedOffset | undefined
-  /** Records of it that are not committed. */
+  /** The number of appended records for this cell that are not yet committed. */
   pendingCount: number
 }
 
@@ -19,21 +19,21 @@ type Topics = Map<string, Map<number, Cell>>
 export type View = 'appended' | 'committed'
 
 /**
- * Changed by `replay` and `committed` only, so loading a log and serving it run the same code.
+ * Modified only by `replay` and `committed`, so loading and serving run the same code.
  *
- * Always true: without pending records both states of a cell are the same; a cell that is empty in
- * both does not exist.
+ * Invariants: without pending records both views of a cell are equal; a cell that is empty in both
+ * is removed.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
   #metadataBytes = 0
 
-  /** About what is kept in memory of what clients have written beside their offsets. */
+  /** Approximate memory used by the metadata strings of the offsets. */
   get metadataBytes(): number {
     return this.#metadataBytes
   }
 
-  /** The record is in the log. */
+  /** Applies a record to the appended view. */
   replay(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
     const value = record.kind === 'offsetCommit' ? record.value : undefined
@@ -42,7 +42,7 @@ export class Offsets {
     cell.pendingCount += 1
   }
 
-  /** The record, replayed before, is committed. */
+  /** Applies a previously replayed record to the committed view. */
   committed(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
     cell.committed = record.kind === 'offsetCommit' ? record.value : undefined
@@ -66,22 +66,22 @@ export class Offsets {
     return !this.visit(view, groupId, () => false)
   }
 
-  /** The topics for which something is known, in no particular order. */
+  /** The topics with an offset in either view, in no particular order. */
   topics(groupId: string): Iterable<string> {
     return this.#groups.get(groupId)?.keys() ?? []
   }
 
-  /** The partitions of a topic for which something is known. */
+  /** The partitions of a topic with an offset in either view. */
   partitions(groupId: string, topic: string): Iterable<number> {
     return this.#groups.get(groupId)?.get(topic)?.keys() ?? []
   }
 
-  /** All groups for which something is known. */
+  /** The groups with an offset in either view. */
   groupIds(): Iterable<string> {
     return this.#groups.keys()
   }
 
-  /** Visits the group's offsets until `visit` returns false; false when it did. */
+  /** Visits the group's offsets until `visit` returns false. Returns false if stopped early. */
   visit(
     view: View,
     groupId: string,

@@ -1,9 +1,9 @@
-// The records of a group shard as values: what is appended to __consumer_offsets and replayed from
-// it. Their bytes are the business of the driver.
+// The records that a group shard appends to and replays from __consumer_offsets, as plain values.
+// The driver serializes them.
 
 import type { MemberProtocol } from './types.ts'
 
-/** A group as it was when its leader had assigned, or when it became empty; see departures.ts. */
+/** A group's state after an assignment, or on becoming empty; see also departures.ts. */
 export interface GroupMetadataRecord {
   readonly kind: 'groupMetadata'
   readonly groupId: string
@@ -26,14 +26,14 @@ export interface GroupMetadataMember {
   /** Set for in-process members: the run of the cluster that they belong to. */
   readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number
-  /** Zero: the member has left or was removed since the assignment. */
+  /** Zero means that the member has left or was removed since the assignment. */
   readonly sessionTimeoutMs: number
-  /** As it joined, by preference: all that the next coordinator has to know to let others in. */
+  /** All supported protocols, by preference. The next coordinator needs them to admit members. */
   readonly protocols: readonly MemberProtocol[]
   readonly assignment: Uint8Array
 }
 
-/** The group is forgotten. */
+/** Deletes the group. */
 export interface GroupTombstoneRecord {
   readonly kind: 'groupTombstone'
   readonly groupId: string
@@ -49,13 +49,13 @@ export interface OffsetCommitRecord {
 
 export interface CommittedOffset {
   readonly offset: number
-  /** Of the last record consumed; -1: unknown. */
+  /** The leader epoch of the last consumed record; -1 if unknown. */
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitWallMs: number
-  /** A retention that the client asked for (old versions of the API only). */
+  /** The expiration time from a client-specified retention (old API versions only). */
   readonly expireWallMs: number | undefined
-  /** The topic the offset belongs to; undefined: not known. */
+  /** The id of the topic; undefined if unknown. */
   readonly topicId: string | undefined
 }
 

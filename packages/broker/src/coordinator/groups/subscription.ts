@@ -1,15 +1,15 @@
-// Reads what the coordinator wants to know of a consumer's opaque subscription: its topics. They
-// are the first field in all versions of the format (ConsumerProtocolSubscription).
+// Extracts the topics from a consumer's otherwise opaque subscription. They are the first field in
+// all versions of the format (ConsumerProtocolSubscription).
 
-/** The protocol type of Kafka's consumers; the subscriptions of others mean nothing here. */
+/** The protocol type of Kafka consumers. The metadata of other types is not parsed. */
 export const consumerProtocolType = 'consumer'
 
-/** Undefined when the bytes are not a subscription: clients may put anything there. */
+/** Returns undefined if the bytes are not a subscription: clients may send arbitrary metadata. */
 export function subscribedTopics(metadata: Uint8Array): readonly string[] | undefined {
   const view = new DataView(metadata.buffer, metadata.byteOffset, metadata.byteLength)
   if (view.byteLength < 6) return undefined
   const count = view.getInt32(2)
-  // Each topic takes two bytes at least, which bounds what a made-up count can cost.
+  // Each topic takes at least two bytes, which bounds the cost of a bogus count.
   if (count < 0 || count > (view.byteLength - 6) / 2) return undefined
   const topics: string[] = []
   let at = 6
@@ -24,7 +24,7 @@ export function subscribedTopics(metadata: Uint8Array): readonly string[] | unde
   return topics
 }
 
-/** Topic names are ASCII; other bytes give a name that no topic has, which is as good. */
+/** Topic names are ASCII. Other bytes yield a name that matches no topic, which is harmless. */
 function asciiText(bytes: Uint8Array): string {
   let text = ''
   for (const byte of bytes) text += String.fromCharCode(byte)

@@ -1,5 +1,5 @@
-// Questions to the groups of a shard and their answers, free of wire versions: absent is
-// `undefined`, and what a version means is a flag with a name.
+// The requests and responses of a group shard, independent of API versions: absent fields are
+// `undefined`, and version-dependent behavior is a named flag.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { GroupStateName } from './classic/state.ts'
@@ -14,7 +14,7 @@ export interface GroupConfig {
   readonly initialRebalanceDelayMs: number
   /** `group.max.size` (KIP-389) */
   readonly maxSize: number
-  /** What one group may keep in memory of what its members say, in bytes. */
+  /** Memory limit for the member data of one group, in bytes. */
   readonly maxBytes: number
   /** `offset.metadata.max.bytes`; counted in UTF-16 units, as Kafka does. */
   readonly offsetMetadataMaxLength: number
@@ -22,7 +22,7 @@ export interface GroupConfig {
   readonly offsetsRetentionMs: number
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number
-  /** `offsets.commit.timeout.ms`: how long an answer may wait for its records to be committed. */
+  /** `offsets.commit.timeout.ms`: how long a response may wait for its records to be committed. */
   readonly commitTimeoutMs: number
 }
 
@@ -47,9 +47,9 @@ export interface MemberProtocol {
 export interface JoinRequest {
   readonly groupId: string
   readonly sessionTimeoutMs: number
-  /** Negative: the same as the session time-out (version 0 of the API). */
+  /** If negative, the session timeout is used (version 0 of the API). */
   readonly rebalanceTimeoutMs: number
-  /** Empty: the member has no id yet. */
+  /** Empty if the member has no id yet. */
   readonly memberId: string
   /** Set by static members (KIP-345). */
   readonly groupInstanceId: string | undefined
@@ -60,9 +60,9 @@ export interface JoinRequest {
   readonly clientHost: string
   /** Set when the client runs in the process that owns the cluster: the id of the current run. */
   readonly runId?: string | undefined
-  /** A dynamic member must come back with the id it is given (KIP-394; version 4 and later). */
+  /** A dynamic member must rejoin with the id it is assigned (KIP-394; version 4 and later). */
   readonly requiresKnownMemberId: boolean
-  /** A rejoining static leader may be told not to assign (KIP-814; version 9 and later). */
+  /** A rejoining static leader understands SkipAssignment (KIP-814; version 9 and later). */
   readonly supportsSkippingAssignment: boolean
 }
 
@@ -82,7 +82,7 @@ export interface JoinReply {
   /** Empty with an error. */
   readonly leader: string
   readonly skipAssignment: boolean
-  /** Everybody, for the leader; nobody, for the others. */
+  /** All members in the leader's response; empty in the others. */
   readonly members: readonly JoinedMember[]
 }
 
@@ -118,7 +118,7 @@ export interface LeaveRequest {
 }
 
 export interface LeavingMember {
-  /** Empty with an instance id: an administrator removes the static member. */
+  /** Empty if an administrator removes a static member by its instance id. */
   readonly memberId: string
   readonly groupInstanceId: string | undefined
 }
@@ -134,17 +134,17 @@ export interface LeaveReply {
 
 export interface OffsetCommitRequest {
   readonly groupId: string
-  /** -1: not a member; accepted only while the group is empty. */
+  /** -1 for a commit from a non-member, which is accepted only while the group is empty. */
   readonly generationId: number
   readonly memberId: string
   readonly groupInstanceId: string | undefined
-  /** How long to keep the offsets (versions 2 to 4); undefined: as configured. */
+  /** How long to retain the offsets (versions 2 to 4); undefined uses the broker's config. */
   readonly retentionMs: number | undefined
   /** An unknown group is GROUP_ID_NOT_FOUND (version 9 and later), not ILLEGAL_GENERATION. */
   readonly knowsGroupIdNotFound: boolean
   readonly topics: readonly {
     readonly topic: string
-    /** Of the topic as it is now, so that a later topic of the same name inherits nothing. */
+    /** The current topic id, so that a recreated topic does not inherit the offsets. */
     readonly topicId: string | undefined
     readonly partitions: readonly OffsetCommitPartition[]
   }[]
@@ -168,15 +168,15 @@ export interface OffsetCommitReply {
 
 export interface OffsetFetchRequest {
   readonly groupId: string
-  /** Undefined: every partition the group has an offset for. */
+  /** If undefined, fetches all offsets of the group. */
   readonly topics: readonly OffsetFetchTopic[] | undefined
-  /** Waits for commits that are under way (KIP-447; version 7 and later). */
+  /** Whether to wait for pending offset commits (KIP-447; version 7 and later). */
   readonly requireStable: boolean
 }
 
 export interface OffsetFetchTopic {
   readonly topic: string
-  /** Given: what was committed for another topic of this name does not count. */
+  /** If set, offsets committed for another topic id with this name are ignored. */
   readonly topicId: string | undefined
   readonly partitions: readonly number[]
 }
@@ -184,7 +184,7 @@ export interface OffsetFetchTopic {
 export interface OffsetFetchReply {
   readonly topics: readonly {
     readonly topic: string
-    /** What the offsets were committed for, if that was said. */
+    /** The id of the topic that the offsets were committed for, if known. */
     readonly topicId: string | undefined
     readonly partitions: readonly FetchedOffset[]
   }[]
@@ -192,7 +192,7 @@ export interface OffsetFetchReply {
 
 export interface FetchedOffset {
   readonly partition: number
-  /** -1: nothing is committed. */
+  /** -1 if no offset is committed. */
   readonly offset: number
   readonly leaderEpoch: number
   readonly metadata: string
@@ -215,7 +215,7 @@ export interface DescribedGroup {
   readonly groupId: string
   /** GROUP_ID_NOT_FOUND comes with the state Dead. */
   readonly error: ErrorName
-  /** Empty when nothing is known because of the error. */
+  /** Empty if the error prevented looking up the group. */
   readonly state: GroupStateName | ''
   readonly protocolType: string
   /** The selected protocol; empty unless the group is stable. */
@@ -241,7 +241,7 @@ export interface ListedGroup {
 }
 
 export interface ListGroupsRequest {
-  /** Case does not matter; empty: all. */
+  /** Case-insensitive filter; empty matches all groups. */
   readonly states: readonly string[]
   readonly types: readonly string[]
 }

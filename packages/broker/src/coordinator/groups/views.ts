@@ -1,11 +1,11 @@
-// Groups as administrators see them (DescribeGroups, ListGroups).
+// Builds the group descriptions for DescribeGroups and ListGroups.
 
 import type { ClassicGroup } from './classic/group.ts'
 import { metadataOf, noBytes } from './classic/member.ts'
 import { groupStateNames } from './classic/state.ts'
 import type { DescribedGroup, ListedGroup, ListGroupsRequest } from './types.ts'
 
-/** Members of a group that is rebalancing are shown without what they subscribe to and own. */
+/** While a group is rebalancing, its members' subscriptions and assignments are omitted. */
 export function describedGroup(groupId: string, group: ClassicGroup | undefined): DescribedGroup {
   if (group === undefined) {
     return {
@@ -45,8 +45,8 @@ export function listedGroup(group: ClassicGroup): ListedGroup {
 }
 
 /**
- * Whether a group is asked for. Filters are compared without regard to case; an unknown one matches
- * nothing.
+ * The predicate for a ListGroups request. Filters are case-insensitive; an unknown value matches no
+ * group.
  */
 export function filterOf({ states, types }: ListGroupsRequest): (group: ClassicGroup) => boolean {
   const wanted = new Set(states.map(name => name.trim().toLowerCase()))

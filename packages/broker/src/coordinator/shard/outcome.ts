@@ -1,28 +1,28 @@
-// What an operation on a coordinator shard decides: records for the log, answers for whoever waits,
-// what changes in memory, which timers are set. All of it is data; the shard carries it out.
+// The outcome of an operation on a coordinator shard: records to append, responses, in-memory
+// changes and timer changes. It is plain data, which the shard applies.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** The instant of an operation. */
+/** The time at which an operation runs. */
 export interface Instant {
-  /** Monotonic; every time-out is measured by it. */
+  /** Monotonic time, used for all timeouts. */
   readonly nowMs: number
   /** Since the Unix epoch; only for timestamps that go into records and for retention. */
   readonly wallMs: number
 }
 
 /**
- * Somebody who waits for an answer. Opaque here: the driver makes it and knows whom it stands for,
- * the shard only keeps it and hands it back with the answer. Every ticket is answered once.
+ * An opaque handle for a request that awaits its response. The driver creates it; the shard only
+ * stores it and returns it with the response. Every ticket gets exactly one response.
  */
 export interface Ticket<Reply> {
   /** Unique within the life of the shard. */
   readonly id: number
-  /** Never there; ties the ticket to the type of its answer. */
+  /** Never set; ties the ticket to its response type. */
   readonly reply?: Reply
 }
 
-/** An answer to one ticket: a reply, or an error for the request as a whole. */
+/** The response to one ticket: a reply, or a top-level error. */
 export type Answer =
   | { readonly ticket: Ticket<unknown>; readonly error: undefined; readonly reply: unknown }
   | { readonly ticket: Ticket<unknown>; readonly error: ErrorName; readonly reply: undefined }
@@ -31,32 +31,32 @@ export function answer<Reply>(ticket: Ticket<Reply>, reply: Reply): Answer {
   return { ticket, error: undefined, reply }
 }
 
-/** The request as a whole is refused. */
+/** A response that fails the whole request. */
 export function refusal(ticket: Ticket<unknown>, error: ErrorName): Answer {
   return { ticket, error, reply: undefined }
 }
 
-/** Sets (again) or, without a deadline, forgets the timer called `key`. */
+/** Sets or resets the timer `key`, or cancels it if there is no deadline. */
 export interface TimerChange<Operation> {
   readonly key: string
   /** Monotonic. */
   readonly deadlineMs: number | undefined
-  /** What runs when the deadline has passed. */
+  /** The operation to run at the deadline. */
   readonly operation: Operation | undefined
 }
 
 /**
- * What one operation decided. Nothing has happened yet: if `records` cannot be appended, nothing
- * of it ever does, and whoever asked is told the error.
+ * The result of one operation, not yet applied. If `records` cannot be appended, none of it is
+ * applied and the request fails with the append error.
  */
 export interface Outcome<Operation, Entry, Change> {
-  /** Appended together, in this order. Mostly none or one. */
+  /** Appended together, in this order. Usually zero or one record. */
   readonly records: readonly Entry[]
-  /** What else changes in memory, once the records have been appended. */
+  /** In-memory changes, applied once the records are appended. */
   readonly changes: readonly Change[]
-  /** Sent when the records are committed; at once when there are none. */
+  /** Sent when the records are committed, or immediately if there are none. */
   readonly answers: readonly Answer[]
   readonly timers: readonly TimerChange<Operation>[]
-  /** The answers tell of state that may not be committed yet: they wait until all of it is. */
+  /** Whether the responses may reflect uncommitted records and must wait until all commit. */
   readonly waitsForAppended: boolean
 }

@@ -1,5 +1,4 @@
-// Which shard a key lives in. Clients and tools compute it too, so it is Kafka's arithmetic to the
-// bit.
+// Maps a key to its shard. Clients and tools compute this too, so it must match Kafka exactly.
 
 import { assert } from '@klamm/base'
 
@@ -10,10 +9,10 @@ export function javaStringHashCode(text: string): number {
   return hash
 }
 
-/** The partition of the internal topic that is home to `key` (a group or transactional id). */
+/** The partition of the internal topic that owns `key` (a group or transactional id). */
 export function shardPartition(key: string, partitionCount: number): number {
-  assert(partitionCount > 0, 'an internal topic has partitions')
+  assert(partitionCount > 0, 'partitionCount must be positive')
   const hash = javaStringHashCode(key)
-  // Kafka's abs maps the one number without a positive counterpart to 0.
+  // Kafka's `Utils.abs` maps Integer.MIN_VALUE to 0.
   return hash === -2_147_483_648 ? 0 : Math.abs(hash) % partitionCount
 }

@@ -1,33 +1,33 @@
-// The frame around a coordinator's state machine: decide, append, replay, park the answers, commit,
-// release them. The driver does the appending and the waiting; the order is kept here.
+// The runtime of a coordinator's state machine: decide, append, replay, park the responses, and
+// release them on commit. The driver does the I/O and the waiting; this class enforces the order.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { type Answer, type Instant, type Outcome, refusal, type Ticket } from './outcome.ts'
 import { type DueTimer, Timers } from './timers.ts'
 
-/** What a coordinator is to its shard. Only `replay` and `apply` change it. */
+/** A coordinator's state machine. `decide` never changes its state. */
 export interface Machine<Operation, Entry, Change> {
-  /** Decides and changes nothing. */
+  /** Computes the outcome of an operation, without side effects. */
   decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change>
-  /** The record is in the log. The same when loading and when serving. */
+  /** Applies an appended record, both while loading and while serving. */
   replay(record: Entry): void
-  /** The record, replayed before, is committed. The outcome has no records. */
+  /** Called when a replayed record is committed. The outcome must have no records. */
   committed(record: Entry, at: Instant): Outcome<Operation, Entry, Change>
-  /** Changes what is only in memory. */
+  /** Applies an in-memory change. */
   apply(change: Change): void
-  /** All records of the log have been replayed and are committed; serving begins. */
+  /** Called when the whole log is replayed and committed, before the shard serves requests. */
   loaded(at: Instant): Outcome<Operation, Entry, Change>
 }
 
 export interface ShardOptions {
-  /** How long an answer may wait for its records to be committed; then REQUEST_TIMED_OUT. */
+  /** How long a response may wait for its records to commit before REQUEST_TIMED_OUT. */
   readonly commitTimeoutMs: number
-  /** When a timer whose records could not be appended is tried again. */
+  /** Delay before retrying a timer whose records could not be appended. */
   readonly appendRetryMs: number
 }
 
-/** Something appended, and the answers that wait until it is committed. */
+/** An uncommitted append and the responses that wait for it. */
 interface Pending<Entry> {
   /** Exclusive. */
   readonly endOffset: number
@@ -36,20 +36,20 @@ interface Pending<Entry> {
   readonly deadlineMs: number
 }
 
-/** Any operation: from somebody who waits, or from a timer. */
+/** An operation from a request (with a ticket) or from a timer (without). */
 interface AnyOperation {
   readonly ticket?: Ticket<unknown> | undefined
 }
 
 /**
- * One shard while this broker leads its partition, from loading on.
+ * One shard, from loading on, for as long as this broker leads its partition.
  *
- * Serving is, without anything in between: `decide`; append the outcome's records; `appended`, or
- * `refused` when the log would not take them; `takeAnswers`. When the high watermark moves:
- * `committed`, `takeAnswers`.
+ * To run an operation, the driver synchronously calls `decide`, appends the outcome's records,
+ * calls `appended` (or `refused` if the append failed), then `takeAnswers`. When the high watermark
+ * advances, it calls `committed`, then `takeAnswers`.
  *
- * Always true: an answer leaves after everything it tells of is committed; what could not be
- * appended has changed nothing.
+ * Invariants: a response is released only after all state that it reflects is committed; a failed
+ * append changes nothing.
  */
 export class Shard<Operation extends AnyOperation, Entry, Change> {
   readonly #machine: Machine<Operation, Entry, Change>
@@ -66,35 +66,35 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     this.#options = options
   }
 
-  /** Everything before it has been appended here; exclusive. */
+  /** The end offset (exclusive) of the appended records. */
   get appendedOffset(): number {
     return this.#appendedOffset
   }
 
-  /** Everything before it is committed; exclusive. */
+  /** The end offset (exclusive) of the committed records. */
   get committedOffset(): number {
     return this.#committedOffset
   }
 
-  /** Where the oldest append that is not committed ends; undefined when all is. */
+  /** The end offset of the oldest uncommitted append; undefined if there is none. */
   get nextPendingOffset(): number | undefined {
     return this.#pending[0]?.endOffset
   }
 
-  /** A record of the log, in order, before serving begins. */
+  /** Replays the next record of the log while loading. */
   load(record: Entry, at: Instant): void {
-    assert(!this.#isLoaded, 'records are loaded before the shard serves')
+    assert(!this.#isLoaded, 'records must be loaded before the shard serves')
     this.#machine.replay(record)
     this.#committedOne(record, at)
   }
 
   /**
-   * Serving begins. Everything up to `endOffset` (exclusive) has been loaded *and is committed*: a
-   * new leader may hold records that it does not know to be committed, and a shard that served the
-   * state before them could take back a commit its predecessor had acknowledged.
+   * Starts serving. All records below `endOffset` must be loaded *and committed*: a new leader may
+   * hold records that it does not yet know to be committed, and serving the state before them could
+   * undo an offset commit that the previous leader acknowledged.
    */
   loaded(endOffset: number, at: Instant): void {
-    assert(!this.#isLoaded, 'a shard is loaded once')
+    assert(!this.#isLoaded, 'a shard must be loaded only once')
     this.#isLoaded = true
     this.#appendedOffset = endOffset
     this.#committedOffset = endOffset
@@ -104,16 +104,19 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
   }
 
   decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change> {
-    assert(this.#isLoaded, 'a shard serves when it has been loaded')
+    assert(this.#isLoaded, 'a shard must be loaded before it serves')
     return this.#machine.decide(operation, at)
   }
 
-  /** The records of `outcome`, if it has any, are in the log, which ends at `endOffset` now. */
+  /** Applies `outcome` after its records, if any, were appended. `endOffset` is the new log end. */
   appended(outcome: Outcome<Operation, Entry, Change>, endOffset: number, at: Instant): void {
     const { records, answers, waitsForAppended } = outcome
-    assert(endOffset >= this.#appendedOffset, 'the log of a leader only grows')
+    assert(endOffset >= this.#appendedOffset, 'the log end offset must not decrease on a leader')
     const isAppend = records.length > 0
-    assert(isAppend === endOffset > this.#appendedOffset, 'the log grows by what is appended')
+    assert(
+      isAppend === endOffset > this.#appendedOffset,
+      'the log must grow exactly when records are appended',
+    )
     this.#appendedOffset = endOffset
     for (const record of records) this.#machine.replay(record)
     const isParked = isAppend || (waitsForAppended && this.#committedOffset < endOffset)
@@ -127,8 +130,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
   }
 
   /**
-   * The log did not take the records: nothing has happened. Whoever asked is told; a timer is tried
-   * again later.
+   * Handles a failed append, which changes no state: a request fails with `error`, and a timer is
+   * retried later.
    */
   refused(
     operation: Operation,
@@ -142,7 +145,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     }
   }
 
-  /** The high watermark is at `offset`. */
+  /** Advances the high watermark to `offset` and releases the responses that waited for it. */
   committed(offset: number, at: Instant): void {
     if (offset <= this.#committedOffset) return
     this.#committedOffset = Math.min(offset, this.#appendedOffset)
@@ -156,12 +159,12 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     if (count > 0) this.#pending = this.#pending.slice(count)
   }
 
-  /** Runs `operation` like a timer that is due at once, and again until the log takes it. */
+  /** Schedules `operation` as a timer that is due now; it is retried until its append succeeds. */
   schedule(key: string, operation: Operation, nowMs: number): void {
     this.#timers.set(key, nowMs, operation)
   }
 
-  /** When `takeDue` has something to do next; undefined: not before the next operation. */
+  /** The next time at which `takeDue` has work; undefined if there is no deadline. */
   nextDeadlineMs(): number | undefined {
     const timer = this.#timers.nextDeadlineMs()
     const parked = this.#pending.find(({ answers }) => answers.length > 0)?.deadlineMs
@@ -169,7 +172,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     return Math.min(timer, parked)
   }
 
-  /** A timer that is due; its operation is to be run. Gives up on answers that waited too long. */
+  /** Fails responses past the commit timeout, and returns a due timer for the caller to run. */
   takeDue(nowMs: number): DueTimer<Operation> | undefined {
     for (const pending of this.#pending) {
       if (pending.deadlineMs > nowMs) break
@@ -181,7 +184,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     return this.#timers.takeDue(nowMs)
   }
 
-  /** Hands over the answers that may leave, in order. */
+  /** Removes and returns the responses that are ready to send, in order. */
   takeAnswers(): readonly Answer[] {
     if (this.#answers.length === 0) return noAnswers
     const answers = this.#answers
@@ -199,7 +202,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     for (const answer of answers) this.#answers.push(answer)
   }
 
-  /** All of an outcome but its records and answers. */
+  /** Applies the in-memory changes and the timer changes of an outcome. */
   #carryOut({ changes, timers }: Outcome<Operation, Entry, Change>): void {
     for (const change of changes) this.#machine.apply(change)
     for (const { key, deadlineMs, operation } of timers) {

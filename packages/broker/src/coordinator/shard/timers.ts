@@ -1,9 +1,9 @@
-// Timers as data: which operation is due when. Nothing fires by itself; the driver asks for the
-// next deadline, sleeps, and takes what is due.
+// Timers as data: operations with deadlines. They do not fire automatically; the driver queries the
+// next deadline, sleeps, and takes the timers that are due.
 
 import { Heap } from '@klamm/base'
 
-/** A timer whose deadline has passed; it is forgotten once it has been taken. */
+/** A timer whose deadline has passed. `takeDue` removes it. */
 export interface DueTimer<Operation> {
   readonly key: string
   readonly deadlineMs: number
@@ -14,19 +14,19 @@ interface Entry<Operation> {
   readonly key: string
   operation: Operation
   deadlineMs: number
-  /** Where the entry stands in the heap: the deadline, or an earlier one it has outgrown. */
+  /** The entry's key in the heap: its deadline, or an earlier one that was since extended. */
   queuedMs: number
 }
 
 /**
- * Keyed timers. Moving a deadline further away, which every heartbeat does, only writes a number:
- * the entry is put back in its place when it comes to the front.
+ * Keyed timers. Extending a deadline, as every heartbeat does, only writes a number: the entry is
+ * reinserted when it reaches the front of the heap.
  *
- * Always true: every entry of `#byKey` is in the heap once, at or before its deadline.
+ * Invariant: every entry of `#byKey` is in the heap once, at or before its deadline.
  */
 export class Timers<Operation> {
   readonly #byKey = new Map<string, Entry<Operation>>()
-  /** May hold entries that were cancelled or replaced: those are not the ones in `#byKey`. */
+  /** May also hold cancelled or replaced entries, which are no longer in `#byKey`. */
   readonly #heap = new Heap<Entry<Operation>>()
 
   get size(): number {
@@ -37,7 +37,7 @@ export class Timers<Operation> {
     return this.#byKey.get(key)?.deadlineMs
   }
 
-  /** Sets the timer; one of the same key is replaced. */
+  /** Sets a timer, replacing any with the same key. */
   set(key: string, deadlineMs: number, operation: Operation): void {
     const known = this.#byKey.get(key)
     if (known !== undefined && known.queuedMs <= deadlineMs) {
@@ -71,7 +71,7 @@ export class Timers<Operation> {
     return entry
   }
 
-  /** The entry with the earliest deadline, after clearing away what stands before it wrongly. */
+  /** The entry with the earliest deadline. Drops stale entries and reinserts extended ones. */
   #front(): Entry<Operation> | undefined {
     for (;;) {
       const entry = this.#heap.peek()

@@ -11,7 +11,7 @@ import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
 import { ClassicGroup } from './group.ts'
 import { prepareRebalance, removeMember } from './rebalance.ts'
 
-/** The record to append when `group` has lost members that `logged` still counts on. */
+/** The record to append if `logged` lists members that are no longer in `group`. */
 export function departureRecord(
   logged: GroupMetadataRecord,
   group: ClassicGroup,
@@ -30,8 +30,9 @@ export function departureRecord(
 }
 
 /**
- * The group as a new coordinator serves it. Remaining members get a fresh session. A static member
- * of an earlier run keeps its partitions for its successor (KIP-345), until a rebalance starts.
+ * Restores a group on a new coordinator. Remaining members get a fresh session. A static member of
+ * an earlier run keeps its partitions for its restarted instance (KIP-345), until a rebalance
+ * starts.
  */
 export function loadGroup(
   record: GroupMetadataRecord,

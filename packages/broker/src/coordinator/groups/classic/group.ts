@@ -1,5 +1,5 @@
-// A classic consumer group: who is in it, in which generation, in which state. Only bookkeeping and
-// its invariants; what happens when is decided in join, sync, heartbeat, leave and rebalance.
+// The state of a classic consumer group: members, generation and rebalance state. Only bookkeeping
+// and invariants; the protocol logic is in join, sync, heartbeat, leave and rebalance.
 
 import { assert } from '@klamm/base'
 import type { GroupMetadataRecord } from '../records.ts'
@@ -7,21 +7,21 @@ import { idBytes, type Member, memberBytes } from './member.ts'
 import { commonProtocols, selectProtocol } from './select-protocol.ts'
 import { type GroupState, mayFollow } from './state.ts'
 
-/** The wait of a new group for its first members (KIP-134). */
+/** The initial rebalance delay, during which a new group waits for more members (KIP-134). */
 export interface InitialDelay {
-  /** How much longer the wait may be extended. */
+  /** How much longer the delay may be extended. */
   readonly remainingMs: number
-  /** Somebody has come since the wait began or was extended last. */
+  /** Whether a member has joined since the delay started or was last extended. */
   readonly hasNewMembers: boolean
 }
 
 /**
- * Operations work on a copy that replaces the group when their records have been appended, so an
- * operation that fails has changed nothing.
+ * Operations work on a copy, which replaces the group once their records are appended, so a failed
+ * operation changes nothing.
  *
- * Always true: without members there is no leader, otherwise the leader is a member; an instance
- * id belongs to one member; members have one protocol type and a protocol in common; nobody waits
- * for an assignment outside completingRebalance.
+ * Invariants: the leader is a member, and is undefined only without members; an instance id belongs
+ * to one member; members share one protocol type and at least one protocol; SyncGroup requests are
+ * parked only in completingRebalance.
  */
 export class ClassicGroup {
   readonly groupId: string
@@ -31,24 +31,24 @@ export class ClassicGroup {
   #protocolType: string | undefined
   #protocolName: string | undefined
   #leaderId: string | undefined
-  /** By member id, in order of standing. */
+  /** By member id, oldest member first. */
   #members = new Map<string, Member>()
   /** Instance id → member id. */
   #staticMembers = new Map<string, string>()
-  /** Have been given an id and are expected to join with it (KIP-394). */
+  /** Member ids that were assigned but have not joined yet (KIP-394). */
   #pendingJoins = new Set<string>()
-  /** Have been told of this generation and are expected to ask for their assignment. */
+  /** Members that received this generation's JoinGroup response but have not sent SyncGroup. */
   #pendingSyncs = new Set<string>()
-  /** Set during the first rebalance of an empty group, until the first wait is over. */
+  /** Set during the first rebalance of an empty group, until the initial delay ends. */
   initialDelay: InitialDelay | undefined
-  /** The leader's assignment for this generation is in the log, perhaps not committed. */
+  /** Whether the leader's assignment for this generation is appended; it may be uncommitted. */
   #isAssignmentAppended = false
 
   constructor(groupId: string) {
     this.groupId = groupId
   }
 
-  /** The group as it was logged: stable, or empty. */
+  /** Restores a group from its record, in the stable or empty state. */
   static fromRecord(record: GroupMetadataRecord): ClassicGroup {
     const group = new ClassicGroup(record.groupId)
     group.#state = record.members.length === 0 ? 'empty' : 'stable'
@@ -95,7 +95,7 @@ export class ClassicGroup {
     return this.#state
   }
 
-  /** When the group entered its state; undefined in a group that never left its first. */
+  /** The time of the last state transition; undefined if there was none. */
   get stateWallMs(): number | undefined {
     return this.#stateWallMs
   }
@@ -109,7 +109,7 @@ export class ClassicGroup {
     return this.#protocolType
   }
 
-  /** The strategy of this generation. */
+  /** The protocol (assignment strategy) of this generation. */
   get protocolName(): string | undefined {
     return this.#protocolName
   }
@@ -134,7 +134,7 @@ export class ClassicGroup {
     return this.#isAssignmentAppended
   }
 
-  /** About what it keeps in memory because its members have said so. */
+  /** Approximate memory used by members and their client-supplied data. */
   get bytes(): number {
     let bytes = 0
     for (const member of this.#members.values()) bytes += memberBytes(member)
@@ -150,7 +150,7 @@ export class ClassicGroup {
     return this.#staticMembers.get(groupInstanceId)
   }
 
-  /** The longest any member may take to rejoin; 0 without members. */
+  /** The largest rebalance timeout of any member; 0 without members. */
   get rebalanceTimeoutMs(): number {
     let longest = 0
     for (const member of this.#members.values()) {
@@ -165,12 +165,12 @@ export class ClassicGroup {
     return count
   }
 
-  /** Everybody who is expected to join has joined. */
-  get hasEverybodyJoined(): boolean {
+  /** Whether all members, including pending ones, have joined the current rebalance. */
+  get hasAllMembersJoined(): boolean {
     return this.#pendingJoins.size === 0 && this.awaitingJoinCount === this.#members.size
   }
 
-  /** Whether somebody with these protocols could be a member. */
+  /** Whether a member with these protocols is compatible with the group. */
   supports(protocolType: string, protocols: Member['protocols']): boolean {
     if (this.#members.size === 0) return protocolType !== '' && protocols.length > 0
     if (protocolType !== this.#protocolType) return false
@@ -178,23 +178,23 @@ export class ClassicGroup {
     return protocols.some(({ name }) => common.has(name))
   }
 
-  /** The strategy that the next generation would use. */
+  /** The protocol that the next generation would use. */
   nextProtocolName(): string | undefined {
     return selectProtocol(this.#members.values())
   }
 
   addPendingJoin(memberId: string): void {
-    assert(!this.#members.has(memberId), 'a member that has joined is not expected to')
+    assert(!this.#members.has(memberId), 'a pending member must not already be a member')
     this.#pendingJoins.add(memberId)
   }
 
   add(member: Member, protocolType: string): void {
-    assert(!this.#members.has(member.memberId), 'a member is added once')
+    assert(!this.#members.has(member.memberId), 'a member must not be added twice')
     if (this.#members.size === 0) this.#protocolType = protocolType
-    assert(this.#protocolType === protocolType, 'members have one protocol type')
+    assert(this.#protocolType === protocolType, 'members must have the same protocol type')
     const { memberId, groupInstanceId } = member
     if (groupInstanceId !== undefined) {
-      assert(!this.#staticMembers.has(groupInstanceId), 'an instance id belongs to one member')
+      assert(!this.#staticMembers.has(groupInstanceId), 'an instance id must have only one member')
       this.#staticMembers.set(groupInstanceId, memberId)
     }
     this.#members.set(memberId, member)
@@ -202,19 +202,19 @@ export class ClassicGroup {
     this.#leaderId ??= memberId
   }
 
-  /** Replaces what is known of a member; it stays the same member. */
+  /** Replaces an existing member's state. */
   update(member: Member): void {
-    assert(this.#members.has(member.memberId), 'only members are updated')
+    assert(this.#members.has(member.memberId), 'an updated member must be in the group')
     this.#members.set(member.memberId, member)
   }
 
-  /** The static member comes back under a new member id, with all it had. */
+  /** Gives a restarted static member a new member id and preserves its other state. */
   replaceStatic(old: Member, newMemberId: string): Member {
     const { groupInstanceId } = old
-    assert(groupInstanceId !== undefined, 'only static members come back under another id')
+    assert(groupInstanceId !== undefined, 'only a static member may get a new member id')
     const members = [...this.#members]
     const next = { ...old, memberId: newMemberId }
-    // In its old place: the order of standing decides elections.
+    // Keep its position: member order decides leader election and protocol ties.
     this.#members = new Map(
       members.map(([id, member]) => (id === old.memberId ? [newMemberId, next] : [id, member])),
     )
@@ -224,7 +224,7 @@ export class ClassicGroup {
     return next
   }
 
-  /** Forgets a member, or somebody who was expected to become one. */
+  /** Removes a member or a pending member. */
   remove(memberId: string): void {
     const instanceId = this.#members.get(memberId)?.groupInstanceId
     if (instanceId !== undefined) this.#staticMembers.delete(instanceId)
@@ -234,10 +234,7 @@ export class ClassicGroup {
     if (this.#leaderId === memberId) this.#leaderId = this.#members.keys().next().value
   }
 
-  /**
-   * Makes sure that the leader is somebody who waits for the next generation. False when nobody
-   * does.
-   */
+  /** Ensures that the leader is a member that has rejoined. Returns false if no member has. */
   electWaitingLeader(): boolean {
     const leader = this.#members.get(this.#leaderId ?? '')
     if (leader?.awaitingJoin !== undefined) return true
@@ -249,7 +246,7 @@ export class ClassicGroup {
     return false
   }
 
-  /** The next generation begins, or, with nobody left, the group is empty. */
+  /** Starts the next generation; the group becomes empty if no member is left. */
   startGeneration(wallMs: number): void {
     this.#generationId = this.#generationId === 0x7fff_ffff ? 1 : this.#generationId + 1
     this.#pendingSyncs.clear()
@@ -260,7 +257,7 @@ export class ClassicGroup {
   }
 
   expectSync(memberId: string): void {
-    assert(this.#members.has(memberId), 'only members ask for assignments')
+    assert(this.#members.has(memberId), 'only a member may be expected to sync')
     this.#pendingSyncs.add(memberId)
   }
 
@@ -273,7 +270,7 @@ export class ClassicGroup {
   }
 
   assignmentAppended(): void {
-    assert(this.#state === 'completingRebalance', 'assignments come while a rebalance completes')
+    assert(this.#state === 'completingRebalance', 'an assignment requires completingRebalance')
     this.#isAssignmentAppended = true
   }
 
@@ -282,14 +279,14 @@ export class ClassicGroup {
   }
 
   transition(to: GroupState, wallMs: number): void {
-    assert(mayFollow(this.#state, to), 'a group changes state along its table', () => {
+    assert(mayFollow(this.#state, to), 'a group state transition must be valid', () => {
       return `${this.groupId}: ${this.#state} to ${to}`
     })
     this.#state = to
     this.#stateWallMs = wallMs
   }
 
-  /** What is logged of the group, with the assignments given or else as they are. */
+  /** The group's record for the log, with the given assignments or else the current ones. */
   toRecord(assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadataRecord {
     const members = [...this.#members.values()].map(member => ({
       memberId: member.memberId,
@@ -314,27 +311,30 @@ export class ClassicGroup {
     }
   }
 
-  /** Throws InvariantError when the bookkeeping contradicts itself. */
+  /** Throws InvariantError if an invariant is violated. */
   check(): void {
     const { size } = this.#members
-    assert((this.#leaderId === undefined) === (size === 0), 'a group with members has a leader')
+    assert(
+      (this.#leaderId === undefined) === (size === 0),
+      'a group must have a leader exactly when it has members',
+    )
     if (this.#leaderId !== undefined) {
-      assert(this.#members.has(this.#leaderId), 'the leader is a member')
-      assert(commonProtocols(this.#members.values()).size > 0, 'members have a protocol in common')
+      assert(this.#members.has(this.#leaderId), 'the leader must be a member')
+      assert(commonProtocols(this.#members.values()).size > 0, 'members must share a protocol')
     }
     for (const [instanceId, memberId] of this.#staticMembers) {
       const member = this.#members.get(memberId)
-      assert(member?.groupInstanceId === instanceId, 'an instance id belongs to one member')
+      assert(member?.groupInstanceId === instanceId, 'an instance id must have only one member')
     }
     for (const member of this.#members.values()) {
       const { awaitingJoin, awaitingSync } = member
       if (awaitingJoin !== undefined) {
-        assert(this.#state === 'preparingRebalance', 'joins wait while a rebalance is prepared')
+        assert(this.#state === 'preparingRebalance', 'a parked join requires preparingRebalance')
       }
       if (awaitingSync !== undefined) {
-        assert(this.#state === 'completingRebalance', 'syncs wait while a rebalance completes')
+        assert(this.#state === 'completingRebalance', 'a parked sync requires completingRebalance')
       }
     }
-    assert((this.#state === 'empty') <= (size === 0), 'an empty group has no members')
+    assert((this.#state === 'empty') <= (size === 0), 'an empty group must have no members')
   }
 }

@@ -1,4 +1,4 @@
-// A member is alive (Heartbeat). The only thing that changes is when its session ends.
+// Handles Heartbeat, which only extends the member's session.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Effects } from '../effects.ts'
@@ -7,8 +7,8 @@ import type { ClassicGroup } from './group.ts'
 import { validateMember } from './validate.ts'
 
 /**
- * REBALANCE_IN_PROGRESS asks the member to join again. While a rebalance completes, heartbeats are
- * in order: the member knows of the new generation.
+ * REBALANCE_IN_PROGRESS asks the member to rejoin. In completingRebalance a heartbeat succeeds,
+ * because the member already knows the new generation.
  */
 export function heartbeat(
   group: ClassicGroup,
@@ -22,10 +22,10 @@ export function heartbeat(
   return group.state === 'preparingRebalance' ? 'REBALANCE_IN_PROGRESS' : 'NONE'
 }
 
-/** The member was heard of. */
+/** Restarts the member's session timer. */
 export function extendSession(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
-  // A new member's time to be joined is not its session; it cannot know its generation either.
+  // A new member has no generation yet, and its timer is the join timeout, not a session.
   if (member === undefined || member.isNew) return
   effects.startSession(group.groupId, memberId, member.sessionTimeoutMs)
 }

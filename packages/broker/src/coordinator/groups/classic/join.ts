@@ -1,4 +1,4 @@
-// A member joins, comes back, or changes what it subscribes to (JoinGroup).
+// Handles JoinGroup: a member joins, rejoins or changes its subscription.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Ticket } from '../../shard/outcome.ts'
@@ -28,7 +28,7 @@ import {
 } from './rebalance.ts'
 import { validateMember } from './validate.ts'
 
-/** What can be said of a join without looking at the group. */
+/** The checks of a JoinGroup request that do not depend on the group's state. */
 export function validateJoin(request: JoinRequest, config: GroupConfig): ErrorName {
   if (request.groupId === '') return 'INVALID_GROUP_ID'
   const { sessionTimeoutMs } = request
@@ -41,10 +41,10 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
   const { request, ticket } = operation
   const growthBytes = growthOf(group, operation)
   if (growthBytes > operation.roomBytes) {
-    // Clients try again. Who says no more than before may always come back.
+    // Retriable. A member that needs no additional memory can always rejoin.
     effects.answer(ticket, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
-  } else if (!hasRoom(group, request.memberId, growthBytes, effects.config)) {
-    // A member that rejoins last when the limit was lowered is out, too.
+  } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
+    // After the limit was lowered, this also removes existing members that rejoin last.
     group.remove(request.memberId)
     effects.endSession(group.groupId, request.memberId)
     effects.answer(ticket, failedJoin('GROUP_MAX_SIZE_REACHED', ''))
@@ -58,7 +58,7 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
   }
 }
 
-/** How much more the group will keep in memory once the member is in it; 0 when it is less. */
+/** The additional memory that this join makes the group use; never negative. */
 function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation): number {
   const known = group.member(
     request.memberId || (group.staticMemberId(request.groupInstanceId ?? '') ?? ''),
@@ -69,10 +69,10 @@ function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation):
 }
 
 /**
- * While members are joining, those that wait count: the members of the last generation may be more
- * than are let into the next.
+ * Whether the member fits within the group's limits. During a rebalance only members that have
+ * rejoined count, since the previous generation may exceed a lowered `group.max.size`.
  */
-function hasRoom(
+function fitsInGroup(
   group: ClassicGroup,
   memberId: string,
   growthBytes: number,
@@ -98,10 +98,10 @@ function joinUnknown(group: ClassicGroup, operation: JoinOperation, effects: Eff
   if (groupInstanceId !== undefined) {
     const old = group.member(group.staticMemberId(groupInstanceId) ?? '')
     if (old === undefined) addMember(group, newMemberId, operation, effects)
-    else returnStatic(group, old, operation, effects)
+    else rejoinStatic(group, old, operation, effects)
   } else if (request.requiresKnownMemberId) {
-    // The id first, so that a client that gives up and tries again does not leave a member behind
-    // that nobody speaks for, which would hold up every rebalance (KIP-394).
+    // Assign the member id first, so that a client that times out and retries does not leave an
+    // abandoned member behind, which would delay every rebalance (KIP-394).
     group.addPendingJoin(newMemberId)
     effects.startSession(group.groupId, newMemberId, request.sessionTimeoutMs)
     effects.answer(ticket, failedJoin('MEMBER_ID_REQUIRED', newMemberId))
@@ -125,14 +125,14 @@ function joinKnown(group: ClassicGroup, operation: JoinOperation, effects: Effec
     awaitJoin(group, member, request, ticket, effects)
     rebalanceOrComplete(group, effects)
   } else {
-    // Nothing new: perhaps the answer to its join was lost. It can go on to ask for its assignment.
+    // No change, so the member may have missed its JoinGroup response. It can proceed to SyncGroup.
     effects.answer(ticket, joinReply(group, memberId))
   }
 }
 
 function mustRebalance(group: ClassicGroup, member: Member, request: JoinRequest): boolean {
   if (group.state === 'preparingRebalance') return true
-  // A leader joins again when something changed that only it sees, such as partitions of a topic.
+  // The leader rejoins on changes that only it sees, such as new partitions of a topic.
   if (group.state === 'stable' && group.leaderId === member.memberId) return true
   return !hasSameProtocols(member, request.protocols)
 }
@@ -150,7 +150,7 @@ function addMember(
   rebalanceOrComplete(group, effects)
 }
 
-/** The member waits for the next generation, with what it says now. */
+/** Updates the member from its request and parks the request until the join phase completes. */
 function awaitJoin(
   group: ClassicGroup,
   member: Member,
@@ -158,17 +158,17 @@ function awaitJoin(
   ticket: Ticket<JoinReply>,
   effects: Effects,
 ): void {
-  // An earlier join of it that still waits is answered: nobody else would.
+  // Fail the member's earlier parked request, which would otherwise never get a response.
   answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
   const updated = withRequest(member, request)
   group.update({ ...updated, awaitingJoin: ticket, awaitingSync: undefined })
 }
 
 /**
- * A static member was restarted: it has forgotten its member id but not who it is (KIP-345). It
- * gets a new id, which fences whatever is left of the old process.
+ * Handles a restarted static member, which has its instance id but no member id (KIP-345). It gets
+ * a new member id, which fences the old process.
  */
-function returnStatic(
+function rejoinStatic(
   group: ClassicGroup,
   old: Member,
   operation: JoinOperation,
@@ -185,23 +185,23 @@ function returnStatic(
     awaitingSync: undefined,
   }
   group.update(member)
-  // Whose first join has not been answered cannot send heartbeats, whichever process waits for it.
+  // A member cannot heartbeat before its first JoinGroup response, even across a restart.
   const sessionMs = member.isNew ? newMemberJoinTimeoutMs : member.sessionTimeoutMs
   effects.startSession(groupId, newMemberId, sessionMs)
   if (group.state === 'stable' && isUnchanged(group, old, member)) {
     effects.append(group.toRecord())
-    effects.answer(ticket, returnedStaticReply(group, newMemberId, oldLeaderId, request))
+    effects.answer(ticket, staticRejoinReply(group, newMemberId, oldLeaderId, request))
     return
   }
   group.update({ ...member, awaitingJoin: ticket })
-  // While the leader is assigning, the old id may be in its assignment: all begin again.
+  // In completingRebalance the leader may be assigning to the old id, so rebalance again.
   if (group.state === 'preparingRebalance') maybeCompleteJoin(group, effects)
   else prepareRebalance(group, effects)
 }
 
 /**
- * Nothing that an assignment depends on has changed. A consumer's metadata also tells what it owns,
- * which a restart loses, so the topics are compared and not the bytes.
+ * Whether the current assignment is still valid. Compares subscribed topics, not raw metadata,
+ * because a consumer's metadata also lists its owned partitions, which a restart loses.
  */
 function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean {
   const { protocolType, protocolName } = group
@@ -214,11 +214,11 @@ function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean 
 }
 
 /**
- * A leader that is told to skip the assignment (KIP-814) gets the members, so that it can watch
- * their subscriptions. An older client must not learn that it leads, or it would assign; it is told
- * the id it had.
+ * A leader that supports SkipAssignment (KIP-814) receives the members, so that it can monitor
+ * their subscriptions. An older client would compute an assignment if it saw itself as the leader,
+ * so it receives the previous leader id.
  */
-function returnedStaticReply(
+function staticRejoinReply(
   group: ClassicGroup,
   memberId: string,
   oldLeaderId: string | undefined,

@@ -1,4 +1,4 @@
-// Members leave, or an administrator removes them (LeaveGroup, KIP-345).
+// Handles LeaveGroup: members leave, or an administrator removes static members (KIP-345).
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Effects } from '../effects.ts'

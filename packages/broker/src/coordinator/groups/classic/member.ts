@@ -1,4 +1,4 @@
-// One member of a classic group, as a value: it is replaced, never changed.
+// A member of a classic group, as an immutable value.
 
 import type { Ticket } from '../../shard/outcome.ts'
 import type { JoinReply, JoinRequest, MemberProtocol, SyncReply } from '../types.ts'
@@ -15,11 +15,11 @@ export interface Member {
   readonly isOrphaned: boolean
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
-  /** What the member can do, in its order of preference. */
+  /** The supported protocols, in the member's order of preference. */
   readonly protocols: readonly MemberProtocol[]
-  /** Of the generation that is or was stable last; empty when there is none. */
+  /** The assignment of the latest stable generation; empty if there is none. */
   readonly assignment: Uint8Array
-  /** No join of it has been answered yet, so it cannot send heartbeats. */
+  /** True until the first JoinGroup response, before which the member cannot send heartbeats. */
   readonly isNew: boolean
   readonly awaitingJoin: Ticket<JoinReply> | undefined
   readonly awaitingSync: Ticket<SyncReply> | undefined
@@ -28,8 +28,8 @@ export interface Member {
 export const noBytes = new Uint8Array(0)
 
 /**
- * How long a new member may wait for its first join to be answered. It cannot send heartbeats
- * meanwhile; if the client is gone, nobody would ever notice otherwise.
+ * How long a new member may wait for its first JoinGroup response. It cannot send heartbeats
+ * meanwhile, so without this timeout a dead client would never be detected.
  */
 export const newMemberJoinTimeoutMs = 5 * 60_000
 
@@ -51,7 +51,7 @@ export function newMember(memberId: string, request: JoinRequest): Member {
   }
 }
 
-/** The member with what its latest join says. */
+/** A copy of the member, updated from its latest JoinGroup request. */
 export function withRequest(member: Member, request: JoinRequest): Member {
   return {
     ...member,
@@ -63,15 +63,15 @@ export function withRequest(member: Member, request: JoinRequest): Member {
   }
 }
 
-/** What a member takes beside what it says: objects, timers, its place in maps. */
+/** Fixed memory overhead per member: objects, timers and map entries. */
 const memberOverheadBytes = 512
 
-/** About what is kept in memory of somebody who has been given an id. */
+/** Approximate memory used by a member without protocols or assignment, such as a pending one. */
 export function idBytes(memberId: string): number {
   return memberOverheadBytes + 2 * memberId.length
 }
 
-/** About what is kept in memory of a member. */
+/** Approximate memory used by a member. */
 export function memberBytes({ memberId, protocols, assignment }: Member): number {
   return idBytes(memberId) + protocolsBytes(protocols) + assignment.length
 }
@@ -86,7 +86,7 @@ export function metadataOf(member: Member, protocolName: string | undefined): Ui
   return protocol?.metadata ?? noBytes
 }
 
-/** Whether the member would join with exactly what it joined with before. */
+/** Whether these protocols and their metadata equal those of the member's previous join. */
 export function hasSameProtocols(member: Member, protocols: readonly MemberProtocol[]): boolean {
   if (member.protocols.length !== protocols.length) return false
   return member.protocols.every((known, i) => {

@@ -1,5 +1,5 @@
-// The way of a classic group from one generation to the next: preparing (members join), completing
-// (the leader assigns), and what happens when somebody does neither in time.
+// The rebalance of a classic group: the join phase (preparingRebalance), the sync phase
+// (completingRebalance, in which the leader assigns partitions), and their timeouts.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Effects } from '../effects.ts'
@@ -7,13 +7,13 @@ import type { JoinReply, SyncReply } from '../types.ts'
 import type { ClassicGroup } from './group.ts'
 import { type Member, metadataOf, noBytes } from './member.ts'
 
-/** Somebody came, left or changed: a rebalance begins, or the one under way may be complete. */
+/** After a membership change: starts a rebalance, or tries to complete the current join phase. */
 export function rebalanceOrComplete(group: ClassicGroup, effects: Effects): void {
   if (group.state === 'preparingRebalance') maybeCompleteJoin(group, effects)
   else prepareRebalance(group, effects)
 }
 
-/** Everybody has to join again. Whoever waits for an assignment is told so. */
+/** Starts the join phase. Parked SyncGroup requests fail with REBALANCE_IN_PROGRESS. */
 export function prepareRebalance(group: ClassicGroup, effects: Effects): void {
   const { groupId } = group
   if (group.state === 'completingRebalance') dropAssignment(group, effects)
@@ -29,20 +29,20 @@ export function prepareRebalance(group: ClassicGroup, effects: Effects): void {
     const remainingMs = Math.max(group.rebalanceTimeoutMs - delayMs, 0)
     group.initialDelay = { remainingMs, hasNewMembers: false }
     effects.startJoinTimer(groupId, delayMs)
-  } else if (group.hasEverybodyJoined) {
+  } else if (group.hasAllMembersJoined) {
     completeJoin(group, effects)
   } else {
     effects.startJoinTimer(groupId, group.rebalanceTimeoutMs)
   }
 }
 
-/** Completes the join phase if nobody is missing and it is not a new group that waits for more. */
+/** Completes the join phase if all members have joined and no initial delay is running. */
 export function maybeCompleteJoin(group: ClassicGroup, effects: Effects): void {
   if (group.state !== 'preparingRebalance' || group.initialDelay !== undefined) return
-  if (group.hasEverybodyJoined) completeJoin(group, effects)
+  if (group.hasAllMembersJoined) completeJoin(group, effects)
 }
 
-/** The wait for members is over. A new group waits longer while more keep coming (KIP-134). */
+/** Handles the join timeout. The initial delay is extended while members keep joining (KIP-134). */
 export function joinExpired(group: ClassicGroup, effects: Effects): void {
   if (group.state !== 'preparingRebalance') return
   const { initialDelay } = group
@@ -57,8 +57,8 @@ export function joinExpired(group: ClassicGroup, effects: Effects): void {
 }
 
 /**
- * The members that have been told of the generation but never asked for their assignment are
- * expelled (KIP-735). A leader whose assignment does not get committed is not: all begin again.
+ * Handles the sync timeout: removes the members that never sent SyncGroup (KIP-735) and starts a
+ * rebalance. A leader whose assignment was not committed in time stays in the group.
  */
 export function syncExpired(group: ClassicGroup, generationId: number, effects: Effects): void {
   const isWaiting = group.state === 'completingRebalance' || group.pendingSyncs.size > 0
@@ -67,7 +67,7 @@ export function syncExpired(group: ClassicGroup, generationId: number, effects: 
   prepareRebalance(group, effects)
 }
 
-/** Nothing was heard of the member, or of somebody who was expected to join. */
+/** Handles the session timeout of a member or a pending member. */
 export function sessionExpired(group: ClassicGroup, memberId: string, effects: Effects): void {
   if (group.pendingJoins.has(memberId)) {
     group.remove(memberId)
@@ -76,15 +76,15 @@ export function sessionExpired(group: ClassicGroup, memberId: string, effects: E
   }
   const member = group.member(memberId)
   if (member === undefined) return
-  // Who waits for us is not silent: the session begins again with the answer. But a new member has
-  // only so long, because its client may be gone without anybody noticing.
+  // A member with a parked request does not expire: its session restarts with the response. A new
+  // member does expire, because its client may have died unnoticed.
   const isWaiting = member.awaitingJoin !== undefined || member.awaitingSync !== undefined
   if (isWaiting && !member.isNew) return
   removeMember(group, memberId, effects)
   rebalanceOrComplete(group, effects)
 }
 
-/** Takes a member out of the group and answers what it waits for. The rebalance is the caller's. */
+/** Removes a member and fails its parked requests. The caller must trigger the rebalance. */
 export function removeMember(group: ClassicGroup, memberId: string, effects: Effects): void {
   const member = group.member(memberId)
   if (member !== undefined) answerWaiting(member, 'UNKNOWN_MEMBER_ID', effects)
@@ -92,7 +92,7 @@ export function removeMember(group: ClassicGroup, memberId: string, effects: Eff
   group.remove(memberId)
 }
 
-/** Answers whatever the member waits for with an error. */
+/** Fails the member's parked JoinGroup or SyncGroup request. */
 export function answerWaiting(member: Member, error: ErrorName, effects: Effects): void {
   if (member.awaitingJoin !== undefined) {
     const memberId = error === 'UNKNOWN_MEMBER_ID' ? '' : member.memberId
@@ -103,7 +103,7 @@ export function answerWaiting(member: Member, error: ErrorName, effects: Effects
   }
 }
 
-/** The leader's assignment for the generation is committed: everybody gets it. */
+/** Makes the group stable and sends out the leader's assignment, once that is committed. */
 export function assignmentCommitted(
   group: ClassicGroup,
   assignments: ReadonlyMap<string, Uint8Array>,
@@ -121,7 +121,7 @@ export function assignmentCommitted(
   if (group.pendingSyncs.size === 0) effects.stopSyncTimer(group.groupId)
 }
 
-/** The current generation, as a member is told of it. */
+/** A member's JoinGroup response for the current generation. */
 export function joinReply(group: ClassicGroup, memberId: string): JoinReply {
   const isLeader = group.leaderId === memberId
   return {
@@ -167,8 +167,8 @@ export function failedSync(error: ErrorName): SyncReply {
 }
 
 /**
- * Whoever has joined makes up the next generation. Dynamic members that have not are out; static
- * ones keep their place until their session expires, which is what they are for (KIP-345).
+ * Completes the join phase and starts the next generation. Dynamic members that have not rejoined
+ * are removed; static members stay until their session expires (KIP-345).
  */
 function completeJoin(group: ClassicGroup, effects: Effects): void {
   const { groupId } = group
@@ -178,14 +178,14 @@ function completeJoin(group: ClassicGroup, effects: Effects): void {
     if (isMissing) removeMember(group, member.memberId, effects)
   }
   if (group.members.size > 0 && !group.electWaitingLeader()) {
-    // Only static members are left and none is here. Wait until they come or their sessions expire.
+    // Only static members are left and none has rejoined. Wait until they do or expire.
     effects.startJoinTimer(groupId, group.rebalanceTimeoutMs)
     return
   }
   group.startGeneration(effects.at.wallMs)
   if (group.members.size === 0) {
-    // Logged, so that a later coordinator does not wait for members that are gone, and knows since
-    // when the offsets are nobody's.
+    // Persist the empty group, so that a later coordinator does not wait for departed members and
+    // knows when offset retention started.
     effects.append(group.toRecord())
     return
   }

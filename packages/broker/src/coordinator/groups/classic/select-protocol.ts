@@ -1,8 +1,8 @@
-// Which assignment strategy a group uses: one that every member supports, by vote.
+// Selects a group's protocol (assignment strategy) by vote, among those that all members support.
 
 import type { Member } from './member.ts'
 
-/** Names every member supports. */
+/** The names of the protocols that every member supports. */
 export function commonProtocols(members: Iterable<Member>): ReadonlySet<string> {
   let common: Set<string> | undefined
   for (const { protocols } of members) {
@@ -16,8 +16,8 @@ export function commonProtocols(members: Iterable<Member>): ReadonlySet<string> 
 }
 
 /**
- * Each member votes for the first of its protocols that all support; of equally many votes the
- * protocol wins that a member of longer standing voted for. Undefined when nothing is common.
+ * Each member votes for its most preferred common protocol. A tie goes to the choice of the older
+ * member. Returns undefined if there is no common protocol.
  */
 export function selectProtocol(members: Iterable<Member>): string | undefined {
   const all = [...members]

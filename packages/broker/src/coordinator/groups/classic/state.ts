@@ -1,12 +1,12 @@
-// The states of a classic group and the ways between them.
+// The states of a classic group and their transitions.
 //
 //            join                all joined             leader synced
 //   empty ─────────▶ preparing ─────────────▶ completing ─────────────▶ stable
-//     ▲    nobody     Rebalance ◀──────────────Rebalance                   │
-//     └──────────────────┘   ▲    somebody joins, leaves, dies              │
+//     ▲    all left   Rebalance ◀──────────────Rebalance                   │
+//     └──────────────────┘   ▲    a member joins, leaves, expires           │
 //                            └─────────────────────────────────────────────┘
 
-/** From each state, the states that may follow. `dead` is final: the group is forgotten. */
+/** The valid transitions from each state. `dead` is final: the group is deleted. */
 const transitions = {
   empty: ['preparingRebalance', 'dead'],
   preparingRebalance: ['completingRebalance', 'empty', 'dead'],
@@ -17,7 +17,7 @@ const transitions = {
 
 export type GroupState = keyof typeof transitions
 
-/** What the wire calls the states. */
+/** The state names used in the Kafka protocol. */
 export const groupStateNames = {
   empty: 'Empty',
   preparingRebalance: 'PreparingRebalance',

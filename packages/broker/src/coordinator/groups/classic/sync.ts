@@ -1,4 +1,4 @@
-// A member asks for its assignment (SyncGroup); the leader brings everybody's.
+// Handles SyncGroup: the leader sends the group's assignment, and each member receives its part.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Effects } from '../effects.ts'
@@ -39,7 +39,7 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   return group.state === 'preparingRebalance' ? 'REBALANCE_IN_PROGRESS' : 'NONE'
 }
 
-/** How much more the group will keep in memory of what its leader brings; 0 when it is less. */
+/** The additional memory that the leader's assignment makes the group use; never negative. */
 function assignmentGrowth(group: ClassicGroup, { assignments }: SyncRequest): number {
   let bytes = 0
   for (const { assignment } of assignments) bytes += assignment.length
@@ -48,21 +48,21 @@ function assignmentGrowth(group: ClassicGroup, { assignments }: SyncRequest): nu
   return Math.max(0, bytes)
 }
 
-/** The member waits until the leader's assignment is committed. */
+/** Parks the request until the leader's assignment is committed. */
 function awaitAssignment(
   group: ClassicGroup,
   member: Member,
   { request, ticket }: SyncOperation,
   effects: Effects,
 ): void {
-  // An earlier sync of it that still waits is answered: nobody else would.
+  // Fail the member's earlier parked request, which would otherwise never get a response.
   if (member.awaitingSync !== undefined) {
     effects.answer(member.awaitingSync, failedSync('REBALANCE_IN_PROGRESS'))
   }
   group.update({ ...member, awaitingSync: ticket })
   group.synced(member.memberId)
-  // One assignment per generation: a second one from a leader that asks again, differing perhaps,
-  // would give a partition to two members.
+  // Accept one assignment per generation: a retry by the leader could carry a different one, and
+  // give a partition to two members.
   if (group.leaderId !== member.memberId || group.isAssignmentAppended) return
   const assignments = new Map<string, Uint8Array>()
   for (const { memberId } of group.members.values()) assignments.set(memberId, noBytes)

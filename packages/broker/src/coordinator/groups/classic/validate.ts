@@ -1,4 +1,4 @@
-// Whether somebody is who the group thinks it is. The same for every request of a member.
+// Validates the member id and group instance id; shared by all requests from members.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ClassicGroup } from './group.ts'
@@ -9,8 +9,8 @@ export interface Identity {
 }
 
 /**
- * NONE; UNKNOWN_MEMBER_ID; or FENCED_INSTANCE_ID when the instance id belongs to another member by
- * now, so that of two processes configured alike the older one stops (KIP-345).
+ * Returns NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if the instance id now belongs to another
+ * member, so that the older of two processes with the same instance id stops (KIP-345).
  */
 export function validateMember(group: ClassicGroup, identity: Identity): ErrorName {
   const { memberId, groupInstanceId } = identity
