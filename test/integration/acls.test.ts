@@ -110,7 +110,7 @@ test('the command creates, lists and deletes them', async () => {
     'describe',
   ]
   expect((await klamm('acl', 'create', ...about, ...options, '--host', '10.0.0.0/8')).err).toBe(
-    '6 ACLs made\n',
+    '6 ACLs created\n',
   )
   const listed = async (...args: string[]) => JSON.parse((await klamm('acl', 'ls', ...args)).out)
   expect(await listed()).toHaveLength(6)

@@ -76,7 +76,7 @@ test.each([
   ['consume a --topic b', "<topic> is given both as a flag and as an argument ('a')"],
   ['consume --topic a --topic b', 'only one topic'],
   ['consume', "missing required argument 'topic'"],
-  ['consume a --max-messages x', 'a whole number'],
+  ['consume a --max-messages x', 'must be a non-negative integer'],
   ['consume a --property print.offset=true', 'must be one of print.key, key.separator'],
   ['topic create a -r 1 --replication-factor 2', '--replicas and --replication-factor conflict'],
   ['topic partitions a x', "'x' is invalid for argument 'count'"],
@@ -97,5 +97,5 @@ test('setting a config without effect gets a notice', async () => {
     expect(await run(line)).toMatchObject({ code: 0, err: expect.stringMatching(notice) })
   }
   const { err } = await run('config set topic flushed retention.ms=1000 flush.messages=')
-  expect(err).toBe('topic flushed is changed\n')
+  expect(err).toBe('updated the configs of topic flushed\n')
 })

@@ -59,5 +59,5 @@ test('records grow old in an instant', async () => {
 
 test('brokers elsewhere cannot be moved in time', async () => {
   await using cluster = await testCluster({ mode: 'worker' })
-  expect(() => cluster.clock).toThrow('use mode inline')
+  expect(() => cluster.clock).toThrow('set mode to inline')
 })

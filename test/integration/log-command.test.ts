@@ -46,7 +46,7 @@ test('the data of brokers are examined when they have stopped, and damage is fou
     writeFileSync(file, bytes)
     const damaged = await klamm('--format', 'table', 'log', 'check', directory)
     expect(damaged.code).toBe(10)
-    expect(damaged.out).toMatch(/broker-1: .*: all as it was written/)
+    expect(damaged.out).toMatch(/broker-1: .*: no corruption found/)
     expect(damaged.out).toMatch(/letters +0 +0 +0 +damaged/)
   } finally {
     rmSync(directory, { recursive: true })

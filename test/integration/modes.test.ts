@@ -150,7 +150,7 @@ test.each(modes)('%s: a broker that ends by itself comes back by itself', async 
   await eventually(async () => cluster.failures.length === 1 || undefined, 'a broker ends')
   expect(cluster.brokers).toHaveLength(2)
   const health = await (await fetch(`${cluster.metricsUrl}/healthz`)).text()
-  expect(health).toContain('it broke and is started again')
+  expect(health).toContain('it crashed and is restarting')
   await write(producer, 'b')
   await eventually(async () => cluster.brokers.length === 3 || undefined, 'it is started again')
   await cluster.ready()

@@ -57,7 +57,7 @@ topics: [{ name: orders, partitions: 3 }]`
 
   const main = join(packages, 'cluster/src/process-main.ts')
   appendFileSync(main, `\nthrow new Error('it has started, and that is all')\n`)
-  await expect(apply()).rejects.toThrow('the process of the broker ended')
+  await expect(apply()).rejects.toThrow('the broker process exited')
   const between = await cluster.status()
   expect(between).toMatchObject({ state: 'ACTIVE', brokers: before?.brokers })
 

@@ -79,7 +79,9 @@ test('a cluster is made as the file says, and goes on after its processes were k
   })
   expect(JSON.parse((await provision('plan')).out)).toEqual(['the brokers start'])
   const moved = parseProvision(read().replace('127.0.3.0', '127.0.4.0'))
-  await expect(new ProvisionedCluster(home, 'lab').plan(moved)).rejects.toThrow('stays in the net')
+  await expect(new ProvisionedCluster(home, 'lab').plan(moved)).rejects.toThrow(
+    'subnets cannot be changed',
+  )
   expect(await provision('apply')).toMatchObject({ code: 0 })
   expect(await provision('plan')).toMatchObject({ out: '[]\n' })
   expect(await status()).toMatchObject({ state: 'ACTIVE', clusterId: made.clusterId })

@@ -128,7 +128,7 @@ test('a broker that is killed is started again; health says so, and who stops it
   child.kill('SIGTERM')
   const { code, out } = await ended
   expect(code).toBe(0)
-  expect(out.match(/the broker ended by itself and is started again/g)).toHaveLength(1)
+  expect(out.match(/the broker crashed and will be restarted/g)).toHaveLength(1)
 })
 
 test('a port in use is one clear sentence and exit code 1', async () => {
@@ -173,7 +173,7 @@ test('a directory that holds something else is refused', async () => {
   const data = newDirectory()
   writeFileSync(join(data, 'cluster.json'), '{"name": "mine"}')
   const { code, err } = await start('--data', data, '--port', `${await freePorts(3)}`).ended
-  expect(err).toContain('cluster.json that is not of this version')
+  expect(err).toContain('cluster.json that is invalid or from an unsupported version')
   expect(code).toBe(1)
 })
 

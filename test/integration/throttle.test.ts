@@ -66,7 +66,7 @@ test('who waits for a move is told when it is cancelled', async () => {
   // Broker 2 copies nothing, so that the move is still under way when it is cancelled.
   await cluster.faults.isolate(2)
   const moving = expect(movePartitions(admin, [{ ...at, replicas: [2] }])).rejects.toThrow(
-    'the move of heavy-0 was cancelled: it is on 1',
+    'the move of heavy-0 was cancelled: its replicas are 1',
   )
   await eventually(async () => {
     const moves = await admin.listPartitionReassignments([at])

@@ -16,10 +16,11 @@ test.each([
 })
 
 test('what is no time, number or pair is refused with what is wanted', () => {
-  expect(() => time('soon', nowMs)).toThrow('a time is wanted')
-  for (const text of ['', '-1', '1.5', 'x']) expect(() => whole(text)).toThrow('a whole number')
-  expect(() => positive('0')).toThrow('more than 0')
-  expect(() => wholes('1,,2')).toThrow('a whole number')
+  expect(() => time('soon', nowMs)).toThrow('must be a time')
+  for (const text of ['', '-1', '1.5', 'x'])
+    expect(() => whole(text)).toThrow('non-negative integer')
+  expect(() => positive('0')).toThrow('greater than 0')
+  expect(() => wholes('1,,2')).toThrow('non-negative integer')
   for (const text of ['a', '=1']) expect(() => pair(text)).toThrow('name=value')
 })
 

@@ -1,5 +1,5 @@
-// What is written on a command line, as values. Each throws InvalidArgumentError, by which
-// commander tells the option and the reason.
+// Parsers for command-line values. Each throws InvalidArgumentError, which commander reports with
+// the option's name and the reason.
 
 import { durationMs } from '@klamm/base'
 import { InvalidArgumentError } from 'commander'
@@ -8,37 +8,37 @@ import { say } from './output.ts'
 export function whole(text: string): number {
   const value = Number(text)
   if (text.trim() === '' || !Number.isSafeInteger(value) || value < 0) {
-    throw new InvalidArgumentError('a whole number is wanted')
+    throw new InvalidArgumentError('must be a non-negative integer')
   }
   return value
 }
 
-/** One that is not 0. */
+/** An integer greater than 0. */
 export function positive(text: string): number {
   const value = whole(text)
   if (value > 0) return value
-  throw new InvalidArgumentError('more than 0 is wanted')
+  throw new InvalidArgumentError('must be greater than 0')
 }
 
-/** `30s` as ms. */
+/** Parses a duration such as `30s` into ms. */
 export function duration(text: string): number {
   const ms = durationMs(text)
   if (ms !== undefined && ms > 0) return ms
-  throw new InvalidArgumentError('a time like 30s or 5m is wanted')
+  throw new InvalidArgumentError('must be a duration such as 30s or 5m')
 }
 
-/** `1,2,3`. */
+/** A comma-separated list of non-negative integers: `1,2,3`. */
 export function wholes(text: string): readonly number[] {
   return text.split(',').map(whole)
 }
 
-/** Gathers `name=value`, given once or several times. */
+/** Collects the values of a repeatable `name=value` option. */
 export function pair(
   text: string,
   before: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
   const at = text.indexOf('=')
-  if (at < 1) throw new InvalidArgumentError('name=value is wanted')
+  if (at < 1) throw new InvalidArgumentError('must have the form name=value')
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
 }
 
@@ -57,10 +57,10 @@ export function properties(switches: readonly string[], texts: readonly string[]
   }
 }
 
-/** An end of a partition, or a time in ms since 1970. */
+/** The start or end of a partition, or a timestamp in ms since 1970. */
 export type Place = 'earliest' | 'latest' | number
 
-/** For help texts. */
+/** Describes the accepted values in help texts. */
 export const places = 'start (earliest), end (latest), or a time: 2026-01-31T12:00, 15m (ago)'
 
 export function place(text: string, nowMs: number): Place {
@@ -72,7 +72,7 @@ export function namedPlace(text: string): 'earliest' | 'latest' | undefined {
   return /^(?:end|latest)$/i.test(text) ? 'latest' : undefined
 }
 
-/** A time as Date reads it, in ms since 1970, or so long ago: `90s`, `15m`, `2h`, `7d`. */
+/** Parses a date, ms since 1970, or a relative time in the past: `90s`, `15m`, `2h`, `7d`. */
 export function time(text: string, nowMs: number): number {
   const agoMs = durationMs(text)
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
@@ -82,7 +82,7 @@ export function time(text: string, nowMs: number): number {
   // Negative timestamps have special meanings in ListOffsets.
   if (Number.isFinite(value)) return Math.max(0, value)
   throw new InvalidArgumentError(
-    `a time is wanted, such as 2026-01-31T12:00, 15m (ago) or ms since 1970; got '${text}'`,
+    `the value must be a time such as 2026-01-31T12:00, 15m (ago) or ms since 1970; got '${text}'`,
   )
 }
 

@@ -1,33 +1,33 @@
-// How a command ends, for scripts. A table: the help text is made from it.
+// The exit codes of the CLI.
 
 import type { KafkaErrorCode } from '@klamm/client'
 
 export const exitCodes = {
-  /** It was done. */
+  /** Success. */
   done: 0,
-  /** It could not be done; one sentence on standard error says why. */
+  /** The command failed; standard error has the reason. */
   failed: 1,
-  /** The command line is wrong. */
+  /** The command line is invalid. */
   usage: 2,
-  /** What was named does not exist. */
+  /** The topic, group, broker or other named object does not exist. */
   notFound: 3,
-  /** The cluster is not healthy, or the data are damaged. */
+  /** The cluster is unhealthy, or the data is corrupt. */
   unhealthy: 10,
 } as const
 
-/** What was named is not there. */
+/** Errors that mean that the named object does not exist. */
 const missing: ReadonlySet<KafkaErrorCode> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
   'GROUP_ID_NOT_FOUND',
   'BROKER_ID_NOT_REGISTERED',
 ])
 
-/** How a command ends that failed by this. */
+/** The exit code for a command that failed with this error. */
 export function exitOf(error: KafkaErrorCode): 'notFound' | 'failed' {
   return missing.has(error) ? 'notFound' : 'failed'
 }
 
-/** Ends the command with this code, without a message: it has said everything. */
+/** Exits with this code and no further message: the command has already printed the reason. */
 export class Exit extends Error {
   override readonly name = 'Exit'
   readonly code: number

@@ -3,7 +3,7 @@
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 
-// Before anything else is loaded: a start from source is three times faster with it.
+// Must run before anything else is loaded. It makes a start from source three times faster.
 openCompileCache()
 // LMDB flushes, file deletion and compression share this pool; read at the pool's first use.
 process.env.UV_THREADPOOL_SIZE ??= '16'
@@ -13,7 +13,7 @@ const isOutputManaged = (): boolean => process.stdout.listenerCount('error') > 1
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isOutputManaged()) return
-  // The reader has gone, as `head` does when it has enough: the same as Ctrl-C.
+  // The reader closed the pipe, as `head` does. Treat that like Ctrl-C.
   if (error.code === 'EPIPE') process.kill(process.pid, 'SIGINT')
   else {
     process.stderr.write(`klamm: cannot write to standard output: ${error.message}\n`)
@@ -23,10 +23,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // A notice that cannot be written must not keep the command from finishing its work.
 process.stderr.on('error', () => {})
 
-// What Node says of a program that ends while it waits for something.
+// Node's exit code for a program that exits with an unsettled top-level await.
 process.exitCode = 13
 void import('./run.ts').then(async ({ run }) => {
   process.exitCode = await run(process.argv.slice(2))
-  // The command has given up on this write, which would keep the process alive.
+  // The command abandoned a pending write, which would keep the process alive.
   if (isOutputManaged() && process.stdout.writableLength > 0) process.exit()
 })

@@ -1,4 +1,4 @@
-// What every command that talks to a cluster takes, and where it looks when it is not told.
+// The options shared by all commands that connect to a cluster, and their defaults.
 
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
@@ -23,12 +23,16 @@ export function addGlobalOptions(program: Command): Command {
         .default(defaultBrokers),
     )
     .addOption(
-      new Option('--command-config <file>', 'how to log in: a file as those of Kafka take it').env(
-        'KLAMM_COMMAND_CONFIG',
-      ),
+      new Option(
+        '--command-config <file>',
+        'a Kafka client properties file with TLS and SASL settings',
+      ).env('KLAMM_COMMAND_CONFIG'),
     )
     .addOption(
-      new Option('--format <format>', 'how results are written; a table on a terminal, else json')
+      new Option(
+        '--format <format>',
+        'output format; by default table on a terminal, otherwise json',
+      )
         .choices(['table', 'json'])
         .env('KLAMM_FORMAT'),
     )
@@ -49,15 +53,15 @@ export interface ThrottleOption {
   readonly throttle?: number
 }
 
-/** Of commands that copy partitions. */
+/** The --throttle option of the commands that reassign partitions. */
 export function throttleOption(): Option {
   return new Option(
     '--throttle <bytes>',
-    'a second, that each broker may send and receive for it',
+    'limit reassignment traffic to this many bytes per second per broker',
   ).argParser(positive)
 }
 
-/** Loads the client, which the start of a cluster does without. */
+/** Imports the client lazily, because starting a cluster does not need it. */
 async function kafkaOf({
   brokers,
   commandConfig,

@@ -1,6 +1,6 @@
-// Results on standard output: a table for people, JSON for programs. Everything else that is said
-// goes to standard error. Names come from whoever could make them up, and a terminal does what some
-// characters say: those are shown and not sent.
+// Results go to standard output, as a table for people or JSON for programs. All other messages go
+// to standard error. Names are untrusted input, so control characters are escaped before they reach
+// a terminal.
 
 import { styleText } from 'node:util'
 import type { Outcome } from '@klamm/client'
@@ -10,7 +10,7 @@ import type { GlobalOptions } from './options.ts'
 
 type Cell = string | number | boolean | undefined
 
-/** One value per column; what JSON has may be more than what fits a table. */
+/** A table column. The JSON output may have more fields than the table has columns. */
 export interface Column<Row> {
   readonly title: string
   readonly cell: (row: Row) => Cell
@@ -20,7 +20,7 @@ export function isForPeople({ format }: Pick<GlobalOptions, 'format'>): boolean 
   return format === undefined ? process.stdout.isTTY === true : format === 'table'
 }
 
-/** JSON has the rows as they are. */
+/** Prints a table, or the unmodified rows as JSON. */
 export function printRows<Row>(
   options: Pick<GlobalOptions, 'format'>,
   rows: readonly Row[],
@@ -31,7 +31,7 @@ export function printRows<Row>(
     return
   }
   if (rows.length === 0) {
-    say('nothing there')
+    say('no results')
     return
   }
   const table = new Table({
@@ -43,7 +43,7 @@ export function printRows<Row>(
   write(table.toString())
 }
 
-/** One thing: its members as lines. */
+/** Prints a single object, one field per line. */
 export function printFacts(
   options: Pick<GlobalOptions, 'format'>,
   facts: Readonly<Record<string, Cell | readonly Cell[]>>,
@@ -65,7 +65,7 @@ export function printJson(value: unknown): void {
 
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value, jsonValue, process.stdout.isTTY ? 2 : undefined)
-  // Those below the blank are escaped already, and line ends are JSON's own.
+  // JSON.stringify has escaped the controls below U+0020; remaining newlines are its formatting.
   return text.replace(/[\u007f-\u009f]/g, escaped)
 }
 
@@ -73,12 +73,12 @@ export function write(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 
-/** What is no result: progress, advice, the fate of what was asked for. */
+/** Writes to standard error: progress, hints and confirmations. */
 export function say(line: string): void {
   process.stderr.write(`${printable(line)}\n`)
 }
 
-/** What became of each of several things; ends the command when one of them failed. */
+/** Prints each outcome, then throws Exit if any of them failed. */
 export function sayEach(outcomes: readonly Outcome<string, unknown>[], done: string): void {
   for (const { key, error } of outcomes) {
     say(error === undefined ? `${key} ${done}` : `klamm: ${error.message}`)
@@ -101,7 +101,7 @@ function textOf(value: Cell): string {
   return value === undefined ? '-' : `${value}`.replace(/\p{Cc}/gu, escaped)
 }
 
-/** The text as lines that do nothing to a terminal. */
+/** Escapes control characters except newline and tab, so the text is safe for a terminal. */
 export function printable(text: string): string {
   return text.replace(/(?![\n\t])\p{Cc}/gu, escaped)
 }
@@ -110,7 +110,7 @@ function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
-/** Columns and nothing around them: easy to read, and to cut with other tools. */
+/** Table style without borders: easy to read and to process with other tools. */
 const plain = Object.fromEntries(
   [
     'top',

@@ -10,7 +10,7 @@ import { stopSignal } from './stop-signal.ts'
 
 const nowMs = nodeClock.wallMs
 
-/** In the order of the help. Each is loaded when it is called: a broker is to start at once. */
+/** In help order. Commands are imported on demand so that a broker starts quickly. */
 const commands = new Map<string, () => Promise<Command>>([
   ['up', async () => (await import('./commands/up.ts')).upCommand()],
   ['broker', async () => (await import('./commands/broker.ts')).brokerCommand()],
@@ -29,7 +29,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['log', async () => (await import('./commands/log.ts')).logCommand()],
 ])
 
-/** The command that `args` begin with; or all, for the help and whatever else they begin with. */
+/** Loads only the command named by the first argument, or all commands if it names none. */
 export async function newProgram([first = '']: readonly string[]): Promise<Command> {
   const program = addGlobalOptions(new Command('klamm'))
     .description('Kafka-compatible broker clusters in Node.js')
@@ -43,13 +43,13 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
   everyCommand(program, command => {
     // A long help would push the error out of sight.
     const isShort = command.commands.length === 0
-    command.exitOverride().showHelpAfterError(isShort || `\`${nameOf(command)} --help\` tells more`)
+    command.exitOverride().showHelpAfterError(isShort || `see \`${nameOf(command)} --help\``)
   })
   return program
 }
 
 async function addCompletion(program: Command): Promise<void> {
-  // `klamm completion bash` writes the script, which asks for completions as one types.
+  // `klamm completion bash` prints a script that calls the CLI for completions.
   const { default: completions } = await import('@bomb.sh/tab/commander')
   completions(program, { completionCommandName: 'completion' })
 }
@@ -61,7 +61,7 @@ function stopped(): AbortSignal {
   return abort.signal
 }
 
-/** With those above it, as it is typed. */
+/** The full name of a command as typed, such as `klamm topic create`. */
 function nameOf(command: Command): string {
   return command.parent === null ? command.name() : `${nameOf(command.parent)} ${command.name()}`
 }

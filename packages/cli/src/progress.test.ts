@@ -10,7 +10,7 @@ test('Ctrl-C ends the wait, says what goes on, and does not pass for success', (
   const said = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   const before = process.listenerCount('SIGINT')
   {
-    using _progress = progressOf('emptying broker 4', movesGoOn)
+    using _progress = progressOf('draining broker 4', movesGoOn)
     process.emit('SIGINT')
   }
   expect(exit).toHaveBeenCalledWith(130)

@@ -1,22 +1,22 @@
-// How far something is that takes a while: a bar on a terminal, nothing elsewhere.
+// Progress of a long operation: a bar on a terminal, no output otherwise.
 
 import { say } from './output.ts'
 
 export interface Progress extends Disposable {
-  /** So many of so many are done. */
+  /** Reports that `done` of `total` items are complete. */
   readonly moved: (done: number, total: number) => void
 }
 
 const barWidth = 30
 
-/** As a shell tells that a process was ended by SIGINT. */
+/** The shell's exit code for a process terminated by SIGINT. */
 const interrupted = 130
 
-/** What the cluster goes on with when Ctrl-C ends the command. */
+/** The notice for Ctrl-C during a reassignment, which continues in the cluster. */
 export const movesGoOn =
-  'what has begun to move goes on: see klamm reassign status, cancel and unthrottle'
+  'reassignments in progress continue: see klamm reassign status, cancel and unthrottle'
 
-/** `afterwards` is said when Ctrl-C ends the command. */
+/** `afterwards` is printed when Ctrl-C interrupts the command. */
 export function progressOf(what: string, afterwards?: string): Progress {
   const { stderr } = process
   const clear = (): void => {

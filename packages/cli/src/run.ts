@@ -12,7 +12,7 @@ export async function run(args: readonly string[]): Promise<number> {
     await program.parseAsync(args, { from: 'user' })
     return exitCodes.done
   } catch (error) {
-    // Those that commander throws by itself it has told already.
+    // Thrown by a command's action. Commander has already printed the errors it raises itself.
     if (error instanceof InvalidArgumentError) {
       say(`klamm: ${error.message}`)
       return exitCodes.usage
@@ -24,7 +24,7 @@ export async function run(args: readonly string[]): Promise<number> {
       say(`klamm: ${error.message}`)
       return exitCodes.failed
     }
-    if (isOfSystem(error)) {
+    if (isFileSystemError(error)) {
       say(`klamm: ${error.message}`)
       return exitCodes.failed
     }
@@ -32,16 +32,16 @@ export async function run(args: readonly string[]): Promise<number> {
     if (!KafkaError.is(error)) throw error
     for (const each of error.errors.length > 0 ? error.errors : [error])
       say(`klamm: ${each.message}`)
-    // In words of the client's options, which here come from a file.
+    // The message names client options, which the CLI reads from the --command-config file.
     if (/`s(?:as|s)l`|does not use TLS|certificate/.test(error.message))
       say(
-        'klamm: the file of --command-config says how: security.protocol, ssl.truststore.location, …',
+        'klamm: set TLS and SASL options in the --command-config file: security.protocol, ssl.truststore.location, …',
       )
     return exitCodes[exitOf(error.code)]
   }
 }
 
-/** A file or directory that cannot be used as it was asked; the message names it. */
-function isOfSystem(error: unknown): error is Error {
+/** Whether this is a file system error, whose message names the path. */
+function isFileSystemError(error: unknown): error is Error {
   return error instanceof Error && 'syscall' in error && 'path' in error
 }

@@ -1,4 +1,4 @@
-// What the user may have meant by the name of a topic that does not exist.
+// "Did you mean" suggestions for a topic that does not exist.
 
 import { closest, distance } from 'fastest-levenshtein'
 

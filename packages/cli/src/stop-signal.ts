@@ -1,6 +1,6 @@
-// Ctrl-C and SIGTERM: the first one asks for the end, a second one insists.
+// Ctrl-C and SIGTERM: the first signal starts a graceful shutdown, a second one forces an exit.
 
-/** What sends signals and can be ended: the process, in tests a stand-in. */
+/** The part of `process` that is used here; tests pass a fake. */
 export interface Signalled {
   on(signal: 'SIGINT' | 'SIGTERM', run: () => void): unknown
   exit(code: number): void
@@ -9,10 +9,10 @@ export interface Signalled {
 /** Under npm one Ctrl-C arrives twice: from the terminal, and a moment later from npm. */
 const sameSignalMs = 300
 
-/** As a shell tells that a process was ended by SIGINT. */
+/** The shell's exit code for a process terminated by SIGINT. */
 const interrupted = 130
 
-/** Resolves at the first signal to stop; a later one ends the process at once. */
+/** Resolves at the first stop signal. A later one exits the process immediately. */
 export function stopSignal(target: Signalled, nowMs: () => number): Promise<void> {
   return new Promise(resolve => {
     let firstMs: number | undefined

@@ -91,9 +91,9 @@ test('an issuer may be away once it has told its keys, and may not tell without 
 })
 
 test.each([
-  [{ 'sasl.oauthbearer.expected.audience': '' }, 'tokens for others would be taken too'],
-  [{ 'sasl.oauthbearer.jwks.endpoint.url': '' }, 'where the issuer tells its keys is needed'],
-  [{ 'sasl.oauthbearer.jwks.endpoint.url': 'http://issuer.example' }, 'without https'],
+  [{ 'sasl.oauthbearer.expected.audience': '' }, 'tokens of any audience would be accepted'],
+  [{ 'sasl.oauthbearer.jwks.endpoint.url': '' }, 'must be set to the URL of the issuer'],
+  [{ 'sasl.oauthbearer.jwks.endpoint.url': 'http://issuer.example' }, 'must use https'],
 ] as [Record<string, string>, string][])('%j is refused before anything starts', (more, reason) => {
   expect(() => checking(more)).toThrow(reason)
 })

@@ -1,5 +1,5 @@
-// Tokens of OAuth (KIP-255, KIP-768): believed when an issuer has signed them that the configs
-// name, for this cluster, and not for longer than they say.
+// Validates OAuth bearer tokens (KIP-255, KIP-768). A token is accepted if the configured issuer
+// signed it, its audience is this cluster, and it has not expired.
 
 import { ConfigError, type Logger } from '@klamm/base/env'
 import type { CheckToken } from '@klamm/broker'
@@ -15,7 +15,7 @@ import { fileJwks, type Jwks, RemoteJwks } from './jwks.ts'
 
 type Value = (name: string) => string | undefined
 
-/** Signed with a key that only the issuer has: no secret that is shared, and never none at all. */
+/** Asymmetric algorithms only: no shared secrets, and never `none`. */
 const algorithms = [
   'RS256',
   'RS384',
@@ -29,15 +29,15 @@ const algorithms = [
   'EdDSA',
 ]
 
-/** Throws ConfigError when it cannot be like that. */
+/** Throws ConfigError if the OAuth configs are incomplete or invalid. */
 export function bearerTokensOf(
   config: ReadonlyMap<string, string>,
   listener: string,
   log: Logger,
 ): CheckToken {
   const value: Value = name => listenerValue(config, listener, `sasl.${name}`) || undefined
-  const issuer = demanded(value, 'issuer')
-  const audience = demanded(value, 'audience')
+  const issuer = expectedClaim(value, 'issuer')
+  const audience = expectedClaim(value, 'audience')
     ?.split(',')
     .map(text => text.trim())
   const subject = value('oauthbearer.sub.claim.name') ?? 'sub'
@@ -58,12 +58,12 @@ export function bearerTokensOf(
       )
       const user = payload[subject]
       if (typeof user !== 'string' || user === '' || payload.exp === undefined) return undefined
-      // By whichever clock: a login that is taken must not be over at once.
+      // Add the clock skew, so that the session of an accepted token does not expire immediately.
       return { user, validMs: (payload.exp + skewSeconds) * 1_000 - nowMs }
     } catch (error) {
-      // The library's own words say what is wrong and hold nothing of the token.
+      // The library's messages give the reason and contain nothing from the token.
       if (error instanceof errors.JOSEError) {
-        log.warn('a token was refused', { reason: error.message })
+        log.warn('rejected an OAuth token', { reason: error.message })
       } else log.warn('verifying a token failed', { error })
       return undefined
     }
@@ -91,22 +91,24 @@ async function verify(
   }
 }
 
-function demanded(value: Value, what: 'issuer' | 'audience'): string | undefined {
+function expectedClaim(value: Value, what: 'issuer' | 'audience'): string | undefined {
   const expected = value(`oauthbearer.expected.${what}`)
   if (expected !== undefined) return expected
   if (value(`oauthbearer.allow.unverified.${what}`) === 'true') return undefined
-  throw new ConfigError(`sasl.oauthbearer.expected.${what}: tokens for others would be taken too`)
+  throw new ConfigError(
+    `sasl.oauthbearer.expected.${what} must be set, or tokens of any ${what} would be accepted`,
+  )
 }
 
 function jwksOf(value: Value, log: Logger): Jwks {
   const name = 'sasl.oauthbearer.jwks.endpoint.url'
   const text = value('oauthbearer.jwks.endpoint.url') ?? ''
   const url = URL.parse(text)
-  if (url === null) throw new ConfigError(`${name}: where the issuer tells its keys is needed`)
+  if (url === null) throw new ConfigError(`${name} must be set to the URL of the issuer's JWKS`)
   if (url.protocol === 'file:') return fileJwks(url, log)
-  const isHere = ['localhost', '127.0.0.1', '[::1]'].includes(url.hostname)
-  if (url.protocol !== 'https:' && !isHere) {
-    throw new ConfigError(`${name}: without https anybody could be the issuer`)
+  const isLocal = ['localhost', '127.0.0.1', '[::1]'].includes(url.hostname)
+  if (url.protocol !== 'https:' && !isLocal) {
+    throw new ConfigError(`${name} must use https, or the issuer could be impersonated`)
   }
   const timing = {
     refreshMs: Number(value('oauthbearer.jwks.endpoint.refresh.ms') ?? 0),

@@ -1,5 +1,5 @@
-// Brokers in processes of one host reach each other, and are reached by clients of the process that
-// has the cluster, over unix sockets: one directory, two sockets for each broker.
+// In process mode, brokers and the parent's in-process clients connect over Unix sockets. All are
+// in one directory, with two sockets per broker.
 
 import { join } from 'node:path'
 import {
@@ -18,7 +18,7 @@ export function brokerSockets(directory: string) {
   return { peers: new PeerSockets(at('peers')), clients: new PeerSockets(at('clients')) }
 }
 
-/** `peer` addresses on sockets: of each broker there is one, which `addressOf` knows. */
+/** A network that maps each `peer` address to a socket address with `addressOf`. */
 export class PeerSockets implements Network {
   readonly #sockets: Network
   readonly #addressOf: (brokerId: number) => Address | undefined
@@ -42,6 +42,6 @@ export class PeerSockets implements Network {
   #socketOf(address: Address): Address {
     const socket = address.kind === 'peer' ? this.#addressOf(address.brokerId) : undefined
     if (socket !== undefined) return socket
-    throw new NetworkError('unreachable', `nobody knows where ${addressText(address)} is`)
+    throw new NetworkError('unreachable', `no address is known for ${addressText(address)}`)
   }
 }

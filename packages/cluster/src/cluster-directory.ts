@@ -1,8 +1,8 @@
-// The data directory of a cluster on this machine: which cluster it holds, in which shape, and that
-// only one process uses it.
+// The data directory of a single-host cluster. It records the cluster's identity and layout, and is
+// locked so that only one process uses it.
 //
-//   <data>/cluster.json   what this page writes once
-//   <data>/broker-<id>/   one directory per broker, owned by it once it has started
+//    <data>/cluster.json   the cluster record, written by this module
+//    <data>/broker-<id>/   one directory per broker, owned by it once it has started
 
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,7 +37,7 @@ const contentSchema = z.strictObject({
 
 export class ClusterDirectory implements AsyncDisposable {
   readonly path: string
-  /** As it was found, or made. */
+  /** The record as it was read or created when the directory was opened. */
   readonly record: ClusterRecord
   readonly #lock: ProcessLock
 
@@ -48,8 +48,8 @@ export class ClusterDirectory implements AsyncDisposable {
   }
 
   /**
-   * Takes the directory for this process; makes it when there is none. Throws ConfigError when it
-   * is in use, holds something else, or a cluster of another shape; then nothing in it was changed.
+   * Locks the directory, creating it if needed. Throws ConfigError, without changing anything, if
+   * it is in use, holds other data, or holds a cluster with a different layout.
    */
   static async open(path: string, spec: CheckedSpec, random: Random): Promise<ClusterDirectory> {
     await makeDirectory(path)
@@ -64,7 +64,7 @@ export class ClusterDirectory implements AsyncDisposable {
     }
   }
 
-  /** Resolves when it will be found after a crash. */
+  /** Resolves when the record is durable. */
   async save(record: ClusterRecord): Promise<void> {
     await write(this.path, record)
   }
@@ -106,14 +106,16 @@ async function read(path: string): Promise<ClusterRecord | undefined> {
     const { formatVersion: _, ...record } = parsed.data
     return record
   }
-  throw new ConfigError(`data directory ${path} holds a cluster.json that is not of this version`)
+  throw new ConfigError(
+    `data directory ${path} has a cluster.json that is invalid or from an unsupported version`,
+  )
 }
 
 async function create(path: string, record: ClusterRecord): Promise<ClusterRecord> {
   await refuseOrphans(path)
   for (const { brokerId } of record.brokers) {
     const directory = join(path, `broker-${brokerId}`)
-    // Leftovers of a first start that was cut off before the cluster had an identity.
+    // Remove leftovers of a first start that was interrupted before cluster.json was written.
     await rm(directory, { recursive: true, force: true })
     await markFirstStart(directory)
   }
@@ -121,15 +123,15 @@ async function create(path: string, record: ClusterRecord): Promise<ClusterRecor
   return record
 }
 
-/** What brokers have stored is never taken for leftovers: who lost cluster.json may have a copy. */
+/** Never treat broker data as leftovers: the operator may have a backup of cluster.json. */
 async function refuseOrphans(path: string): Promise<void> {
   for (const name of await readdir(path)) {
     if (!/^broker-\d+$/.test(name)) continue
     const directory = join(path, name)
     if (isFirstStart(directory) || isUnused(directory)) continue
     throw new ConfigError(
-      `data directory ${path} has the data of ${name} and no cluster.json, which says whose they ` +
-        'are: put it back, or take another directory',
+      `data directory ${path} has the data of ${name} but no cluster.json to identify its cluster: ` +
+        'restore that file, or use another directory',
     )
   }
 }
@@ -139,7 +141,7 @@ async function write(path: string, record: ClusterRecord): Promise<void> {
   const text = JSON.stringify({ formatVersion, ...record }, undefined, 2)
   await writeFile(temporary, `${text}\n`, { flush: true })
   await rename(temporary, join(path, 'cluster.json'))
-  // Else a power cut may bring the old one back, or none.
+  // Sync the directory, or a power failure could undo the rename.
   await using entries = await open(path)
   await entries.sync()
 }

@@ -1,4 +1,4 @@
-// What makes a cluster that cluster: its id and its brokers, as they are remembered.
+// The persistent identity of a cluster: its id and its brokers.
 
 import { type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -7,19 +7,19 @@ import type { CheckedSpec } from './spec.ts'
 import { freeAddress } from './subnet.ts'
 
 export interface MemberRecord extends BrokerPlan {
-  /** Identity of its first data directory. */
+  /** The id of the broker's first data directory. */
   readonly directoryId: Uuid
-  /** Its address, where brokers have their own. */
+  /** The broker's own IP address, if the cluster uses subnets. */
   readonly host?: string | undefined
 }
 
 export interface ClusterRecord {
   readonly clusterId: Uuid
-  /** As the cluster was begun; brokers may have come and gone since. */
+  /** The initial layout; brokers may have been added or removed since. */
   readonly zones: readonly string[]
   readonly brokersPerZone: number
   readonly brokers: readonly MemberRecord[]
-  /** No id is used twice: what was told of the one broker would be believed of the other. */
+  /** Ids are never reused, so that stale state of a removed broker cannot apply to a new one. */
   readonly nextBrokerId: number
 }
 
@@ -38,7 +38,7 @@ export function newRecord(spec: CheckedSpec, random: Random): ClusterRecord {
   }
 }
 
-/** An address for one more broker; undefined where all have the same. Throws ConfigError. */
+/** A free address for a new broker; undefined without subnets. Throws ConfigError. */
 export function hostFor(
   zone: string,
   { subnets }: Pick<CheckedSpec, 'subnets'>,
@@ -48,6 +48,7 @@ export function hostFor(
   const subnet = subnets.get(zone)
   if (subnet === undefined) throw new ConfigError(`no subnet is known for zone ${zone}`)
   const host = freeAddress(subnet, new Set(brokers.flatMap(each => each.host ?? [])))
-  if (host === undefined) throw new ConfigError(`every address of ${subnet} has a broker`)
+  if (host === undefined)
+    throw new ConfigError(`subnet ${subnet} has no free address for another broker`)
   return host
 }

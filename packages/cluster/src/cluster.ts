@@ -1,4 +1,4 @@
-// A cluster of brokers that this process has: start, stop, kill and restart of its nodes.
+// A cluster of brokers owned by this process: starts, stops, kills and restarts its nodes.
 
 import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
@@ -25,7 +25,7 @@ export interface BrokerAddress {
   readonly zone: string
   readonly host: string
   readonly port: number
-  /** All places where clients reach it, by the names of its listeners; the first is that above. */
+  /** The addresses of all client listeners. The first is the same as `host` and `port`. */
   readonly listeners: readonly {
     readonly name: string
     readonly host: string
@@ -33,16 +33,16 @@ export interface BrokerAddress {
   }[]
 }
 
-/** What a cluster needs of Members. */
+/** The part of Members that a cluster uses. */
 export type ClusterMembers = Pick<
   Members,
   'clusterId' | 'nextBrokerId' | 'options' | 'add' | 'remove' | 'reconfigure'
 >
 
-/** With what brokers that broke are started again. */
+/** The dependencies for restarting crashed brokers. */
 export type Supervision = Pick<SupervisorOptions, 'clock' | 'random' | 'log'>
 
-/** A broker that breaks at every start would fill the memory in the end. */
+/** Bounds the failure list, which a crash loop would otherwise grow forever. */
 const maxFailures = 100
 
 /** How long `close` waits for open consumers, and then for open producers, in ms. */
@@ -53,26 +53,26 @@ export class Cluster implements AsyncDisposable {
   readonly #members: ClusterMembers
   readonly #runId = uuidFrom(systemRandom())
   readonly #options = new Map<number, NodeOptions>()
-  /** What brokers are to be from their next start on, where that is something else. */
+  /** Options set by `reconfigure`, which take effect at each broker's next start. */
   readonly #nextOptions = new Map<number, NodeOptions>()
   readonly #nodes = new Map<number, NodeHandle>()
   /**
-   * By `host:port`, also where brokers were before they moved to another port: clients within the
-   * process find them there until they have heard of it.
+   * Broker ids by `host:port`. Previous addresses are kept, because in-process clients use them
+   * until they refresh their metadata.
    */
   readonly #places = new Map<string, number>()
   readonly #failures: Error[] = []
-  /** What is left of nodes that failed, until it has ended. Never rejects. */
+  /** The cleanup of failed nodes, by broker id. Never rejects. */
   readonly #ending = new Map<number, Promise<void>>()
   /** Brokers that are starting, for `close` to wait for. */
   readonly #starting = new Set<Promise<void>>()
   readonly #paused = new WeakSet<NodeHandle>()
-  /** Stopped or killed on request, which is no failure. */
+  /** Nodes that were stopped or killed on request, which is not a failure. */
   readonly #taken = new WeakSet<NodeHandle>()
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
   readonly #loss = Promise.withResolvers<Error>()
-  /** What a program has go wrong here, to see how it bears that. */
+  /** Fault injection, for testing how a program handles failures. */
   readonly faults = new Faults({
     admin: () => this.client().admin(),
     brokerIds: () => this.brokerIds,
@@ -109,10 +109,10 @@ export class Cluster implements AsyncDisposable {
     return [...this.#options.keys()]
   }
 
-  /** Where clients reach the brokers that run. */
+  /** The client addresses of the running brokers. */
   get brokers(): readonly BrokerAddress[] {
     const brokers: BrokerAddress[] = []
-    // In the order of their ids, not in the order in which they happened to start.
+    // Ordered by broker id, not by start order.
     for (const { brokerId, zone, listeners: plans } of this.#options.values()) {
       if (!this.#nodes.has(brokerId)) continue
       const listeners = plans.map(({ name, host, port, advertised }) => {
@@ -124,7 +124,7 @@ export class Cluster implements AsyncDisposable {
     return brokers
   }
 
-  /** `host:port` of every running broker: what clients take as bootstrap servers. */
+  /** The bootstrap servers for clients: `host:port` of every running broker. */
   get bootstrapServers(): readonly string[] {
     return this.brokers.map(({ host, port }) => `${host}:${port}`)
   }
@@ -134,8 +134,8 @@ export class Cluster implements AsyncDisposable {
    * consumers and admins that are still open. Throws ConfigError when the cluster is closed.
    */
   client(options: Omit<KafkaOptions, 'brokers'> = {}): Kafka {
-    if (this.#clients.isClosed) this.#demandOpen('create a client')
-    // Every start would wait for an import.
+    if (this.#clients.isClosed) this.#assertOpen('create a client')
+    // Loaded on demand: a static import would slow down every start.
     const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
     // With every broker down, the client waits for one to be restarted.
     const brokers = this.#nodes.size > 0 ? this.bootstrapServers : [...this.#places.keys()]
@@ -144,35 +144,36 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * The same for KafkaJS: `new Kafka({ brokers, socketFactory: cluster.socketFactory() })`, where
-   * `brokers` are the `bootstrapServers`. `close` closes such clients of `@klamm/client/kafkajs`.
+   * In-process connections for KafkaJS: `new Kafka({ brokers, socketFactory:
+   * cluster.socketFactory() })`, with `bootstrapServers` as `brokers`. `close` closes such clients
+   * of `@klamm/client/kafkajs`.
    */
   socketFactory(): SocketFactory {
     return Object.assign(socketFactoryOn(this.#within), { clientOwner: this.#clients })
   }
 
   /**
-   * The time that the brokers live in: `advance('45s')` has it pass at once, for them and not for
-   * their clients. Throws ConfigError in other modes than inline.
+   * The brokers' clock: `advance('45s')` moves it forward immediately. Clients stay in real time.
+   * Throws ConfigError unless the mode is inline.
    */
   get clock(): Pick<MovableClock, 'advance'> {
     const { clock } = this.#launcher
     if (clock !== undefined) return clock
-    throw new ConfigError('only brokers in this event loop can be moved in time: use mode inline')
+    throw new ConfigError('the clock can only be advanced in inline mode: set mode to inline')
   }
 
-  /** Metrics of all brokers as Prometheus reads them, for a server that a program has already. */
+  /** The metrics of all brokers in Prometheus' text format, to serve from your own HTTP server. */
   async metrics(): Promise<string> {
     const { metricsText } = await import('./observe/exposition.ts')
     return metricsText((await this.#states()).flatMap(({ report }) => report ?? []))
   }
 
   /**
-   * Serves `/metrics`, `/livez`, `/readyz` and `/healthz` on loopback until the cluster closes.
-   * Without a port it is 9404, or nowhere when that is in use; for others that is a ConfigError.
+   * Serves `/metrics`, `/livez`, `/readyz` and `/healthz` on loopback until the cluster closes. The
+   * default port 9404 is skipped if it is in use; an explicit port in use is a ConfigError.
    */
   async serveMetrics(port?: number): Promise<void> {
-    this.#demandOpen('serve metrics')
+    this.#assertOpen('serve metrics')
     const { defaultPort, ObserveServer } = await import('./observe/http.ts')
     const host = '127.0.0.1'
     const states = () => this.#states()
@@ -183,44 +184,44 @@ export class Cluster implements AsyncDisposable {
         : await ObserveServer.open({ host, port }, states)
   }
 
-  /** Where metrics and health are served, as `http://127.0.0.1:9404`; undefined: nowhere. */
+  /** The base URL of metrics and health, such as `http://127.0.0.1:9404`; undefined if disabled. */
   get metricsUrl(): string | undefined {
     return this.#server?.url
   }
 
-  /** Failures of nodes that ended by themselves, the latest last; very old ones are forgotten. */
+  /** The errors of the last 100 broker crashes, oldest first. */
   get failures(): readonly Error[] {
     return this.#failures
   }
 
   /**
-   * Resolves with the last failure when no broker runs any more and none is started again by
-   * itself. Only a supervised cluster knows.
+   * Resolves with the last failure when all brokers are down and none will be restarted. Never
+   * resolves unless the cluster is supervised.
    */
   get lost(): Promise<Error> {
     return this.#loss.promise
   }
 
-  /** Resolves when every running broker serves. */
+  /** Resolves when every running broker is ready to serve clients. */
   async ready(): Promise<void> {
-    await Promise.all([...this.#nodes.keys()].map(brokerId => this.#serves(brokerId)))
+    await Promise.all([...this.#nodes.keys()].map(brokerId => this.#waitUntilReady(brokerId)))
   }
 
-  /** Stops one broker in order: its partitions are led by others before it goes. */
+  /** Shuts one broker down gracefully, after transferring its partition leaderships. */
   async stop(brokerId: number): Promise<void> {
     const node = await this.#take(brokerId)
     await node?.stop('alone')
   }
 
-  /** Ends one broker at once, as a crash would. It is not started again by itself. */
+  /** Kills one broker immediately, like a crash. It is not restarted automatically. */
   async kill(brokerId: number): Promise<void> {
     const node = await this.#take(brokerId)
     await node?.kill()
   }
 
   /**
-   * Makes a broker stand still, as a machine that is paused or swaps does: it keeps its connections
-   * and answers nothing until `resume`. Throws ConfigError in inline mode.
+   * Pauses a broker, like a suspended or swapping machine: its connections stay open, but it does
+   * not respond until `resume`. Throws ConfigError in inline mode.
    */
   pause(brokerId: number): void {
     const node = this.#running(brokerId)
@@ -235,11 +236,11 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Starts a broker that was stopped or killed, on its port and data. Resolves when it serves. One
-   * that cannot start as `reconfigure` said runs on as it was, and this rejects.
+   * Restarts a broker with its port and data, and resolves when it is ready. If it cannot start
+   * with the settings from `reconfigure`, it starts with the previous ones and this rejects.
    */
   async restart(brokerId: number): Promise<void> {
-    this.#demandOpen(`restart broker ${brokerId}`)
+    this.#assertOpen(`restart broker ${brokerId}`)
     await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
     try {
@@ -253,14 +254,14 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * From its next start on each broker has the config of `spec`, its listeners and what else is
-   * said of one broker; who they are, and where, stays. Throws ConfigError.
+   * Sets the configs, listeners and other per-broker settings that each broker uses from its next
+   * start. Broker ids and placement stay unchanged. Throws ConfigError.
    */
   reconfigure(spec: ClusterSpec): void {
     this.#members.reconfigure(checkSpec(spec))
     for (const options of this.#members.options()) {
       const before = this.#options.get(options.brokerId)?.listeners
-      // Clients know the free port that was taken.
+      // Keep an automatically chosen port, because clients already know it.
       const listeners = options.listeners.map(plan => {
         const old = before?.find(({ name }) => name === plan.name)
         return plan.port === 0 && old !== undefined ? { ...plan, port: old.port } : plan
@@ -270,11 +271,11 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * A broker more, in the zone with the fewest unless told where. Resolves with its id when it has
-   * taken its share of the partitions.
+   * Adds a broker, by default in the zone with the fewest. Resolves with its id once partitions
+   * have been rebalanced onto it.
    */
   async addBroker({ zone }: { readonly zone?: string } = {}): Promise<number> {
-    this.#demandOpen('add a broker')
+    this.#assertOpen('add a broker')
     if (zone !== undefined) checkText('zone', zone)
     const options = await this.#members.add(zone)
     const { brokerId } = options
@@ -282,7 +283,7 @@ export class Cluster implements AsyncDisposable {
     try {
       await this.#launch(brokerId)
     } catch (error) {
-      // One that never ran must not be expected at the next start.
+      // A broker that never ran must not remain a member at the next start.
       this.#options.delete(brokerId)
       await this.#members.remove(brokerId)
       throw error
@@ -294,8 +295,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Takes a broker out of the cluster for good: others get what it has, then it stops, and its data
-   * is deleted. Throws ConfigError when too few brokers would be left for some topic.
+   * Decommissions a broker: moves its replicas to other brokers, stops it and deletes its data.
+   * Throws ConfigError if too few brokers would remain for some topic.
    */
   async removeBroker(brokerId: number): Promise<void> {
     this.#optionsOf(brokerId)
@@ -306,7 +307,7 @@ export class Cluster implements AsyncDisposable {
     await emptyBroker(admin, brokerId)
     await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
-    // What was placed there meanwhile; the others have it.
+    // Drain again: new replicas may have been placed on it before it stopped.
     await emptyBroker(admin, brokerId)
     await forgetBroker(admin, brokerId)
     this.#options.delete(brokerId)
@@ -314,7 +315,7 @@ export class Cluster implements AsyncDisposable {
     await this.#members.remove(brokerId)
   }
 
-  /** Starts the brokers that are not running; `startCluster` has called it. */
+  /** Starts the brokers that are not running. `startCluster` calls this. */
   async start(): Promise<void> {
     const stopped = this.brokerIds.filter(brokerId => !this.#nodes.has(brokerId))
     const starts = stopped.map(brokerId => this.#launch(brokerId))
@@ -340,7 +341,7 @@ export class Cluster implements AsyncDisposable {
     await this.close()
   }
 
-  /** What is to be given back when the cluster closes. */
+  /** Takes ownership of resources that are released when the cluster closes. */
   own(resources: AsyncDisposableStack): void {
     this.#resources = resources
   }
@@ -359,7 +360,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   async #launch(brokerId: number): Promise<void> {
-    this.#demandOpen(`start broker ${brokerId}`)
+    this.#assertOpen(`start broker ${brokerId}`)
     const starting = this.#startNode(brokerId)
     this.#starting.add(starting)
     await starting.finally(() => this.#starting.delete(starting))
@@ -381,7 +382,7 @@ export class Cluster implements AsyncDisposable {
       throw early[0]
     }
     this.#nodes.set(brokerId, node)
-    // A free port was taken: keep it over restarts, so that clients find the broker again.
+    // Keep an automatically chosen port across restarts, so that clients find the broker again.
     const listeners = options.listeners.map((plan, i) => ({
       ...plan,
       port: node.ports[i] ?? plan.port,
@@ -394,27 +395,29 @@ export class Cluster implements AsyncDisposable {
     this.#supervisor?.started(brokerId)
   }
 
-  /** Nothing in it can be trusted any more; what it holds, its port above all, is given back. */
+  /**
+   * Kills a failed node, whose state cannot be trusted, to release its port and other resources.
+   */
   #failed(brokerId: number, error: Error): void {
     this.#failures.push(error)
     if (this.#failures.length > maxFailures) this.#failures.shift()
     const node = this.#nodes.get(brokerId)
     if (node === undefined) return
     this.#nodes.delete(brokerId)
-    // The failure has been told; that the remains fail too is no news.
+    // The failure is already recorded, so errors during cleanup are ignored.
     const ended = node.kill().catch(() => undefined)
     this.#ending.set(brokerId, ended)
     this.#supervisor?.broke(brokerId, error)
   }
 
-  async #serves(brokerId: number): Promise<void> {
+  async #waitUntilReady(brokerId: number): Promise<void> {
     for (;;) {
       const node = this.#nodes.get(brokerId)
       try {
         await node?.ready()
         return
       } catch (error) {
-        this.#demandOpen('wait for the brokers')
+        this.#assertOpen('wait for the brokers')
         if (node !== undefined && this.#taken.has(node)) return
         if (this.#supervisor === undefined) throw error
         await this.#supervisor.nextStart(brokerId)
@@ -444,7 +447,7 @@ export class Cluster implements AsyncDisposable {
     return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
   }
 
-  /** Somebody wants its end. Undefined when it broke before, and waited for its next start. */
+  /** Removes a node in order to stop it. Undefined if it had crashed and was awaiting a restart. */
   async #take(brokerId: number): Promise<NodeHandle | undefined> {
     const wasBroken = await this.#supervisor?.release(brokerId)
     if (wasBroken && !this.#nodes.has(brokerId)) return undefined
@@ -459,7 +462,7 @@ export class Cluster implements AsyncDisposable {
     return node !== undefined && !this.#paused.has(node)
   }
 
-  #demandOpen(action: string): void {
+  #assertOpen(action: string): void {
     if (this.#closed === undefined) return
     throw new ConfigError(`cannot ${action}: the cluster was closed; start a new cluster`)
   }
@@ -467,7 +470,7 @@ export class Cluster implements AsyncDisposable {
   #running(brokerId: number): NodeHandle {
     const node = this.#nodes.get(brokerId)
     if (node !== undefined) return node
-    this.#demandOpen(`control broker ${brokerId}`)
+    this.#assertOpen(`control broker ${brokerId}`)
     const reason = this.#options.has(brokerId) ? 'restart it first' : this.#knownBrokers
     throw new ConfigError(`broker ${brokerId} is not running: ${reason}`)
   }

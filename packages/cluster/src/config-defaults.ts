@@ -1,8 +1,8 @@
-// The broker configs whose defaults are others than in Kafka.
+// The broker configs whose defaults differ from Kafka's.
 
 /**
- * A broker that is missing is noticed in 3 s instead of 9: no network lies between the brokers, and
- * clients with KafkaJS's own retries give up after about 9 s.
+ * Detects a failed broker in 3 s instead of 9 s: the brokers share one host, and KafkaJS clients
+ * exhaust their default retries after about 9 s.
  */
 export function defaultConfig(brokers: number): readonly (readonly [string, string])[] {
   return [
@@ -13,8 +13,8 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
 }
 
 /**
- * What Kafka leaves at one replica is replicated here as far as there are brokers, as in managed
- * clusters: an acknowledged record is on two disks, and one broker may be missing.
+ * Up to three replicas instead of Kafka's one, as in managed services. With three brokers or more,
+ * an acknowledged record is on two disks and one broker may be down.
  */
 export function replicationDefaults(brokers: number): readonly (readonly [string, string])[] {
   return [

@@ -17,7 +17,7 @@ import { closest, distance } from 'fastest-levenshtein'
 
 export type ConfigValues = Readonly<Record<string, string | number | boolean>>
 
-/** Values as text, by name. Throws ConfigError for the first that is wrong. */
+/** Returns the values as strings. Throws ConfigError for the first invalid config. */
 export function checkedConfig(config: ConfigValues): ReadonlyMap<string, string> {
   const names = staticConfigNames()
   const known = new Set(names)
@@ -40,7 +40,7 @@ export function checkedConfig(config: ConfigValues): ReadonlyMap<string, string>
   return checked
 }
 
-/** The same for configs of a topic; `at` is their place in the file. */
+/** Validates the configs of a topic; `at` is their path in the file. */
 export function checkTopicConfig(at: string, config: ConfigValues): void {
   for (const [name, value] of Object.entries(config)) {
     const problem = topicConfigProblem(name, `${value}`)

@@ -47,7 +47,7 @@ test('data without the file that says whose they are are refused, and stay', asy
   writeFileSync(join(first, 'records'), 'all there is')
   await hasStarted(first)
   rmSync(join(path, 'cluster.json'))
-  await expect(directories()).rejects.toThrow('has the data of broker-1 and no cluster.json')
+  await expect(directories()).rejects.toThrow('has the data of broker-1 but no cluster.json')
   expect(existsSync(join(first, 'records'))).toBe(true)
 })
 

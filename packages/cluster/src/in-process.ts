@@ -1,5 +1,5 @@
-// Clients in the process of the cluster reach its brokers without sockets: brokers listen on a
-// network of the process as well, and whatever address a client was told, it is connected there.
+// In-process clients reach the brokers without sockets: each broker also listens on an in-process
+// network, to which its advertised address is redirected.
 
 import {
   type Address,
@@ -10,7 +10,7 @@ import {
   NetworkError,
 } from '@klamm/base/env'
 
-/** The network of a client: whatever address a broker advertises, it is reached within. */
+/** The network of an in-process client: maps advertised addresses to the in-process network. */
 export class ReachingWithin implements Network {
   readonly #within: Network
   readonly #brokerIdAt: (address: Address) => number | undefined

@@ -11,18 +11,20 @@ import { nodeReport } from './observe/node-report.ts'
 import { handOverMs, openNode, portsOf } from './open-node.ts'
 
 /**
- * How long a broker that ends may take to give back what it holds, in ms. A write that hangs never
- * ends, but whoever waits for the end must hear that there is no broker any more.
+ * How long a killed or failed broker may take to release its resources, in ms. A hung write never
+ * completes, but the caller must still learn that the broker is down.
  */
 const defaultEndLimitMs = 10_000
 
 export class InlineLauncher implements Launcher {
   readonly #endLimitMs: number
-  /** Of the brokers alone: clients live in real time. */
+  /** The brokers' clock. Clients use real time. */
   readonly clock = new MovableClock(nodeClock)
   readonly #peers = new LocalNetwork(this.clock)
   readonly clients = new LocalNetwork(nodeClock)
-  /** What nodes without a data directory keep: it survives them, as a page cache would. */
+  /**
+   * The storage of nodes without a data directory. It survives their restarts, like a page cache.
+   */
   readonly #memories = new Map<number, MemoryEngine>()
 
   constructor(options: { readonly endLimitMs?: number } = {}) {
@@ -33,10 +35,10 @@ export class InlineLauncher implements Launcher {
     const { brokerId } = options
     const failure = Promise.withResolvers<never>()
     failure.promise.catch(() => undefined)
-    // A broker that cannot go on gives back its port and its directory before anybody is told.
+    // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
       failure.reject(error)
-      // That it cannot be closed either is a consequence: what is told is the first failure.
+      // Errors while closing are a consequence, so only the original failure is reported.
       if (broker !== undefined) await Promise.allSettled([this.#end(broker)])
       events.onFailure(brokerId, asError(error))
     }
@@ -82,7 +84,7 @@ export class InlineLauncher implements Launcher {
   }
 }
 
-/** The engine as a broker gets that does not take it along when it closes it. */
+/** Wraps the engine so that its data survives when the broker closes it. */
 function outliving(engine: MemoryEngine): StorageEngine {
   const opened: Environment[] = []
   return {
@@ -113,13 +115,13 @@ function handleOf(
     stop: how => broker.stop(handOverMs(how)),
     kill: end,
     report: async () => nodeReport(broker),
-    pause: standStill,
+    pause: rejectPause,
     resume() {},
   }
 }
 
-function standStill(): never {
-  throw new ConfigError('brokers in one event loop cannot be paused alone: use another mode')
+function rejectPause(): never {
+  throw new ConfigError('a broker cannot be paused in inline mode: use worker or process mode')
 }
 
 function asError(error: unknown): Error {

@@ -15,7 +15,7 @@ import { TemporaryDirectory } from './temporary-directory.ts'
 /** LMDB flushes, file deletion and compression share this pool. */
 const threadPoolSize = '16'
 
-/** Objects that live long, in MiB, beside which new ones may take 3/16 of that. */
+/** V8 flags for an old space of `heapMiB`. The young generation takes another 3/16 of that. */
 export function heapFlags(heapMiB: number | undefined): string[] {
   if (heapMiB === undefined) return []
   return [`--max-old-space-size=${heapMiB}`, `--max-semi-space-size=${Math.ceil(heapMiB / 16)}`]
@@ -23,7 +23,7 @@ export function heapFlags(heapMiB: number | undefined): string[] {
 
 export class ProcessLauncher implements Launcher {
   readonly clients: Network
-  /** Where the brokers reach each other. */
+  /** The directory of the brokers' Unix sockets. */
   readonly socketDirectory: string
   readonly #directory: TemporaryDirectory
 
@@ -33,9 +33,9 @@ export class ProcessLauncher implements Launcher {
     this.clients = brokerSockets(directory.path).clients
   }
 
-  /** `socketDirectory`: that of brokers which run already. */
+  /** Pass `socketDirectory` to adopt the directory of brokers that are already running. */
   static async open(socketDirectory?: string): Promise<ProcessLauncher> {
-    // Not in the data directory: the path of a socket may have about 100 bytes.
+    // Not in the data directory, because a socket path is limited to about 100 bytes.
     if (socketDirectory === undefined) return new ProcessLauncher(await TemporaryDirectory.create())
     return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
   }

@@ -1,4 +1,4 @@
-// How nodes are run: inline, in worker threads, in processes. All keep this contract.
+// The interface shared by the three ways to run nodes: inline, in worker threads, in processes.
 
 import type { Network } from '@klamm/base/env'
 import type { NodeFaultList } from './faults/fault.ts'
@@ -7,11 +7,11 @@ import type { NodeOptions } from './node-options.ts'
 import type { NodeReport } from './observe/node-report.ts'
 
 export interface NodeEvents {
-  /** The node ended by itself: its disk failed, or a bug showed. */
+  /** Called when the node crashes, because of a disk failure or a bug. */
   readonly onFailure: (brokerId: number, error: Error) => void
 }
 
-/** `alone`: the others go on and take over. `all`: nobody is left to take anything over. */
+/** `alone`: other brokers keep running and take over. `all`: the whole cluster stops. */
 export type StopKind = 'alone' | 'all'
 
 /** A running node. */
@@ -19,26 +19,26 @@ export interface NodeHandle {
   readonly brokerId: number
   /** The ports clients connect to, one for each listener. */
   readonly ports: readonly number[]
-  /** Resolves when the broker serves. */
+  /** Resolves when the broker is ready to serve clients. */
   ready(): Promise<void>
-  /** Hands leadership over (unless the whole cluster stops), flushes, ends. */
+  /** Transfers leaderships (unless the whole cluster stops), flushes and exits. */
   stop(how: StopKind): Promise<void>
-  /** Ends at once, as by kill -9: nothing is handed over or flushed. */
+  /** Exits immediately, like kill -9, without leadership transfer or flush. */
   kill(): Promise<void>
-  /** How it is. Rejects when it has ended, and waits for as long as it stands still. */
+  /** The node's current report. Rejects if it has exited, and waits while it is paused. */
   report(): Promise<NodeReport>
-  /** Has this go wrong from now on, and nothing else. Resolves when it does. */
+  /** Replaces the injected faults. Resolves when they are active. */
   setFaults(faults: NodeFaultList): Promise<void>
-  /** Stands still from now on, as a machine that is paused does. Throws ConfigError inline. */
+  /** Pauses the node, like a suspended machine. Throws ConfigError in inline mode. */
   pause(): void
   resume(): void
 }
 
 export interface Launcher extends AsyncDisposable {
-  /** Where clients in this process reach the brokers: by `peer` addresses. */
+  /** The network on which in-process clients reach the brokers, by `peer` address. */
   readonly clients: Network
-  /** That of the brokers, where they are in this event loop. */
+  /** The brokers' clock; only in inline mode. */
   readonly clock?: MovableClock
-  /** Starts a node. Rejects with ConfigError when the operator can mend the reason. */
+  /** Starts a node. Rejects with ConfigError for problems that the operator can fix. */
   launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle>
 }

@@ -17,7 +17,7 @@ test('the port that is in use is named, whoever it was for', async () => {
 })
 
 test.each<[NetworkErrorCode, string]>([
-  ['permission', 'port 80 on 10.0.0.1 takes rights that this process does not have'],
+  ['permission', 'port 80 on 10.0.0.1 cannot be opened: permission denied'],
   ['unreachable', 'port 80 cannot be opened on 10.0.0.1: this host has no such address'],
 ])('%s is one sentence', (code, message) => {
   const said = { syscall: 'listen', address: '10.0.0.1', port: 80 }

@@ -1,10 +1,10 @@
-// Why a port could not be opened, for the operator who has chosen it.
+// Explains to the operator why a port could not be opened.
 
 import { ConfigError, NetworkError } from '@klamm/base/env'
 
 /**
- * A ConfigError where the operating system has refused to listen; else the error as it is. Clients,
- * other brokers and those who ask for metrics each have a port: only the system says which it was.
+ * Converts a failed `listen` into a ConfigError; returns other errors unchanged. A broker has
+ * client, peer and metrics ports, so the address is taken from the system error.
  */
 export function listenError(error: unknown): unknown {
   if (!(error instanceof NetworkError)) return error
@@ -20,7 +20,7 @@ interface Place {
   readonly port: number
 }
 
-/** What node tells of a `listen` that failed. */
+/** The address in Node's error for a failed `listen`. */
 function placeOf(cause: unknown): Place | undefined {
   if (!(cause instanceof Error && 'syscall' in cause && cause.syscall === 'listen'))
     return undefined
@@ -36,7 +36,7 @@ function problemAt({ host, port }: Place, { code, message }: NetworkError): stri
     case 'addressInUse':
       return `port ${port} on ${host} is in use`
     case 'permission':
-      return `port ${port} on ${host} takes rights that this process does not have`
+      return `port ${port} on ${host} cannot be opened: permission denied`
     case 'unreachable':
       return `port ${port} cannot be opened on ${host}: this host has no such address`
     default:

@@ -1,13 +1,13 @@
-// Where the brokers of a cluster listen, of what its operator says in Kafka's configs. Nobody opens
-// a cluster to the network by mistake: without a login that has to be said in words.
+// Derives the brokers' listeners from Kafka's configs. To prevent accidental exposure, a listener
+// without authentication on a non-loopback address must be allowed explicitly.
 
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { type ListenerPlan, listenerValue, planListeners } from '@klamm/broker/config'
 
 /**
- * The listeners of `config`. Throws ConfigError; also when somebody could come from another host
- * without saying who he is, unless that is allowed.
+ * The listeners in `config`. Throws ConfigError if they are invalid, or if one accepts
+ * unauthenticated remote clients and `allowUnauthenticated` is false.
  */
 export function checkedListeners(
   config: ReadonlyMap<string, string>,
@@ -18,23 +18,23 @@ export function checkedListeners(
   for (const { name, protocol, host, port, advertised } of plans) {
     const told = advertised?.host ?? host
     if (told === '' || told === '0.0.0.0' || told === '::') {
-      const message = `nobody can connect to ${told === '' ? 'no host' : told}; name one`
+      const message = `the host must be an address that clients can reach, got '${told}'`
       throw new ConfigError(`advertised.listeners: ${name}: ${message}`)
     }
     const certificates = listenerValue(config, name, 'ssl.client.auth')
-    const knowsWho =
+    const authenticates =
       protocol.startsWith('SASL_') || (protocol === 'SSL' && certificates === 'required')
-    if (knowsWho || isLoopback(host) || allowUnauthenticated) continue
+    if (authenticates || isLoopback(host) || allowUnauthenticated) continue
     throw new ConfigError(
-      `${name}://${host}:${port}: whoever reaches it could read and write everything, for ${protocol} ` +
-        'asks nobody who he is. Listen on 127.0.0.1, use SASL_SSL, or say allowUnauthenticated: true ' +
+      `${name}://${host}:${port}: any host could read and write all data, because this ${protocol} listener ` +
+        'has no authentication. Listen on 127.0.0.1, use SASL_SSL, or set allowUnauthenticated: true ' +
         '(--allow-unauthenticated)',
     )
   }
   return plans
 }
 
-/** Mechanisms by which a password or token crosses the network as it is. */
+/** The enabled mechanisms that send a password or token over the network unencrypted. */
 export function readableSecrets(
   { name, protocol, host }: ListenerPlan,
   config: ReadonlyMap<string, string>,
@@ -48,7 +48,7 @@ export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }
 
-/** Those of the next broker on the same host: a port further, where it is a certain one. */
+/** The listeners of another broker on the same host: fixed ports are increased by `by`. */
 export function shifted(plans: readonly ListenerPlan[], by: number): readonly ListenerPlan[] {
   const next = (port: number): number => (port === 0 ? 0 : port + by)
   return plans.map(({ advertised, port, ...plan }) => ({

@@ -1,5 +1,5 @@
-// Which brokers belong to a cluster, running or not, and with what each is started. Remembered in
-// the data directory where there is one, so that a broker that was added is there after a restart.
+// The brokers that belong to a cluster, running or not, and their start options. Membership is
+// stored in the data directory, if there is one, so that added brokers survive a restart.
 
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -16,7 +16,7 @@ import { emptiestZone } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
 import { TemporaryDirectory } from './temporary-directory.ts'
 
-/** Where the cluster is remembered, and where its brokers keep their data. */
+/** Where the cluster record and the brokers' data are stored. */
 interface Place {
   /** Undefined: everything is in memory. */
   readonly path: string | undefined
@@ -27,7 +27,7 @@ export class Members {
   #spec: CheckedSpec
   readonly #place: Place
   readonly #random: Random
-  /** Who may log in when the cluster is new. */
+  /** The initial users of a new cluster. */
   #firstUsers: readonly UserCredential[] = []
   #record: ClusterRecord
 
@@ -38,11 +38,11 @@ export class Members {
     this.#random = random
   }
 
-  /** What is opened is given back with `stack`. Throws ConfigError, see ClusterDirectory. */
+  /** Adds the opened resources to `stack`. Throws ConfigError, see ClusterDirectory. */
   static async open(spec: CheckedSpec, stack: AsyncDisposableStack): Promise<Members> {
     const members = await Members.#open(spec, stack)
     if (spec.users.length === 0) return members
-    // Every start would wait for an import.
+    // Loaded on demand: a static import would slow down every start.
     const { newUsers } = await import('@klamm/broker')
     members.#firstUsers = await newUsers(spec.users, systemSecrets())
     return members
@@ -58,7 +58,7 @@ export class Members {
     const record = newRecord(spec, random)
     const save = async (): Promise<void> => {}
     if (spec.mode === 'inline') return new Members(spec, { path: undefined, save }, record, random)
-    // A thread that is killed takes its memory with it: what must survive a broker is in files.
+    // A killed thread or process loses its memory, so data that must survive it is kept in files.
     const directory = stack.use(await TemporaryDirectory.create())
     // Broker processes outlive this one for a moment, and then remove it themselves.
     if (spec.mode === 'worker') directory.removeAtExit()
@@ -76,7 +76,7 @@ export class Members {
     return this.#record.nextBrokerId
   }
 
-  /** With what each broker is started. */
+  /** The start options of each broker. */
   options(): NodeOptions[] {
     const { path } = this.#place
     const { clusterId, brokers } = this.#record
@@ -105,12 +105,12 @@ export class Members {
     }))
   }
 
-  /** What `options` tells is as this says, from now on; who and where the brokers are stays. */
+  /** Replaces the spec that `options` uses. Broker ids and placement stay unchanged. */
   reconfigure(spec: CheckedSpec): void {
     this.#spec = spec
   }
 
-  /** A broker more, with an id that was never used; in the emptiest zone unless told where. */
+  /** Adds a broker with a never used id, by default in the zone with the fewest brokers. */
   async add(zone?: string): Promise<NodeOptions> {
     const { brokers, nextBrokerId: brokerId } = this.#record
     const zones = [...new Set([...this.#spec.zones, ...brokers.map(broker => broker.zone)])]
@@ -130,7 +130,7 @@ export class Members {
     return added
   }
 
-  /** The broker is gone for good, and its data with it. */
+  /** Removes a broker permanently and deletes its data. */
   async remove(brokerId: number): Promise<void> {
     const { brokers, nextBrokerId } = this.#record
     const left = brokers.filter(broker => broker.brokerId !== brokerId)

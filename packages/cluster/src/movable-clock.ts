@@ -1,6 +1,6 @@
-// Real time, of which a program may have some pass at once: for brokers that run in its event loop
-// it is as if their machine had slept. Its clients live in real time, so a member of a group that
-// sends its heartbeats in time is late all of a sudden.
+// A real-time clock that a program can advance. To inline brokers, a jump looks as if their machine
+// had been suspended. Clients stay in real time, so a group member that heartbeats on schedule can
+// suddenly be late.
 
 import { assert, durationMs } from '@klamm/base'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'
@@ -12,16 +12,18 @@ interface Pending {
 }
 
 /**
- * After each timer, so that what brokers say to each other because of it is heard: the sign of life
- * of a leader comes before the time-out of those who wait for it.
+ * Event loop iterations after each timer, so that the inter-broker messages it causes are
+ * delivered: a leader's heartbeat must arrive before its followers' timeout fires.
  */
 const turnsPerTimer = 12
 
-/** Of ms, or `45s`, `15m`, `2h`, `7d`. Throws ConfigError when it is no length of time. */
+/** Converts ms, or `45s`, `15m`, `2h`, `7d`, to ms. Throws ConfigError for an invalid duration. */
 export function lengthMs(duration: number | string): number {
   const ms = typeof duration === 'string' ? durationMs(duration) : duration
   if (ms === undefined || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
-    throw new ConfigError(`${duration} is no length of time: 45s, 15m, 2h, 7d or ms are`)
+    throw new ConfigError(
+      `a duration must be a number of ms or like 45s, 15m, 2h, 7d, got ${duration}`,
+    )
   }
   return ms
 }
@@ -29,7 +31,7 @@ export function lengthMs(duration: number | string): number {
 export class MovableClock implements Clock {
   readonly #real: Clock
   readonly #pending = new Set<Pending>()
-  /** Of real time, in ms. */
+  /** The offset from real time, in ms. */
   #aheadMs = 0
 
   constructor(real: Clock) {
@@ -62,15 +64,15 @@ export class MovableClock implements Clock {
   }
 
   /**
-   * Has so much time pass: ms, or `45s`, `15m`, `2h`, `7d`. Resolves when everything has begun that
-   * is due then. Throws ConfigError when it is no length of time.
+   * Advances the clock by ms, or by `45s`, `15m`, `2h`, `7d`. Resolves when all due timers have
+   * fired. Throws ConfigError for an invalid duration.
    */
   async advance(duration: number | string): Promise<void> {
     this.#aheadMs += lengthMs(duration)
     const nowMs = this.monotonicMs()
     const due = [...this.#pending].filter(({ dueMs }) => dueMs <= nowMs)
     for (const each of due.sort((a, b) => a.dueMs - b.dueMs)) {
-      // What was due before may have made it superfluous.
+      // An earlier timer may have cancelled this one.
       if (this.#pending.has(each)) this.#fire(each)
       await this.#turns()
     }

@@ -1,4 +1,4 @@
-// What one node is started with; crosses the border between threads as a plain value.
+// The start options of one node. Plain data, so that it can be sent to a thread or process.
 
 import type { UserCredential } from '@klamm/broker'
 import type { ListenerPlan } from '@klamm/broker/config'
@@ -12,24 +12,24 @@ export interface NodeOptions {
   readonly runId?: string | undefined
   readonly zone: string
   readonly directoryId: string
-  /** Who votes on the metadata when the cluster is new. */
+  /** The initial voters of the metadata quorum. */
   readonly voters: readonly VoterId[]
-  /** Brokers that may know who leads the quorum. */
+  /** The brokers to ask for the current quorum leader. */
   readonly contacts: readonly number[]
-  /** Where clients connect; port 0: a free one. */
+  /** The client listeners. Port 0 picks a free port. */
   readonly listeners: readonly ListenerPlan[]
-  /** Who may log in when the cluster is new. */
+  /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
-  /** Where brokers of other hosts reach this one. */
+  /** The advertised inter-broker address in a multi-host cluster. */
   readonly peerEndpoint?: { readonly host: string; readonly port: number }
   /** Undefined: the data is kept in memory. */
   readonly dataDirectory: string | undefined
   readonly durability: Durability
   /** Kafka's broker configs, as pairs. */
   readonly config: readonly (readonly [string, string])[]
-  /** A request of a client that takes longer is logged; undefined: none is. */
+  /** Client requests that take longer are logged; undefined disables that. */
   readonly slowRequestMs?: number | undefined
-  /** For the objects of a process of its own; undefined: as much as Node allows. */
+  /** The heap limit in process mode; undefined uses Node's default. */
   readonly heapMiB?: number | undefined
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
 }

@@ -1,4 +1,4 @@
-// One node in this thread: makes the real Env and opens a broker in it.
+// Runs one node in this thread: builds the real Env and opens a broker in it.
 
 import { mkdir } from 'node:fs/promises'
 import {
@@ -33,35 +33,35 @@ import { listenError } from './listen-error.ts'
 import { readableSecrets } from './listeners.ts'
 import type { NodeOptions } from './node-options.ts'
 
-/** How long a stopping broker tries to hand over its leaderships, in ms. */
+/** How long a stopping broker tries to transfer its partition leaderships, in ms. */
 export function handOverMs(how: StopKind): number {
   return how === 'alone' ? 10_000 : 0
 }
 
-/** The networks of this process that lead to brokers. */
+/** The networks over which a broker is reached, apart from its client listeners. */
 export interface ProcessNetworks {
   readonly peers: Network
-  /** Where the broker listens for clients of this process, if there are any. */
+  /** The network on which the broker accepts in-process clients, if any. */
   readonly clients?: Network
 }
 
-/** What a broker meets besides its own data. */
+/** The parts of a broker's environment that the launcher provides. */
 interface Surroundings extends ProcessNetworks {
   readonly intercept?: Intercept
-  /** The disk as the broker is to have it. */
+  /** Wraps the storage engine, for fault injection. */
   readonly disk?: (engine: StorageEngine) => StorageEngine
-  /** Real time when left out. */
+  /** Default: real time. */
   readonly clock?: Clock
-  /** How long somebody else may still have the data directory, in ms; 0 when left out. */
-  readonly patienceMs?: number
+  /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
+  readonly lockTimeoutMs?: number
 }
 
-/** Between two attempts to open a data directory, in ms. */
+/** Interval between attempts to open a locked data directory, in ms. */
 const pollMs = 100
 
 /**
- * `storage` keeps the data of a node that lives in memory while the node itself is down. Rejects
- * with ConfigError when the operator can mend the reason.
+ * `storage` holds the data of an in-memory node across restarts. Rejects with ConfigError for
+ * problems that the operator can fix.
  */
 export async function openNode(
   options: NodeOptions,
@@ -78,7 +78,7 @@ export async function openNode(
 
 async function open(
   options: NodeOptions,
-  { peers, clients, intercept, disk = same, clock = nodeClock, patienceMs = 0 }: Surroundings,
+  { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 }: Surroundings,
   onFailure: (error: unknown) => void,
   storage: StorageEngine | undefined,
 ): Promise<Broker> {
@@ -86,7 +86,7 @@ async function open(
   const { dataDirectory } = options
   const log = createLogger({ level: options.logLevel, fields: { broker: brokerId } })
   const config = new Map([...options.config, ...ownConfig(options)])
-  const engine = storage ?? (await whenFree(() => openStorage(options, log), patienceMs))
+  const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
     {
       clock,
@@ -130,7 +130,7 @@ async function listenerOf(
   const { name, protocol, host, port, advertised } = plan
   const readable = readableSecrets(plan, config)
   if (readable.length > 0) {
-    log.warn('whoever listens on the network can read what clients log in with', {
+    log.warn('client credentials are sent unencrypted on this listener; use SASL_SSL', {
       listener: name,
       mechanisms: readable,
     })
@@ -147,7 +147,7 @@ async function listenerOf(
   const { certificatesOf } = await import('./certificates.ts')
   const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
   if (protocol !== 'SSL') return { ...options, network }
-  // Most clusters do without.
+  // Imported lazily: most clusters do not need it.
   const { PrincipalRules } = await import('@klamm/broker/principal-rules')
   const rules = PrincipalRules.parse(
     listenerValue(config, name, 'ssl.principal.mapping.rules') ?? '',
@@ -168,7 +168,7 @@ async function checkTokenOf(
   return bearerTokensOf(config, name, log)
 }
 
-/** Where clients reach it, in the order of its listeners. */
+/** The client ports of a broker, in the order of its listeners. */
 export function portsOf({ addresses }: Broker): readonly number[] {
   return addresses.map(address => (address.kind === 'tcp' ? address.port : 0))
 }
@@ -177,15 +177,15 @@ function same(engine: StorageEngine): StorageEngine {
   return engine
 }
 
-/** What the plan says of this node, by the names under which an administrator looks for it. */
+/** The node's roles and directory under Kafka's config names, where administrators expect them. */
 function ownConfig({ brokerId, voters, dataDirectory }: NodeOptions): [string, string][] {
   const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
   const roles: [string, string] = ['process.roles', isVoter ? 'broker,controller' : 'broker']
   return dataDirectory === undefined ? [roles] : [roles, ['log.dirs', dataDirectory]]
 }
 
-async function whenFree<T>(openIt: () => Promise<T>, patienceMs: number): Promise<T> {
-  const deadlineMs = nodeClock.monotonicMs() + patienceMs
+async function whenFree<T>(openIt: () => Promise<T>, lockTimeoutMs: number): Promise<T> {
+  const deadlineMs = nodeClock.monotonicMs() + lockTimeoutMs
   for (;;) {
     try {
       return await openIt()

@@ -35,7 +35,7 @@ test('data in a directory is flushed before it is acknowledged unless asked othe
 test.each([
   [{ zones: 0 }, 'zones'],
   [{ brokersPerZone: 1.5 }, 'brokersPerZone'],
-  [{ zones: ['a', 'a'] }, 'zones: the names must differ'],
+  [{ zones: ['a', 'a'] }, 'zones: the names must be unique'],
   [{ durability: 'fsync' as const }, 'needs a data directory'],
   [{ port: 65_535 }, 'do not fit'],
   [{ brokers: 3 } as object, 'brokers'],

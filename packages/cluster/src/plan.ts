@@ -6,11 +6,11 @@ import type { CheckedSpec } from './spec.ts'
 export interface BrokerPlan {
   readonly brokerId: number
   readonly zone: string
-  /** Whether it votes on the metadata from the beginning. */
+  /** Whether the broker is an initial voter of the metadata quorum. */
   readonly isVoter: boolean
 }
 
-/** Brokers of one zone have neighbouring ids in turn: 1, 2, 3 are in the first three zones. */
+/** Assigns brokers to zones round-robin: brokers 1, 2 and 3 are in the first three zones. */
 export function planCluster({ zones, brokersPerZone }: CheckedSpec): readonly BrokerPlan[] {
   const count = zones.length * brokersPerZone
   // The first brokers are in different zones, so the voters are too.
@@ -22,7 +22,7 @@ export function planCluster({ zones, brokersPerZone }: CheckedSpec): readonly Br
   }))
 }
 
-/** The zone with the fewest brokers, the first of several. */
+/** The zone with the fewest brokers; the first one in case of a tie. */
 export function emptiestZone(
   zones: readonly string[],
   brokers: readonly Pick<BrokerPlan, 'zone'>[],

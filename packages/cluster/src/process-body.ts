@@ -1,4 +1,4 @@
-// A process as the body of a node. Its end is a real one: by kill -9, nothing of it survives.
+// Runs a node in a child process. A kill is a real SIGKILL, which no in-memory state survives.
 
 import type { ChildProcess } from 'node:child_process'
 import type { FromNode, ToNode } from './control-messages.ts'
@@ -21,19 +21,19 @@ export class ProcessBody implements NodeBody {
       onExit(reason)
     }
     this.#process.on('message', message => onMessage(message as FromNode))
-    // There is no process, or no way to it.
+    // The process could not be spawned or reached.
     this.#process.on('error', exited)
     this.#process.on('exit', (code, signal) => {
-      exited(new Error(`the process of the broker ended (${signal ?? code})`))
+      exited(new Error(`the broker process exited (${signal ?? code})`))
     })
   }
 
   send(message: ToNode): void {
-    // One that has ended is told nothing any more; its exit says so to whoever waits.
+    // Messages to an exited process are dropped; the exit event settles any waiting caller.
     if (this.#process.connected) this.#process.send(message, () => undefined)
   }
 
-  /** It ends by itself once it has stopped. */
+  /** The process exits on its own after its broker has stopped. */
   async end(): Promise<void> {
     await this.#exited.promise
   }

@@ -1,11 +1,10 @@
-// A stream to a broker in this process for libraries that expect a socket of Node's: KafkaJS takes
-// whatever its `socketFactory` gives it.
+// Presents an in-process stream to a broker as a Node socket, for KafkaJS's `socketFactory`.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { type Address, type ByteStream, type Network, NetworkError } from '@klamm/base/env'
 
-/** What KafkaJS asks for each connection. */
+/** The argument that KafkaJS passes for each connection. */
 export interface SocketRequest {
   readonly host: string
   readonly port: number
@@ -19,19 +18,19 @@ export function socketFactoryOn(network: Network): SocketFactory {
   return ({ host, port, onConnect }) => {
     const socket: Duplex = new ProcessSocket(network, { kind: 'tcp', host, port })
     socket.once('connect', onConnect)
-    // Of what else a socket can do it has what makes no difference without a network card.
+    // Only a Duplex: the Socket methods that it adds are no-ops without a real network.
     return socket as Socket
   }
 }
 
-/** Connects when Node constructs it, which is after whoever made it could listen. */
+/** Connects in `_construct`, which Node calls after the creator has had time to add listeners. */
 class ProcessSocket extends Duplex {
   readonly #network: Network
   readonly #address: Address
   #stream: ByteStream | undefined
-  /** By the other side; what was read before may not have been looked at yet. */
+  /** Closed by the broker. Buffered data may still be unread. */
   #isClosed = false
-  /** Goes on with writing once there is room. */
+  /** The callback of a write that waits for the stream to drain. */
   #drained: (() => void) | undefined
 
   constructor(network: Network, address: Address) {
@@ -48,7 +47,7 @@ class ProcessSocket extends Duplex {
     return this
   }
 
-  /** Nothing is lost on the way: there is no silence to be told of. */
+  /** No-op: an in-process connection cannot be lost silently. */
   setTimeout(): this {
     return this
   }

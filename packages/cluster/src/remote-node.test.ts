@@ -97,6 +97,6 @@ test('a node is asked once for a report that several wait for, and not after its
   expect(await Promise.all(reports)).toEqual([report, report])
   const unanswered = node.report()
   await node.kill()
-  await expect(unanswered).rejects.toThrow('broker 1 has ended')
-  await expect(node.report()).rejects.toThrow('broker 1 has ended')
+  await expect(unanswered).rejects.toThrow('broker 1 has exited')
+  await expect(node.report()).rejects.toThrow('broker 1 has exited')
 })

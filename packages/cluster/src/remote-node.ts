@@ -1,4 +1,4 @@
-// One node in a thread or a process of its own, as its parent sees it.
+// The parent's handle to a node that runs in its own thread or process.
 
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { FromNode, ToNode } from './control-messages.ts'
@@ -7,26 +7,26 @@ import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
 import type { NodeReport } from './observe/node-report.ts'
 import { handOverMs } from './open-node.ts'
 
-/** What a node runs in. */
+/** The thread or process that a node runs in. */
 export interface NodeBody {
-  /** Sets who hears of it. `onExit` is called once, last. */
+  /** Sets the event handlers. `onExit` is called once, last. */
   handle(handlers: {
     readonly onMessage: (message: FromNode) => void
     readonly onExit: (reason: Error) => void
   }): void
   send(message: ToNode): void
-  /** Ends what has stopped. Resolves when it is gone. */
+  /** Ends it after a graceful stop. Resolves when it has exited. */
   end(): Promise<void>
-  /** Ends it wherever it is. Resolves when it is gone. */
+  /** Terminates it immediately. Resolves when it has exited. */
   kill(): Promise<void>
-  /** Makes it stand still, as a machine that is paused does, and go on. */
+  /** Suspends it until `resume`, like a paused machine. */
   pause(): void
   resume(): void
 }
 
 /**
- * How long a stop may take beyond the handing over, in ms; then the node is ended as by a kill. A
- * disk that hangs must not keep a process from ending, and what was acknowledged survives.
+ * How long a stop may take beyond the leadership transfer, in ms, before the node is killed. A hung
+ * disk must not block the exit, and acknowledged records survive a kill.
  */
 export const flushLimitMs = 20_000
 
@@ -38,11 +38,11 @@ export class RemoteNode implements NodeHandle {
   readonly #ready = Promise.withResolvers<void>()
   readonly #stopped = Promise.withResolvers<void>()
   #ports: readonly number[] = []
-  /** Set while a report is asked for: whoever asks meanwhile gets the same. */
+  /** The pending report request, shared by concurrent callers. */
   #report: PromiseWithResolvers<NodeReport> | undefined
-  /** Who waits for faults to be there, in order. */
+  /** The `setFaults` calls that await an acknowledgement, in order. */
   readonly #faulty: (() => void)[] = []
-  /** We have asked for the end ourselves. */
+  /** Set once the exit is expected, so that it is not reported as a failure. */
   #isEnding = false
   #hasEnded = false
 
@@ -58,7 +58,7 @@ export class RemoteNode implements NodeHandle {
       this.#ready.reject(error)
       if (this.#isEnding) return
       this.#isEnding = true
-      // What is broken must not go on: its port and its directory are free once it is gone.
+      // Kill the failed node first, so that its port and directory are free for a restart.
       void this.#body.kill().then(() => events.onFailure(brokerId, error))
     }
     const onMessage = (message: FromNode): void => {
@@ -92,7 +92,7 @@ export class RemoteNode implements NodeHandle {
     }
     const onExit = (reason: Error): void => {
       failed(reason)
-      const ended = new Error(`broker ${brokerId} has ended`)
+      const ended = new Error(`broker ${brokerId} has exited`)
       this.#ready.reject(ended)
       this.#hasEnded = true
       this.#report?.reject(ended)
@@ -111,7 +111,7 @@ export class RemoteNode implements NodeHandle {
   }
 
   report(): Promise<NodeReport> {
-    if (this.#hasEnded) return Promise.reject(new Error(`broker ${this.brokerId} has ended`))
+    if (this.#hasEnded) return Promise.reject(new Error(`broker ${this.brokerId} has exited`))
     if (this.#report === undefined) {
       this.#report = Promise.withResolvers()
       this.#body.send({ kind: 'report' })
@@ -129,7 +129,7 @@ export class RemoteNode implements NodeHandle {
 
   async stop(how: StopKind): Promise<void> {
     this.#isEnding = true
-    // One that stands still could not hear of it.
+    // A paused node could not receive the message.
     this.#body.resume()
     this.#body.send({ kind: 'stop', how })
     let hasStopped = true

@@ -1,5 +1,5 @@
-// A node in a thread or a process of its own: opens it, says what becomes of it, stops it when it
-// is told to.
+// Runs a node in its own thread or process: opens the broker, reports its state to the parent, and
+// stops it on request.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -10,18 +10,18 @@ import type { NodeOptions } from './node-options.ts'
 import { nodeReport } from './observe/node-report.ts'
 import { handOverMs, openNode, type ProcessNetworks, portsOf } from './open-node.ts'
 
-/** Whoever has started the node. */
+/** The channel to the parent that launched the node. */
 export interface NodeParent {
   say(message: FromNode): void
   /** Calls back with each message from the parent, from now on. */
   listen(onMessage: (message: ToNode) => void): void
-  /** The node has ended: nothing is to be heard any more. */
+  /** Closes the channel after the node has stopped. */
   leave(): void
 }
 
 /**
- * Only one process has a cluster, so whoever has the directory of a node is left over from one that
- * was killed, and ends: in order, which takes so long at most, in ms.
+ * How long to wait for the lock on the node's directory, in ms. Only one process owns a cluster, so
+ * a lock holder is an orphan of a killed parent, which shuts down gracefully within this time.
  */
 const leftOverMs = 30_000
 
@@ -33,7 +33,7 @@ export async function runNode(
   const failed = (error: unknown): void => parent.say({ kind: 'failed', message: textOf(error) })
   const faults = new NodeFaults(networks.peers, nodeClock)
   const { peers, intercept, disk } = faults
-  const surroundings = { ...networks, peers, intercept, disk, patienceMs: leftOverMs }
+  const surroundings = { ...networks, peers, intercept, disk, lockTimeoutMs: leftOverMs }
   const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
     const operator = error instanceof ConfigError
     parent.say({ kind: 'notStarted', message: textOf(error), operator })
@@ -44,7 +44,7 @@ export async function runNode(
   broker.ready().then(
     () => parent.say({ kind: 'ready' }),
     () => {
-      // Stopped before; the parent knows.
+      // Stopped before it was ready; the parent already knows.
     },
   )
   let isStopping = false

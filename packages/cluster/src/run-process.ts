@@ -1,4 +1,4 @@
-// A node in a process of its own, started and told by the one that has the cluster.
+// Runs a node in a child process, controlled by the process that owns the cluster.
 
 import { once } from 'node:events'
 import { dirname } from 'node:path'
@@ -14,14 +14,14 @@ const cleanUpAttempts = 3
 const cleanUpPauseMs = 100
 
 export async function runProcess(): Promise<void> {
-  // Ctrl-C reaches every process of the terminal: the parent stops the brokers in order.
+  // Ctrl-C reaches every process of the terminal; the parent stops the brokers gracefully.
   process.on('SIGINT', () => {})
 
   const [message] = await once(process, 'message')
   const data = message as ProcessData
   const { options, socketDirectory } = data
 
-  /** Resolves when the last message is on its way: a process that exits does not wait for it. */
+  /** Resolves when the last message has been sent, which `process.exit` would not wait for. */
   let said = Promise.resolve()
 
   const parent = {
@@ -34,7 +34,7 @@ export async function runProcess(): Promise<void> {
     listen: (onMessage: (told: ToNode) => void) => {
       process.on('message', (told: ToNode) => onMessage(told))
       process.on('SIGTERM', () => onMessage({ kind: 'stop', how: 'alone' }))
-      // The parent is gone, and nobody would ever stop this broker.
+      // The parent has exited, so nothing else would ever stop this broker.
       const orphaned = (): void => onMessage({ kind: 'stop', how: 'all' })
       if (process.connected) process.on('disconnect', orphaned)
       else orphaned()

@@ -34,11 +34,11 @@ test.each([
 
 test.each([
   [{ zones: 0 }, 'zones'],
-  [{ zones: ['a', 'a'] }, 'zones: the names must differ'],
+  [{ zones: ['a', 'a'] }, 'zones: the names must be unique'],
   [{ zones: 3, port: 65_534 }, 'port: 3 brokers do not fit above 65534'],
   [{ durability: 'fsync' }, "durability: 'fsync' needs a data directory"],
-  [{ host: '0.0.0.0' }, 'nobody can connect to 0.0.0.0'],
-  [{ host: '10.0.0.1' }, 'or say allowUnauthenticated: true'],
+  [{ host: '0.0.0.0' }, "that clients can reach, got '0.0.0.0'"],
+  [{ host: '10.0.0.1' }, 'or set allowUnauthenticated: true'],
 ] satisfies [ClusterSpec, string][])('%j is refused', (spec, reason) => {
   expect(() => checkSpec(spec)).toThrow(reason)
 })

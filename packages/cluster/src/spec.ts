@@ -1,5 +1,5 @@
-// What a cluster is to be: zones, brokers per zone, ports, where its data lives and how durable it
-// is. One schema checks what comes from code and from the command line alike.
+// The spec of a cluster: zones, brokers per zone, ports, data directory and durability. One schema
+// validates input from both code and the command line.
 
 import { ConfigError } from '@klamm/base/env'
 import type { ListenerPlan } from '@klamm/broker/config'
@@ -14,60 +14,63 @@ export type ClusterMode = 'inline' | 'worker' | 'process'
 
 const specSchema = z.strictObject({
   mode: z.enum(['inline', 'worker', 'process']).default('worker'),
-  /** How many, or their names. A zone is what fails together: a rack, a host, a data centre. */
+  /** A count or a list of names. A zone is a failure domain: a rack, a host, a data centre. */
   zones: z
     .union([z.number().int().min(1).max(26), z.array(z.string().min(1)).min(1).max(26)])
     .default(3),
   brokersPerZone: z.number().int().min(1).max(30).default(1),
   /** The address clients connect to. */
   host: z.string().min(1).default('127.0.0.1'),
-  /** Of the first broker; each further one takes the next. 0: free ports. */
+  /** The port of the first broker; the others take the next ones. 0 picks free ports. */
   port: z.number().int().min(0).max(65_535).default(0),
   /**
-   * A network for each zone, as `127.0.1.0/24`: each broker gets an address of its own there, and
-   * all have the same port.
+   * One subnet per zone, such as `127.0.1.0/24`. Each broker gets its own address in it, and all
+   * use the same port.
    */
   subnets: z.array(z.cidrv4()).min(1).max(26).optional(),
   /**
-   * Who may log in when the cluster is new; later `klamm user` and the admin client make others.
-   * With users clients have to log in, unless `listeners` in `config` says otherwise.
-   * Which listeners there are, and who has to log in, is said in `config` by Kafka's names.
+   * The initial users of a new cluster; add more later with `klamm user` or the admin client. With
+   * users, clients must authenticate, unless `listeners` in `config` specifies otherwise. Listeners
+   * and their security protocols are set in `config`, under Kafka's names.
    */
   users: z
     .array(z.strictObject({ name: z.string().min(1), password: z.string().min(1) }))
     .default([]),
-  /** Whoever reaches a listener on another address than loopback needs no login, if it has none. */
+  /** Allows listeners without authentication on non-loopback addresses. */
   allowUnauthenticated: z.boolean().default(false),
-  /** Where the data is kept; left out, the data lives in memory and ends with the cluster. */
+  /**
+   * Where the data is stored. If omitted, the data is in memory and is lost when the cluster
+   * closes.
+   */
   dataDirectory: z.string().min(1).optional(),
-  /** What an acknowledgement promises; `memory` needs no data directory and keeps nothing. */
+  /** The guarantee of an acknowledgement. `memory` needs no data directory and persists nothing. */
   durability: z.enum(['fsync', 'os', 'memory']).optional(),
   /** Broker configs by Kafka's names; a few have other defaults here, see `defaultConfig`. */
   config: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('warn'),
-  /** Where metrics and health are served over HTTP, on loopback; 0: a free port. Else nowhere. */
+  /** The loopback port for metrics and health over HTTP; 0 picks a free port. Default: disabled. */
   metricsPort: z.number().int().min(0).max(65_535).optional(),
-  /** A request of a client that takes longer is logged, with the time of each stage. Else none. */
+  /** Client requests that take longer are logged with the time of each stage. Default: disabled. */
   slowRequestMs: z.number().positive().optional(),
-  /** For the objects of each broker in a process of its own; its buffers are beside them. */
+  /** The heap limit of each broker in process mode. Buffers are allocated outside of it. */
   heapMiB: z.number().int().min(64).optional(),
-  /** Brokers that end by themselves are started again, see `supervise/`. */
+  /** Restarts crashed brokers automatically, see `supervise/`. */
   supervise: z.boolean().default(false),
 })
 
-/** What may be left out has a default: three zones, one broker each, in memory, free ports. */
+/** All options have defaults: three zones with one broker each, in memory, on free ports. */
 export type ClusterSpec = z.input<typeof specSchema>
 
 export type Durability = 'fsync' | 'os' | 'memory'
 
-/** A spec with everything filled in. */
+/** A validated spec with all defaults filled in. */
 export interface CheckedSpec {
   readonly mode: ClusterMode
   readonly zones: readonly string[]
   readonly brokersPerZone: number
-  /** Of the first broker; each further one takes the next ports, or an address of its own. */
+  /** The first broker's listeners. The others take the next ports, or their own addresses. */
   readonly listeners: readonly ListenerPlan[]
-  /** By zone; undefined when all brokers have one address. */
+  /** Subnets by zone; undefined if all brokers share one address. */
   readonly subnets: ReadonlyMap<string, string> | undefined
   readonly users: readonly { readonly name: string; readonly password: string }[]
   readonly dataDirectory: string | undefined
@@ -80,18 +83,18 @@ export interface CheckedSpec {
   readonly supervise: boolean
 }
 
-/** Throws ConfigError with one sentence that says what is wrong and what would be right. */
+/** Throws ConfigError with a message that names the invalid option and the valid form. */
 export function checkSpec(spec: ClusterSpec): CheckedSpec {
   const parsed = specSchema.safeParse(spec)
   if (!parsed.success) throw new ConfigError(sentence(parsed.error))
   const { data } = parsed
   const zones = typeof data.zones === 'number' ? zoneNames(data.zones) : data.zones
-  if (new Set(zones).size !== zones.length) throw new ConfigError('zones: the names must differ')
+  if (new Set(zones).size !== zones.length) throw new ConfigError('zones: the names must be unique')
   const brokers = zones.length * data.brokersPerZone
   const said = checkedConfig(data.config)
   const subnets = subnetsOf(zones, data)
   const hosts = subnets === undefined ? [data.host] : [...subnets.values()].map(firstAddress)
-  // Each address may be one that is refused.
+  // Check the listeners for every host, since any of them may be rejected.
   const [listeners = []] = hosts.map(host => listenersOf(said, { ...data, host }))
   for (const { port } of shifted(listeners, subnets === undefined ? brokers - 1 : 0)) {
     if (port > 65_535) {
@@ -116,7 +119,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   }
 }
 
-/** Those of the config, or one on the host and port; who has users wants to know who comes. */
+/** The listeners in `config`, or else one on `host` and `port`, with SASL if there are users. */
 function listenersOf(
   config: ReadonlyMap<string, string>,
   { host, port, subnets, users, allowUnauthenticated }: z.infer<typeof specSchema>,
@@ -128,23 +131,29 @@ function listenersOf(
   own.set('listeners', own.get('listeners')?.replaceAll('://:', `://${at}:`) ?? '')
   const listeners = checkedListeners(own, allowUnauthenticated)
   if (listeners.every(plan => plan.host === host && plan.advertised === undefined)) return listeners
-  throw new ConfigError('listeners: say NAME://:port, since each broker has an address of its own')
+  throw new ConfigError(
+    'listeners must have the form NAME://:port, because subnets give each broker its own address',
+  )
 }
 
-/** Each zone with its own. */
+/** Validates the subnets and maps each zone to its own. */
 function subnetsOf(
   zones: readonly string[],
   { subnets, brokersPerZone }: z.infer<typeof specSchema>,
 ): ReadonlyMap<string, string> | undefined {
   if (subnets === undefined) return undefined
   if (subnets.length !== zones.length) {
-    throw new ConfigError(`subnets: ${zones.length} zones need as many, not ${subnets.length}`)
+    throw new ConfigError(
+      `subnets must have one entry per zone (${zones.length}), got ${subnets.length}`,
+    )
   }
   for (const [i, subnet] of subnets.entries()) {
     const other = subnets.slice(i + 1).find(each => areOverlapping(subnet, each))
     if (other !== undefined) throw new ConfigError(`subnets: ${subnet} and ${other} overlap`)
     if (sizeOf(subnet) < brokersPerZone) {
-      throw new ConfigError(`subnets: ${subnet} has no place for ${brokersPerZone} brokers`)
+      throw new ConfigError(
+        `subnets: ${subnet} has too few addresses for ${brokersPerZone} brokers`,
+      )
     }
   }
   return new Map(subnets.map((subnet, i) => [zones[i] ?? '', subnet]))

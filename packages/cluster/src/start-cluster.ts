@@ -12,8 +12,9 @@ import { sweepTemporaryDirectories } from './temporary-directory.ts'
 const sweepWaitMs = 1_000
 
 /**
- * Starts a cluster. Resolves when every broker listens; `ready` tells when they serve. Rejects with
- * ConfigError when the operator can mend the reason: a port in use, a directory of another cluster.
+ * Starts a cluster. Resolves when every broker listens; await `ready()` for them to serve clients.
+ * Rejects with ConfigError for problems that the operator can fix, such as a port in use or a data
+ * directory of another cluster.
  */
 export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
   const checked = checkSpec(spec)
@@ -66,7 +67,7 @@ async function sweep(stack: AsyncDisposableStack): Promise<void> {
   await Promise.race([swept, late.promise]).finally(() => timer.cancel())
 }
 
-/** Only what the mode needs is loaded: without brokers in this thread, nothing of a broker. */
+/** Loads only the mode's launcher, so that broker code is loaded in this thread only for inline. */
 async function newLauncher(mode: ClusterMode): Promise<Launcher> {
   if (mode === 'worker') return new (await import('./launch-worker.ts')).WorkerLauncher()
   if (mode === 'process') return (await import('./launch-process.ts')).ProcessLauncher.open()

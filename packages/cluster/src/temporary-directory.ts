@@ -154,7 +154,7 @@ async function unlessRefused<T>(work: () => Promise<T>): Promise<T | undefined> 
   }
 }
 
-/** By the file system, or by Node's permission model. */
+/** Whether the error comes from the file system or from Node's permission model. */
 function isRefusal(error: unknown): boolean {
   if (error instanceof StorageError) return true
   const { code } = error as { readonly code?: unknown }

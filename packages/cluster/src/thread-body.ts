@@ -1,4 +1,4 @@
-// A worker thread as the body of a node.
+// Runs a node in a worker thread.
 
 import type { Worker } from 'node:worker_threads'
 import type { Clock } from '@klamm/base/env'
@@ -7,15 +7,15 @@ import type { NodeBody } from './remote-node.ts'
 
 export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
 
-/** How long a thread that is to be ended has to stand still first, in ms. */
+/** How long `kill` waits for the thread to freeze before terminating it, in ms. */
 export const freezeLimitMs = 1_000
 
 export class ThreadBody implements NodeBody {
   readonly #worker: NodeThread
   readonly #clock: Clock
-  /** Set while the thread is to stand still; it waits for the change. */
+  /** 1 while the thread must stay frozen; the thread waits on it with Atomics.wait. */
   readonly #stillness = new Int32Array(new SharedArrayBuffer(4))
-  /** Resolves when the thread stands still, as it was last asked to. */
+  /** Resolves when the thread has acknowledged the latest freeze request. */
   #frozen = Promise.withResolvers<void>()
   readonly #exited = Promise.withResolvers<void>()
   #isPaused = false
@@ -39,7 +39,7 @@ export class ThreadBody implements NodeBody {
       this.#hasExited = true
       this.#frozen.resolve()
       this.#exited.resolve()
-      onExit(reason ?? new Error(`the thread of the broker ended (${code})`))
+      onExit(reason ?? new Error(`the broker thread exited (${code})`))
     })
   }
 
@@ -53,12 +53,12 @@ export class ThreadBody implements NodeBody {
   }
 
   /**
-   * A thread that is ended within a call into LMDB takes the whole process with it: the call throws
-   * into an engine that runs no more code, and Node aborts. So it stands still first.
+   * Freezes the thread before terminating it. Termination inside an LMDB call would abort the whole
+   * process: the call throws into a V8 isolate that no longer runs code.
    */
   async kill(): Promise<void> {
     this.pause()
-    // One that hangs is ended where it is.
+    // A hung thread is terminated anyway.
     const timer = this.#clock.setTimer(freezeLimitMs, this.#frozen.resolve)
     await this.#frozen.promise
     timer.cancel()

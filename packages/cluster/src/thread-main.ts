@@ -1,5 +1,5 @@
-// Entry point of a node's worker thread: what a node is made of is compiled once, not in every
-// thread at every start. A static import would be loaded before the cache is there.
+// Entry point of a node's worker thread. The compile cache avoids recompiling the broker in every
+// thread at every start. A static import would be loaded before the cache is enabled.
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 

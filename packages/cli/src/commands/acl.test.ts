@@ -12,7 +12,9 @@ test('an operation is allowed on what knows it, and refused where nothing does',
     'write topic',
   ])
   expect(() => aclsOf({ user: 'alice', group: 'billing', deny: ['write'] })).toThrow(
-    'there is no write on a group',
+    'operation write does not apply to a group',
   )
-  expect(() => aclsOf({ user: 'alice', topic: 'orders' })).toThrow('--allow or --deny is wanted')
+  expect(() => aclsOf({ user: 'alice', topic: 'orders' })).toThrow(
+    '--allow or --deny must be given',
+  )
 })

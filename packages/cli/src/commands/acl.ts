@@ -1,4 +1,4 @@
-// klamm acl: who may do what.
+// klamm acl: lists, creates and deletes ACLs.
 
 import { type Acl, type AclDescription, type AclFilter, aclOperations } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
@@ -27,7 +27,7 @@ type Resource = Pick<AclDescription, 'resourceType' | 'resourceName' | 'patternT
 
 export function aclCommand(): Command {
   return new Command('acl')
-    .description('who may do what')
+    .description('list, create and delete access control lists (ACLs)')
     .addCommand(list())
     .addCommand(create())
     .addCommand(remove())
@@ -35,10 +35,10 @@ export function aclCommand(): Command {
 
 function onResources(command: Command): Command {
   return command
-    .option('--topic <name>', "a topic; 'orders-*' for all that begin like this, '*' for all")
-    .option('--group <id>', 'a group, as above')
-    .option('--transactional-id <id>', 'a transactional producer, as above')
-    .option('--cluster', 'the cluster itself')
+    .option('--topic <name>', "a topic; 'orders-*' for a prefix, '*' for all topics")
+    .option('--group <id>', 'a consumer group; wildcards as for --topic')
+    .option('--transactional-id <id>', 'a transactional id; wildcards as for --topic')
+    .option('--cluster', 'the cluster resource')
 }
 
 function resourcesOf(options: ResourceOptions): Resource[] {
@@ -54,30 +54,30 @@ function resourcesOf(options: ResourceOptions): Resource[] {
   })
 }
 
-/** `User:alice` of `alice`; whoever writes a type means it. */
+/** Turns `alice` into `User:alice`. An explicit principal type is kept. */
 function principalOf(user: string): string {
   return user.includes(':') ? user : `User:${user}`
 }
 
-/** Said once or several times. */
+/** Collects the operations of a repeatable, comma-separated option. */
 function operationsIn(text: string, before: Acl['operation'][] = []): Acl['operation'][] {
   const said = text.split(',').map(word => {
     const found = aclOperations.find(operation => operation.toLowerCase() === word.toLowerCase())
     if (found === undefined) {
-      throw new InvalidArgumentError(`'${word}' is none of ${aclOperations.join(', ')}`)
+      throw new InvalidArgumentError(`must be one of ${aclOperations.join(', ')}, got '${word}'`)
     }
     return found
   })
   return [...before, ...said]
 }
 
-/** What Kafka looks at; a rule about anything else would do nothing. */
+/** The operations that Kafka checks on these resource types; other ACLs would have no effect. */
 const operationsOn: Readonly<Record<string, readonly Acl['operation'][]>> = {
   group: ['read', 'delete', 'describe', 'describeConfigs', 'alterConfigs'],
   transactionalId: ['write', 'describe', 'twoPhaseCommit'],
 }
 
-/** Each operation on each resource that knows it; throws when there is none for one of them. */
+/** One ACL per operation and resource it applies to. Throws if an operation applies to none. */
 export function aclsOf(options: CreateOptions): Acl[] {
   const { user, host, allow = [], deny = [] } = options
   const resources = resourcesOf(options)
@@ -86,7 +86,9 @@ export function aclsOf(options: CreateOptions): Acl[] {
     ...deny.map(operation => ({ operation, permission: 'deny' as const })),
   ]
   if (resources.length === 0 || permissions.length === 0) {
-    throw new InvalidArgumentError('--allow or --deny is wanted, and a topic, group, …')
+    throw new InvalidArgumentError(
+      '--allow or --deny must be given, and one of --topic, --group, --transactional-id or --cluster',
+    )
   }
   return permissions.flatMap(each => {
     const { operation } = each
@@ -95,7 +97,9 @@ export function aclsOf(options: CreateOptions): Acl[] {
     })
     const [first] = resources
     if (fitting.length === 0) {
-      throw new InvalidArgumentError(`there is no ${operation} on a ${first?.resourceType}`)
+      throw new InvalidArgumentError(
+        `operation ${operation} does not apply to a ${first?.resourceType}`,
+      )
     }
     return fitting.map(resource => ({ ...resource, ...each, principal: principalOf(user), host }))
   })
@@ -103,21 +107,21 @@ export function aclsOf(options: CreateOptions): Acl[] {
 
 function create(): Command {
   return onResources(new Command('create'))
-    .description('let a user do something, or keep it from doing so')
-    .requiredOption('--user <name>', "whom it is about; '*' for everybody")
-    .option('--allow <operations>', 'read, write, … separated by commas', operationsIn)
-    .option('--deny <operations>', 'what it must not, whatever else it is allowed', operationsIn)
-    .option('--host <address>', 'only from there: an address, or many as 10.0.0.0/8')
+    .description('create ACLs that allow or deny operations for a user')
+    .requiredOption('--user <name>', "the user or principal; '*' for all users")
+    .option('--allow <operations>', 'operations to allow, such as read,write', operationsIn)
+    .option('--deny <operations>', 'operations to deny; overrides any allow', operationsIn)
+    .option('--host <address>', 'only for this client IP address or CIDR block, such as 10.0.0.0/8')
     .action((options: CreateOptions, command: Command) => {
       const acls = aclsOf(options)
       return withAdmin(command, async admin => {
         await admin.createAcls(acls)
-        say(`${counted(acls.length, 'ACL')} made`)
+        say(`${counted(acls.length, 'ACL')} created`)
       })
     })
 }
 
-/** One per resource; of everything when none is named. */
+/** One filter per resource, or a single filter for all resources when none is given. */
 function filtersOf(options: FilterOptions): AclFilter[] {
   const { user } = options
   const whose = user === undefined ? {} : { principal: principalOf(user) }
@@ -127,8 +131,8 @@ function filtersOf(options: FilterOptions): AclFilter[] {
 
 function list(): Command {
   return onResources(new Command('ls'))
-    .description('all ACLs, or those of a user, or all that are about a topic, a group, …')
-    .option('--user <name>', 'whom they are about')
+    .description('list ACLs, optionally filtered by user or resource')
+    .option('--user <name>', 'only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const found = await Promise.all(
@@ -139,11 +143,11 @@ function list(): Command {
         )
         printRows(globals, found.flat(), [
           { title: 'USER', cell: ({ principal }) => principal.replace(/^User:/, '') },
-          { title: 'MAY', cell: ({ permission }) => (permission === 'allow' ? 'yes' : 'no') },
+          { title: 'ALLOWED', cell: ({ permission }) => (permission === 'allow' ? 'yes' : 'no') },
           { title: 'OPERATION', cell: ({ operation }) => operation },
-          { title: 'ON', cell: ({ resourceType }) => resourceType },
+          { title: 'RESOURCE', cell: ({ resourceType }) => resourceType },
           { title: 'NAME', cell: nameOf },
-          { title: 'FROM', cell: ({ host }) => host },
+          { title: 'HOST', cell: ({ host }) => host },
         ])
       }),
     )
@@ -155,11 +159,13 @@ function nameOf({ resourceName, patternType }: AclDescription): string {
 
 function remove(): Command {
   return onResources(new Command('delete'))
-    .description('take ACLs away: of a user, of a topic, a group, … or of both')
-    .option('--user <name>', 'whom they are about')
+    .description('delete the ACLs that match a user, a resource, or both')
+    .option('--user <name>', 'only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) => {
       if (options.user === undefined && resourcesOf(options).length === 0) {
-        throw new InvalidArgumentError('--user or a topic, group, … is wanted')
+        throw new InvalidArgumentError(
+          '--user, --topic, --group, --transactional-id or --cluster must be given',
+        )
       }
       return withAdmin(command, async admin => {
         const deleted = await admin.deleteAcls(filtersOf(options))

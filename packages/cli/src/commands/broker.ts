@@ -1,5 +1,5 @@
-// klamm broker: one broker of a cluster on several hosts, in the foreground; and what is done with
-// the brokers of a cluster.
+// klamm broker: runs one broker of a multi-host cluster in the foreground; also lists, drains and
+// unregisters brokers.
 
 import { flushCompileCache } from 'node:module'
 import { collectAfterStart } from '@klamm/base/collector'
@@ -16,13 +16,13 @@ import { printRows, say, write } from '../output.ts'
 import { movesGoOn, progressOf } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
 
-/** How long a stopping broker tries to hand over its leaderships, in ms. */
+/** How long a stopping broker tries to transfer its partition leaderships, in ms. */
 const handOverMs = 30_000
 
 export function brokerCommand(): Command {
   return new Command('broker')
-    .description('run one broker of a cluster on several hosts; list and empty brokers')
-    .option('--config <file>', 'run the broker that this file describes: see docs/hosts.md')
+    .description('run one broker of a multi-host cluster; list, drain and remove brokers')
+    .option('--config <file>', 'run a broker with this config file; see docs/hosts.md')
     .addCommand(list())
     .addCommand(drain())
     .addCommand(remove())
@@ -35,7 +35,7 @@ export function brokerCommand(): Command {
 function list(): Command {
   return new Command('ls')
     .alias('list')
-    .description('the brokers, and what each has to do')
+    .description('list the brokers with their replica and leader counts')
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const { brokers, controllerId } = await admin.describeCluster({
@@ -59,9 +59,9 @@ function list(): Command {
           { title: 'BROKER', cell: row => row.brokerId },
           { title: 'ADDRESS', cell: row => `${row.host}:${row.port}` },
           { title: 'ZONE', cell: row => row.rack },
-          { title: 'STATE', cell: row => (row.isFenced ? 'away' : 'serving') },
+          { title: 'STATE', cell: row => (row.isFenced ? 'offline' : 'online') },
           { title: 'REPLICAS', cell: row => row.replicas },
-          { title: 'LEADS', cell: row => row.leaders },
+          { title: 'LEADERS', cell: row => row.leaders },
           { title: 'CONTROLLER', cell: row => (row.isController ? 'yes' : '') },
         ])
       }),
@@ -70,8 +70,8 @@ function list(): Command {
 
 function drain(): Command {
   return new Command('drain')
-    .description('move everything that a broker has to the others, before it leaves')
-    .argument('<broker>', 'its id', whole)
+    .description('move all replicas off a broker, before decommissioning it')
+    .argument('<broker>', 'the broker id', whole)
     .addOption(throttleOption())
     .action((brokerId: number, options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
@@ -81,43 +81,43 @@ function drain(): Command {
           throw new Exit('notFound')
         }
         await emptied(admin, brokerId, options)
-        say(`broker ${brokerId} has nothing any more`)
+        say(`broker ${brokerId} is drained`)
       }),
     )
 }
 
 function remove(): Command {
   return new Command('remove')
-    .description('forget a broker that has left for good; the others get what it still has')
-    .argument('<broker>', 'its id', whole)
+    .description('decommission a stopped broker: reassign its replicas and unregister it')
+    .argument('<broker>', 'the broker id', whole)
     .addOption(throttleOption())
     .action((brokerId: number, options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
         const { brokers } = await admin.describeCluster()
-        // It would register again at once.
+        // A running broker would register again immediately.
         if (brokers.some(broker => broker.brokerId === brokerId))
           throw new ConfigError(`broker ${brokerId} is running: stop it first`)
         await emptied(admin, brokerId, options)
         const { forgetBroker } = await import('@klamm/cluster/moves')
         await forgetBroker(admin, brokerId)
-        say(`broker ${brokerId} is forgotten`)
+        say(`broker ${brokerId} is unregistered`)
       }),
     )
 }
 
 async function emptied(admin: Admin, brokerId: number, options: ThrottleOption): Promise<void> {
   const { emptyBroker } = await import('@klamm/cluster/moves')
-  using progress = progressOf(`emptying broker ${brokerId}`, movesGoOn)
+  using progress = progressOf(`draining broker ${brokerId}`, movesGoOn)
   await emptyBroker(admin, brokerId, { ...options, onMoved: progress.moved })
 }
 
 async function runBroker(path: string): Promise<void> {
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  // Loads all of a broker, which no other command needs.
+  // Imported lazily: this loads the whole broker, which no other command needs.
   const { readBrokerFile, startHostBroker } = await import('@klamm/cluster/hosts')
-  // Node keeps it at an orderly end only: after a crash everything would be compiled again.
+  // Node writes the cache only on a clean exit, so a crash would mean compiling everything again.
   flushCompileCache()
-  // For metrics and for `listen`. What is loaded after V8 gets other flags, it compiles anew.
+  // Needed for metrics and `listen`. V8 recompiles modules that are loaded after its flags change.
   nodeModule('http')
   nodeModule('cluster')
   collectAfterStart()
@@ -140,12 +140,12 @@ async function runBroker(path: string): Promise<void> {
       await broker.stop(handOverMs)
     }
   } catch (error) {
-    // Told to stop while it waited for the others: that is no failure.
+    // A stop signal while waiting for the other brokers is not a failure.
     if (!stopped.signal.aborted || error !== stopped.signal.reason) throw error
   }
 }
 
-/** Where clients are told to connect. */
+/** The advertised addresses of the listeners. */
 function placesOf({ listeners }: BrokerSettings): string {
   return listeners
     .map(({ host, port, advertised = { host, port } }) =>

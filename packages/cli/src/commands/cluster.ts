@@ -1,4 +1,4 @@
-// klamm cluster: which cluster this is, whether it is well, and who votes on its metadata.
+// klamm cluster: cluster information, health checks, the metadata quorum and feature upgrades.
 
 import { uuidFrom } from '@klamm/base'
 import { nodeClock, systemRandom } from '@klamm/base/node'
@@ -9,18 +9,18 @@ import { Exit } from '../exit-codes.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
 import { isForPeople, printFacts, printRows, say, write } from '../output.ts'
 
-/** Between two looks while a cluster is waited for, in ms. */
+/** Interval between health checks with --wait, in ms. */
 const watchMs = 500
 
 /** A health check that starts at the deadline still gives each request this long, in ms. */
 const minCallMs = 2_000
 
-/** How long a page on this machine may take to answer, in ms. */
+/** Timeout of the request to the local health endpoint, in ms. */
 const pageMs = 3_000
 
 export function clusterCommand(): Command {
   return new Command('cluster')
-    .description('the cluster as a whole')
+    .description('show cluster information, health and quorum; upgrade features')
     .addCommand(info())
     .addCommand(health())
     .addCommand(quorum())
@@ -30,7 +30,7 @@ export function clusterCommand(): Command {
 
 function info(): Command {
   return new Command('info')
-    .description('its id, its brokers, its size')
+    .description('show the cluster id, controller, brokers, and topic and partition counts')
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const [{ clusterId, controllerId, brokers }, sizes] = await Promise.all([
@@ -60,11 +60,13 @@ interface HealthOptions {
 
 function health(): Command {
   return new Command('health')
-    .description('whether every partition is led and has all its replicas; exit code 10 if not')
+    .description(
+      'check that all brokers and partitions are online and in sync; exit code 10 if not',
+    )
     .option('--wait', 'wait up to --timeout for the cluster to start and become healthy')
     .option(
       '--page <url>',
-      'where klamm up tells why a broker ended',
+      'the health endpoint of klamm up, which reports why a broker crashed',
       'http://127.0.0.1:9404/healthz',
     )
     .action(({ wait, page }: HealthOptions, command: Command) => {
@@ -86,7 +88,7 @@ function health(): Command {
     })
 }
 
-/** What is not as it should be, in words. `limit` gives each call the time that is left. */
+/** Describes each health problem. `limit` gives each request the remaining time. */
 async function problems(
   admin: Admin,
   page: string,
@@ -100,7 +102,7 @@ async function problems(
   const troubles = away.length === 0 ? undefined : await troublesOf(clusterId, page)
   const found = away.map(({ brokerId }) => {
     const trouble = troubles?.get(brokerId)
-    return `broker ${brokerId} is not there${trouble === undefined ? '' : `: ${trouble}`}`
+    return `broker ${brokerId} is offline${trouble === undefined ? '' : `: ${trouble}`}`
   })
   if (controllerId === undefined) found.push('there is no controller')
   for await (const { topic, partitions } of admin.topics({ includeInternal: true, ...limit() })) {
@@ -115,7 +117,7 @@ async function problems(
   return found
 }
 
-/** Brokers that are not there were told already. */
+/** Skips offline brokers, which are reported separately. */
 async function fullDisks(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
   const answers = await admin.describeLogDirs({ partitions: [] }, { ...limit, failures: 'return' })
   return answers.flatMap(({ value }) =>
@@ -128,7 +130,7 @@ async function fullDisks(admin: Admin, limit: AdminCallOptions): Promise<string[
   )
 }
 
-/** The brokers do not know why one of them has ended; whoever started it does, if it is near. */
+/** Crash reasons by broker id, from the health endpoint. Only the supervisor knows them. */
 async function troublesOf(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()
   const timer = nodeClock.setTimer(pageMs, () => late.abort())
@@ -138,7 +140,7 @@ async function troublesOf(clusterId: string, page: string): Promise<Map<number, 
     if (told.clusterId !== clusterId) return new Map()
     return new Map(told.broken.map(({ brokerId, trouble }) => [brokerId, trouble]))
   } catch {
-    // There is none, or it is something else's.
+    // Nothing listens there, or it is not a Klamm health endpoint.
     return new Map()
   } finally {
     timer.cancel()
@@ -147,7 +149,7 @@ async function troublesOf(clusterId: string, page: string): Promise<Map<number, 
 
 function quorum(): Command {
   return new Command('quorum')
-    .description('who votes on the metadata, and how far each replica of them is')
+    .description('show the voters and observers of the metadata quorum and their log end offsets')
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const { leaderId, leaderEpoch, highWatermark, voters, observers } =
@@ -169,7 +171,7 @@ function quorum(): Command {
 
 function upgrade(): Command {
   return new Command('upgrade')
-    .description('use what is new, once every broker runs the new release; there is no way back')
+    .description('finalize feature levels after a rolling upgrade; cannot be undone')
     .action((_options: object, command: Command) =>
       withAdmin(command, async admin => {
         const updates = (await admin.describeFeatures()).flatMap(({ name, level, supported }) => {
@@ -178,14 +180,14 @@ function upgrade(): Command {
             : []
         })
         if (updates.length > 0) await admin.updateFeatures({ updates })
-        const changes = updates.map(({ name, level }) => `${name} is at ${level}`)
-        say(changes.length === 0 ? 'nothing is new' : changes.join(', '))
+        const changes = updates.map(({ name, level }) => `${name} upgraded to ${level}`)
+        say(changes.length === 0 ? 'all features are up to date' : changes.join(', '))
       }),
     )
 }
 
 function newId(): Command {
   return new Command('new-id')
-    .description('an id for another cluster on several hosts, see docs/hosts.md')
+    .description('generate an id for a new multi-host cluster; see docs/hosts.md')
     .action(() => write(uuidFrom(systemRandom())))
 }

@@ -1,4 +1,4 @@
-// klamm config: what topics, brokers and groups are set to, and why.
+// klamm config: shows and changes the configs of topics, brokers and groups.
 
 import type { ConfigResourceType } from '@klamm/client'
 import { Argument, Command } from 'commander'
@@ -16,14 +16,14 @@ export function configCommand(): Command {
     .addCommand(set())
 }
 
-const typeArgument = () => new Argument('<type>', 'what it belongs to').choices(types)
+const typeArgument = () => new Argument('<type>', 'the resource type').choices(types)
 
 function get(): Command {
   return new Command('get')
-    .description('what is set; with --all the defaults too')
+    .description('show the configs that are set; --all includes defaults')
     .addArgument(typeArgument())
-    .argument('[name]', 'a topic, a broker id or a group; of brokers: all of them', '')
-    .option('--all', 'also what is at its default')
+    .argument('[name]', 'a topic, a broker id or a group; omit for cluster-wide broker configs', '')
+    .option('--all', 'include configs that have their default value')
     .action(
       (
         type: ConfigResourceType,
@@ -45,7 +45,7 @@ function get(): Command {
           printRows(globals, shown, [
             { title: 'CONFIG', cell: entry => entry.name },
             { title: 'VALUE', cell: entry => (entry.isSensitive ? 'secret' : entry.value) },
-            { title: 'FROM', cell: entry => entry.source },
+            { title: 'SOURCE', cell: entry => entry.source },
             { title: 'NOTE', cell: entry => (entry.hasEffect ? '' : 'no effect') },
           ])
         }),
@@ -54,7 +54,7 @@ function get(): Command {
 
 function set(): Command {
   return new Command('set')
-    .description('change configs; name= puts one back to its default')
+    .description('change configs; name= restores the default')
     .addArgument(typeArgument())
     .argument('<name>', "a topic, a broker id or a group; '' for all brokers")
     .argument('<configs...>', 'name=value')
@@ -68,7 +68,11 @@ function set(): Command {
           Object.entries(values).map(([key, value]) => [key, value === '' ? null : value]),
         )
         await admin.alterConfigs({ resources: [{ type, name, configs }] })
-        say(name === '' ? 'all brokers are changed' : `${type} ${name} is changed`)
+        say(
+          name === ''
+            ? 'updated the configs of all brokers'
+            : `updated the configs of ${type} ${name}`,
+        )
         await noticeIgnoredConfigs(admin, { type, name }, values)
       }),
     )

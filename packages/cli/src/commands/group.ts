@@ -1,4 +1,4 @@
-// klamm group: who consumes, how far behind it is, and where it goes on.
+// klamm group: consumer groups, their members, their lag and offset resets.
 
 import type { Admin, GroupDescription } from '@klamm/client'
 import { Command, Option } from 'commander'
@@ -9,7 +9,7 @@ import { isForPeople, printJson, printRows, say, sayEach } from '../output.ts'
 
 export function groupCommand(nowMs: () => number): Command {
   return new Command('group')
-    .description('list, describe, move and delete consumer groups')
+    .description('list, describe and delete consumer groups; show lag and reset offsets')
     .addCommand(list())
     .addCommand(describe())
     .addCommand(lag())
@@ -20,7 +20,7 @@ export function groupCommand(nowMs: () => number): Command {
 function list(): Command {
   return new Command('ls')
     .alias('list')
-    .description('all groups')
+    .description('list all groups')
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         printRows(globals, await admin.listGroups(), [
@@ -35,7 +35,7 @@ function list(): Command {
 function describe(): Command {
   return new Command('describe')
     .alias('info')
-    .description('the members of a group and what each of them reads')
+    .description('show the members of a group and their assigned partitions')
     .argument('<group>')
     .action((groupId: string, _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
@@ -61,7 +61,7 @@ function describe(): Command {
 
 function lag(): Command {
   return new Command('lag')
-    .description('how many records a group has not read yet, by partition')
+    .description('show the consumer lag of a group by partition')
     .argument('<group>')
     .action((groupId: string, _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
@@ -73,7 +73,7 @@ function lag(): Command {
           { title: 'END', cell: row => row.end },
           { title: 'LAG', cell: row => row.lag },
         ])
-        if (isForPeople(globals)) say(`${total} in all`)
+        if (isForPeople(globals)) say(`total lag: ${total}`)
       }),
     )
 }
@@ -105,12 +105,12 @@ interface SeekOptions {
 
 function seek(nowMs: () => number): Command {
   return new Command('seek')
-    .description('have a group go on elsewhere; its members must have left')
+    .description('reset the committed offsets of a group; it must have no active members')
     .argument('<group>')
     .requiredOption('-t, --topic <topic>')
-    .option('-p, --partitions <list>', 'all when left out', wholes)
+    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', wholes)
     .requiredOption('--to <place>', places)
-    .option('--dry-run', 'tell the offsets, change nothing')
+    .option('--dry-run', 'print the new offsets without committing them')
     .addOption(new Option('--execute', 'the default').conflicts('dryRun'))
     .action((groupId: string, options: SeekOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
@@ -128,9 +128,9 @@ function seek(nowMs: () => number): Command {
 function remove(): Command {
   return new Command('delete')
     .alias('rm')
-    .description('delete groups without members, with what they had committed')
+    .description('delete empty groups and their committed offsets')
     .argument('<groups...>')
-    .addOption(new Option('--yes', 'without it nothing is deleted').makeOptionMandatory())
+    .addOption(new Option('--yes', 'confirm the deletion').makeOptionMandatory())
     .action((groupIds: string[], _options: object, command: Command) =>
       withAdmin(command, async admin => {
         sayEach(await admin.deleteGroups(groupIds, { failures: 'return' }), 'is deleted')
@@ -138,7 +138,7 @@ function remove(): Command {
     )
 }
 
-/** Brokers describe a group that does not exist as one that is dead. */
+/** Brokers report a group that does not exist with the state Dead. */
 async function existing(admin: Admin, groupId: string): Promise<GroupDescription> {
   const [group] = await admin.describeGroups([groupId])
   if (group !== undefined && group.state !== 'Dead') return group

@@ -1,4 +1,4 @@
-// klamm leader: who leads partitions.
+// klamm leader: preferred and unclean leader elections.
 
 import type { Admin, TopicPartition } from '@klamm/client'
 import { Command } from 'commander'
@@ -6,22 +6,20 @@ import { withAdmin } from '../options.ts'
 import { counted, say } from '../output.ts'
 
 export function leaderCommand(): Command {
-  return new Command('leader')
-    .description('give partitions back to the brokers that are to lead them')
-    .addCommand(
-      new Command('elect')
-        .description('has the preferred leaders lead, of these topics or of all')
-        .argument('[topics...]')
-        .option('--unclean', 'any leader for partitions without one: records may be lost')
-        .action((topics: string[], options: { readonly unclean?: true }, command: Command) =>
-          withAdmin(command, async admin => {
-            const partitions = await partitionsOf(admin, topics)
-            const electionType = options.unclean ? 'unclean' : 'preferred'
-            await admin.electLeaders({ partitions, electionType })
-            say(`${counted(partitions.length, 'partition')} led as they are to be`)
-          }),
-        ),
-    )
+  return new Command('leader').description('run partition leader elections').addCommand(
+    new Command('elect')
+      .description('elect the preferred leaders of these topics, or of all topics')
+      .argument('[topics...]')
+      .option('--unclean', 'let out-of-sync replicas lead offline partitions; records may be lost')
+      .action((topics: string[], options: { readonly unclean?: true }, command: Command) =>
+        withAdmin(command, async admin => {
+          const partitions = await partitionsOf(admin, topics)
+          const electionType = options.unclean ? 'unclean' : 'preferred'
+          await admin.electLeaders({ partitions, electionType })
+          say(`leader election completed for ${counted(partitions.length, 'partition')}`)
+        }),
+      ),
+  )
 }
 
 async function partitionsOf(admin: Admin, topics: readonly string[]): Promise<TopicPartition[]> {

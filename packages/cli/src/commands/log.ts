@@ -1,4 +1,4 @@
-// klamm log: what is in the data directory of a broker that does not run.
+// klamm log: checks and dumps the data directory of a stopped broker.
 
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,15 +13,15 @@ import { progressOf } from '../progress.ts'
 
 export function logCommand(): Command {
   return new Command('log')
-    .description('examine the data of a broker that does not run; nothing is changed')
+    .description('inspect the data directory of a stopped broker (read-only)')
     .addCommand(check())
     .addCommand(dump())
 }
 
 function check(): Command {
   return new Command('check')
-    .description('read everything and say what is damaged; ends with 10 when something is')
-    .argument('<directory>', 'of a broker, or of a cluster with all its brokers')
+    .description('check all data for corruption; exit code 10 if any is found')
+    .argument('<directory>', 'the data directory of a broker or of a whole cluster')
     .action(async (directory: string, _options: object, command: Command) => {
       const globals = command.optsWithGlobals<GlobalOptions>()
       const { checkDataDirectory } = await import('@klamm/broker')
@@ -39,14 +39,14 @@ function check(): Command {
 function printReport(globals: GlobalOptions, report: DirectoryReport): void {
   const { path, partitions, batches, bytes, problems } = report
   const read = `${partitions} partitions, ${batches} batches, ${bytes} bytes`
-  write(`${path}: ${read}: ${problems.length === 0 ? 'all as it was written' : 'DAMAGED'}`)
+  write(`${path}: ${read}: ${problems.length === 0 ? 'no corruption found' : 'CORRUPT'}`)
   if (problems.length === 0) return
   printRows<DirectoryProblem>(globals, problems, [
     { title: 'TOPIC', cell: ({ topic }) => topic },
     { title: 'PARTITION', cell: ({ partition }) => partition },
     { title: 'FROM OFFSET', cell: ({ firstOffset }) => firstOffset },
     { title: 'TO OFFSET', cell: ({ lastOffset }) => lastOffset },
-    { title: 'WHAT', cell: ({ message }) => message },
+    { title: 'PROBLEM', cell: ({ message }) => message },
   ])
 }
 
@@ -60,13 +60,13 @@ interface DumpCommandOptions {
 
 function dump(): Command {
   return new Command('dump')
-    .description('write the batches of a broker, one a line, as they are stored')
-    .argument('<directory>', 'of the broker')
-    .option('-t, --topic <topic>', 'only this one')
-    .option('-p, --partition <number>', 'only this one', whole)
-    .option('-o, --offset <number>', 'begin with the batch that holds it', whole)
-    .option('-n, --count <number>', 'stop after so many batches', whole)
-    .option('-r, --records', 'with their records')
+    .description('print the stored record batches of a broker, one per line')
+    .argument('<directory>', 'the data directory of the broker')
+    .option('-t, --topic <topic>', 'only this topic')
+    .option('-p, --partition <number>', 'only this partition', whole)
+    .option('-o, --offset <number>', 'start at the batch that contains this offset', whole)
+    .option('-n, --count <number>', 'stop after this many batches', whole)
+    .option('-r, --records', 'also print the records')
     .action(async (directory: string, options: DumpCommandOptions, command: Command) => {
       const isText = isForPeople(command.optsWithGlobals<GlobalOptions>())
       const { dumpLog } = await import('@klamm/broker')
@@ -84,7 +84,7 @@ function dump(): Command {
       })
       if (isDamaged) throw new Exit('unhealthy')
       if (isAny || (options.topic === undefined && options.partition === undefined)) return
-      say('klamm: there is no such batch')
+      say('klamm: no matching batch found')
       throw new Exit('notFound')
     })
 }
@@ -101,7 +101,7 @@ function printBatch(batch: DumpedBatch, isText: boolean): void {
   const { topic, partition, firstOffset, lastOffset, recordCount, sizeInBytes } = batch
   const what = `${recordCount} records, ${sizeInBytes} bytes, ${batch.compression}`
   const when = `timestamp ${batch.maxTimestamp}, epoch ${batch.leaderEpoch}`
-  const damage = batch.isDamaged ? ', DAMAGED' : ''
+  const damage = batch.isDamaged ? ', CORRUPT' : ''
   write(`${topic}-${partition} ${firstOffset}-${lastOffset}: ${what}, ${when}${damage}`)
   for (const { offset, key, value } of records ?? []) write(`  ${offset}\t${key}\t${value}`)
 }
@@ -110,7 +110,7 @@ function textOf(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : new TextDecoder().decode(bytes)
 }
 
-/** Those of the brokers where a cluster keeps them; else the directory itself. */
+/** The broker directories inside a cluster's data directory; otherwise the directory itself. */
 function brokerDirectories(directory: string): readonly string[] {
   if (!existsSync(join(directory, 'cluster.json'))) return [directory]
   const names = readdirSync(directory).filter(name => /^broker-\d+$/.test(name))
@@ -120,7 +120,7 @@ function brokerDirectories(directory: string): readonly string[] {
 function brokerDirectory(directory: string): string {
   const [first = directory, ...others] = brokerDirectories(directory)
   if (others.length === 0) return first
-  throw new ConfigError(`${directory} has several brokers: name one of them, as ${first}`)
+  throw new ConfigError(`${directory} has several brokers: name one of them, such as ${first}`)
 }
 
 async function readable<T>(read: () => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-// klamm provision: a cluster that is made and kept as a file says, and goes on without a terminal.
+// klamm provision: creates and manages a background cluster from a declarative file.
 
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
@@ -16,12 +16,12 @@ interface ProvisionOptions extends GlobalOptions {
   readonly home: string
 }
 
-/** Between two looks at how far an operation is, in ms. */
+/** Interval between polls of an operation's progress, in ms. */
 const pollMs = 250
 
 export function provisionCommand(): Command {
   return new Command('provision')
-    .description('make and keep a cluster as a file says: see docs/provisioning.md')
+    .description('create and manage a cluster from a YAML file; see docs/provisioning.md')
     .addCommand(plan())
     .addCommand(apply())
     .addCommand(status())
@@ -33,9 +33,9 @@ export function provisionCommand(): Command {
 
 function verb(name: string): Command {
   return new Command(name)
-    .option('-f, --file <file>', 'what the cluster is to be', 'cluster.yaml')
+    .option('-f, --file <file>', 'the cluster spec', 'cluster.yaml')
     .addOption(
-      new Option('--home <directory>', 'where clusters are kept')
+      new Option('--home <directory>', 'the directory that stores provisioned clusters')
         .env('KLAMM_HOME')
         .default(join(homedir(), '.klamm'), '~/.klamm'),
     )
@@ -43,7 +43,7 @@ function verb(name: string): Command {
 
 function plan(): Command {
   return verb('plan')
-    .description('what apply would do')
+    .description('show the steps that apply would run')
     .action(async (_options: object, command: Command) => {
       const { options, spec, cluster } = await given(command)
       printSteps(options, await cluster.plan(spec))
@@ -53,23 +53,23 @@ function plan(): Command {
 
 function apply(): Command {
   return verb('apply')
-    .description('make the cluster what the file says, and leave it running')
+    .description('create or update the cluster to match the file, and leave it running')
     .action(async (_options: object, command: Command) => {
       const { options, spec, cluster } = await given(command)
-      const isTold = isForPeople(options)
-      const operation = await watched(cluster, () => cluster.apply(spec), isTold)
+      const showsProgress = isForPeople(options)
+      const operation = await watched(cluster, () => cluster.apply(spec), showsProgress)
       await warnOfConfigs(spec)
-      if (operation === undefined && isTold) say('it is so already')
+      if (operation === undefined && showsProgress) say('no changes: the cluster is up to date')
       const now = await cluster.status()
-      if (!isTold) printJson({ operation, brokers: now?.brokers })
+      if (!showsProgress) printJson({ operation, brokers: now?.brokers })
       else write(`bootstrap servers ${serversOf(now?.brokers ?? [])}`)
     })
 }
 
 function status(): Command {
   return verb('status')
-    .description('the state of the cluster, its brokers and its last operations')
-    .option('--operation <id>', 'the steps of one operation instead', whole)
+    .description('show the state of the cluster, its brokers and its last operations')
+    .option('--operation <id>', 'show the steps of this operation instead', whole)
     .action(async ({ operation }: { readonly operation?: number }, command: Command) => {
       const { options, cluster } = await given(command)
       const { spec: _, ...found } = await existing(cluster)
@@ -90,9 +90,9 @@ function status(): Command {
       ])
       printRows(options, found.operations.slice(-10), [
         { title: 'OPERATION', cell: ({ id }) => id },
-        { title: 'WHAT', cell: ({ kind }) => kind },
+        { title: 'KIND', cell: ({ kind }) => kind },
         { title: 'STATE', cell: ({ state }) => state },
-        { title: 'BEGAN', cell: ({ startedMs }) => timeOf(startedMs) },
+        { title: 'STARTED', cell: ({ startedMs }) => timeOf(startedMs) },
         { title: 'SECONDS', cell: secondsOf },
         { title: 'ERROR', cell: ({ error }) => shortened(error) },
       ])
@@ -101,10 +101,12 @@ function status(): Command {
 
 function cut(): Command {
   return verb('cut')
-    .description('cut a zone off from the others for a while, to see how clients bear that')
+    .description('isolate a zone temporarily, to test how clients handle a zone outage')
     .argument('<zone>')
     .addOption(
-      new Option('--for <time>', 'how long, as 30s').default(30_000, '30s').argParser(duration),
+      new Option('--for <time>', 'the duration, such as 30s')
+        .default(30_000, '30s')
+        .argParser(duration),
     )
     .action(async (zone: string, { for: timeMs }: { readonly for: number }, command: Command) => {
       const { options, cluster } = await given(command)
@@ -114,7 +116,7 @@ function cut(): Command {
 
 function stop(): Command {
   return verb('stop')
-    .description('end its brokers; apply starts them again, with everything they had')
+    .description('stop the brokers and keep their data; apply starts them again')
     .action(async (_options: object, command: Command) => {
       const { spec, cluster } = await given(command)
       await existing(cluster)
@@ -125,7 +127,7 @@ function stop(): Command {
 
 function exported(): Command {
   return verb('export')
-    .description('what the cluster was applied with, as a file; passwords are not in it')
+    .description('print the last applied spec as YAML, without passwords')
     .action(async (_options: object, command: Command) => {
       const { cluster } = await given(command)
       const { textOfProvision } = await import('@klamm/cluster/provision')
@@ -136,8 +138,8 @@ function exported(): Command {
 
 function destroy(): Command {
   return verb('destroy')
-    .description('delete the cluster with everything in it')
-    .requiredOption('--yes', 'without it nothing is deleted: nobody can bring it back')
+    .description('delete the cluster and all its data')
+    .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action(async (_options: object, command: Command) => {
       const { spec, cluster } = await given(command)
       await existing(cluster)
@@ -146,7 +148,7 @@ function destroy(): Command {
     })
 }
 
-/** What the command line says. */
+/** The options, the parsed spec and the cluster that the command line refers to. */
 async function given(command: Command) {
   const options = command.optsWithGlobals<ProvisionOptions>()
   const { parseProvision, ProvisionedCluster } = await import('@klamm/cluster/provision')
@@ -178,13 +180,13 @@ async function existing(cluster: ProvisionedCluster) {
   throw new Exit('notFound')
 }
 
-/** Tells each step as it begins, for as long as `begin` goes on. */
+/** Runs `begin` and prints each step of the operation as it starts. */
 async function watched<T>(
   cluster: ProvisionedCluster,
   begin: () => Promise<T>,
-  isTold: boolean,
+  showsProgress: boolean,
 ): Promise<T> {
-  // Whoever was here before may have left while his operation goes on: it is told too.
+  // An operation that an earlier command left running is printed too.
   const over = ((await cluster.status())?.operations ?? []).filter(each => each.state !== 'running')
   const known = new Set(over.map(({ id }) => id))
   const work = begin()
@@ -193,7 +195,7 @@ async function watched<T>(
     () => true,
   )
   const told = new Set<string>()
-  for (let isOver = false; !isOver && isTold; ) {
+  for (let isOver = false; !isOver && showsProgress; ) {
     isOver = await Promise.race([ended, nodeClock.sleep(pollMs).then(() => false)])
     const { operations = [] } = (await cluster.status()) ?? {}
     for (const { id, steps } of operations) {
@@ -225,7 +227,7 @@ function printOperation(
   printRows(options, operation.steps, [
     { title: 'STEP', cell: ({ what }) => what },
     { title: 'STATE', cell: ({ state }) => state },
-    { title: 'BEGAN', cell: ({ startedMs }) => timeOf(startedMs) },
+    { title: 'STARTED', cell: ({ startedMs }) => timeOf(startedMs) },
     { title: 'SECONDS', cell: secondsOf },
   ])
   if (operation.error !== undefined) write(operation.error)
@@ -233,7 +235,7 @@ function printOperation(
 
 function printSteps(options: GlobalOptions, steps: readonly string[]): void {
   if (!isForPeople(options)) printJson(steps)
-  else if (steps.length === 0) say('it is so already')
+  else if (steps.length === 0) say('no changes: the cluster is up to date')
   else for (const step of steps) write(step)
 }
 
@@ -241,7 +243,7 @@ function serversOf(brokers: readonly { readonly host: string; readonly port: num
   return brokers.map(({ host, port }) => `${host}:${port}`).join(',')
 }
 
-/** `--operation` tells all of it. */
+/** Truncates an error for the table; `--operation` prints it in full. */
 function shortened(text: string | undefined): string | undefined {
   return text !== undefined && text.length > 60 ? `${text.slice(0, 59)}…` : text
 }

@@ -1,4 +1,4 @@
-// klamm quota: how much users, clients and addresses may use of each broker.
+// klamm quota: per-broker quotas of users, client ids and IP addresses.
 
 import type { Admin, QuotaEntity } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
@@ -14,35 +14,35 @@ interface EntityOptions {
 
 export function quotaCommand(): Command {
   return new Command('quota')
-    .description('how much users, clients and addresses may use of each broker')
+    .description('manage per-broker quotas of users, client ids and IP addresses')
     .addCommand(list())
     .addCommand(set())
     .addCommand(remove())
 }
 
-/** Whom it is about. */
+/** Adds the options that select the quota entity. */
 function ofEntity(command: Command): Command {
   return command
-    .option('--user <name>', "a user; '' for whoever has no quota of its own")
-    .option('--client-id <id>', "a client, or with --user that user's client; '' as above")
-    .option('--ip <address>', "an address; '' as above")
+    .option('--user <name>', "a user; '' for the default user quota")
+    .option('--client-id <id>', "a client id, optionally of one --user; '' for the default")
+    .option('--ip <address>', "an IP address; '' for the default")
 }
 
 function entityOf({ user, clientId, ip }: EntityOptions): QuotaEntity {
   if (user === undefined && clientId === undefined && ip === undefined) {
-    throw new InvalidArgumentError('one of --user, --client-id and --ip is wanted')
+    throw new InvalidArgumentError('--user, --client-id or --ip must be given')
   }
   const named = (name: string | undefined) => (name === '' ? null : name)
   return { user: named(user), clientId: named(clientId), ip: named(ip) }
 }
 
 function list(): Command {
-  return new Command('ls').description('all quotas').action((_options: object, command: Command) =>
+  return new Command('ls').description('list quotas').action((_options: object, command: Command) =>
     withAdmin(command, async (admin, globals) => {
       const rows = (await admin.describeQuotas()).flatMap(({ entity, limits }) =>
         Object.entries(limits).map(([limit, value]) => ({ ...entity, limit, value })),
       )
-      const nameOf = (name: string | null | undefined) => (name === null ? 'any other' : name)
+      const nameOf = (name: string | null | undefined) => (name === null ? '<default>' : name)
       printRows(globals, rows, [
         { title: 'USER', cell: ({ user }) => nameOf(user) },
         { title: 'CLIENT', cell: ({ clientId }) => nameOf(clientId) },
@@ -56,7 +56,7 @@ function list(): Command {
 
 function set(): Command {
   return ofEntity(new Command('set'))
-    .description('change limits; name= takes one away')
+    .description('set quota limits; name= removes a limit')
     .argument(
       '<limits...>',
       'producer_byte_rate=1000000, consumer_byte_rate, request_percentage, …',
@@ -77,7 +77,7 @@ function set(): Command {
 
 function remove(): Command {
   return ofEntity(new Command('delete'))
-    .description('take all limits of one away')
+    .description('remove all quota limits of a user, client id or IP address')
     .action((options: EntityOptions, command: Command) =>
       withAdmin(command, async admin => {
         const entity = entityOf(options)
@@ -98,5 +98,5 @@ async function alter(
 ): Promise<void> {
   await admin.alterQuotas({ quotas: [{ entity, limits }] })
   const changed = Object.keys(limits).length
-  say(changed === 0 ? 'there was no limit' : `${counted(changed, 'limit')} changed`)
+  say(changed === 0 ? 'no limits were set' : `${counted(changed, 'limit')} changed`)
 }

@@ -1,4 +1,4 @@
-// klamm reassign: where partitions are.
+// klamm reassign: partition reassignment.
 
 import type { OngoingReassignment } from '@klamm/client'
 import { liftThrottles, movePartitions, spreadPartitions } from '@klamm/cluster/moves'
@@ -22,16 +22,16 @@ const columns: readonly Column<OngoingReassignment>[] = [
   { title: 'TOPIC', cell: ({ topic }) => topic },
   { title: 'PARTITION', cell: ({ partition }) => partition },
   { title: 'REPLICAS', cell: ({ replicas }) => replicas.join(',') },
-  { title: 'COMING', cell: ({ addingReplicas }) => addingReplicas.join(',') },
-  { title: 'GOING', cell: ({ removingReplicas }) => removingReplicas.join(',') },
+  { title: 'ADDING', cell: ({ addingReplicas }) => addingReplicas.join(',') },
+  { title: 'REMOVING', cell: ({ removingReplicas }) => removingReplicas.join(',') },
 ]
 
 function move(): Command {
   return new Command('move')
-    .description('begin to move one partition, see status; with --throttle until it has moved')
+    .description('start reassigning a partition; with --throttle, wait until it completes')
     .argument('<topic>')
-    .argument('<partition>', 'its number', whole)
-    .argument('<brokers>', 'who is to have it, the preferred leader first: 1,2,3', wholes)
+    .argument('<partition>', 'the partition number', whole)
+    .argument('<brokers>', 'the new replicas, preferred leader first: 1,2,3', wholes)
     .addOption(throttleOption())
     .action(
       (
@@ -49,27 +49,29 @@ function move(): Command {
             using progress = progressOf(`moving ${name}`, movesGoOn)
             await movePartitions(admin, moves, { throttle, onMoved: progress.moved })
           } else await admin.alterPartitionReassignments(moves)
-          say(`${name} ${isAwaited ? 'has moved' : 'moves'} to ${replicas.join(',')}`)
+          say(`${name} ${isAwaited ? 'has moved' : 'is moving'} to ${replicas.join(',')}`)
         }),
     )
 }
 
 function balance(): Command {
   return new Command('balance')
-    .description('give every broker its share of replicas and leaderships')
+    .description('balance replicas and leaders across all brokers')
     .addOption(throttleOption())
     .action((options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
         using progress = progressOf('moving partitions', movesGoOn)
         const moved = await spreadPartitions(admin, { ...options, onMoved: progress.moved })
-        say(moved === 0 ? 'nothing had to move' : `${counted(moved, 'partition')} moved`)
+        say(
+          moved === 0 ? 'the cluster is already balanced' : `${counted(moved, 'partition')} moved`,
+        )
       }),
     )
 }
 
 function status(): Command {
   return new Command('status')
-    .description('the moves that are under way')
+    .description('list the reassignments in progress')
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         printRows(globals, await admin.listPartitionReassignments(), columns)
@@ -79,7 +81,7 @@ function status(): Command {
 
 function cancel(): Command {
   return new Command('cancel')
-    .description('end all moves that are under way; replicas stay where they were')
+    .description('cancel all reassignments in progress and keep the original replicas')
     .action((_options: object, command: Command) =>
       withAdmin(command, async admin => {
         const moving = await admin.listPartitionReassignments()
@@ -89,18 +91,20 @@ function cancel(): Command {
           replicas: null,
         }))
         await admin.alterPartitionReassignments(cancelled)
-        say(`${counted(moving.length, 'move')} ended`)
+        say(`${counted(moving.length, 'reassignment')} cancelled`)
       }),
     )
 }
 
 function unthrottle(): Command {
   return new Command('unthrottle')
-    .description('take away what a command with --throttle has left that was killed')
+    .description('remove replication throttles left by an interrupted --throttle command')
     .action((_options: object, command: Command) =>
       withAdmin(command, async admin => {
         const topics = await liftThrottles(admin)
-        say(topics.length === 0 ? 'nothing was throttled' : `${topics.join(', ')}: at full speed`)
+        say(
+          topics.length === 0 ? 'nothing was throttled' : `${topics.join(', ')}: throttle removed`,
+        )
       }),
     )
 }

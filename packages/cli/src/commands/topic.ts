@@ -1,4 +1,4 @@
-// klamm topic: what there is, and its making, changing and deleting.
+// klamm topic: lists, creates, describes, alters and deletes topics.
 
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -33,8 +33,8 @@ const columns: readonly Column<TopicDescription>[] = [
 function list(): Command {
   return new Command('ls')
     .alias('list')
-    .description('all topics')
-    .option('--internal', 'those that brokers keep for themselves, too')
+    .description('list all topics')
+    .option('--internal', 'include internal topics')
     .addOption(new Option('--exclude-internal', 'the default').conflicts('internal'))
     .action((options: { readonly internal?: true }, command: Command) =>
       withAdmin(command, async (admin, globals) => {
@@ -55,12 +55,16 @@ interface CreateOptions {
 
 function create(): Command {
   return new Command('create')
-    .description('make topics')
+    .description('create topics')
     .argument('<topics...>')
-    .option('-p, --partitions <count>', 'partitions of each; as the brokers decide', whole)
-    .option('-r, --replicas <count>', 'copies of each partition; as the brokers decide', whole)
+    .option('-p, --partitions <count>', 'partitions per topic; num.partitions by default', whole)
+    .option(
+      '-r, --replicas <count>',
+      'the replication factor; chosen by the brokers by default',
+      whole,
+    )
     .option('-c, --config <name=value>', 'a config of the topics; may be repeated', pair)
-    .option('--if-not-exists', 'topics that are there already are left alone')
+    .option('--if-not-exists', 'a topic that already exists is not an error')
     .action((names: string[], options: CreateOptions, command: Command) =>
       withAdmin(command, async admin => {
         const { partitions: numPartitions, replicas: replicationFactor, config } = options
@@ -71,7 +75,10 @@ function create(): Command {
           ...(config === undefined ? {} : { configs: config }),
         }))
         const request = { topics, ifNotExists: options.ifNotExists === true }
-        sayEach(await admin.createTopics(request, { failures: 'return' }), 'is there')
+        sayEach(
+          await admin.createTopics(request, { failures: 'return' }),
+          request.ifNotExists ? 'exists' : 'is created',
+        )
         await noticeIgnoredConfigs(admin, { type: 'topic', name: names[0] ?? '' }, config)
       }),
     )
@@ -80,7 +87,7 @@ function create(): Command {
 function describe(): Command {
   return new Command('describe')
     .alias('info')
-    .description('the partitions of topics: who leads, who is in sync, how far they are')
+    .description('show the leader, replicas, ISR and offsets of each partition')
     .argument('<topics...>')
     .action((names: string[], _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
@@ -100,7 +107,7 @@ function describe(): Command {
           { title: 'LEADER', cell: row => (row.leaderId < 0 ? 'none' : row.leaderId) },
           { title: 'REPLICAS', cell: row => row.replicas.join(',') },
           { title: 'IN SYNC', cell: row => row.isr.join(',') },
-          { title: 'BEGIN', cell: row => row.low },
+          { title: 'START', cell: row => row.low },
           { title: 'END', cell: row => row.high },
         ])
       }),
@@ -111,7 +118,7 @@ interface LedPartition extends TopicPartition {
   readonly leaderId: number
 }
 
-/** In the order of the partitions; undefined for those that nobody leads. */
+/** The offsets in the order of `partitions`; undefined for a partition without a leader. */
 async function offsetsOf(
   admin: Admin,
   partitions: readonly LedPartition[],
@@ -141,7 +148,7 @@ function alter(): Command {
           Object.entries(config).map(([key, value]) => [key, value === '' ? null : value]),
         )
         await admin.alterConfigs({ resources: [{ type: 'topic', name, configs }] })
-        say(`${name} is changed`)
+        say(`updated the configs of topic ${name}`)
         await noticeIgnoredConfigs(admin, { type: 'topic', name }, config)
       })
     })
@@ -150,9 +157,9 @@ function alter(): Command {
 function remove(): Command {
   return new Command('delete')
     .alias('rm')
-    .description('delete topics with everything in them')
+    .description('delete topics and all their records')
     .argument('<topics...>')
-    .requiredOption('--yes', 'without it nothing is deleted: nobody can bring it back')
+    .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .option('--if-exists', 'a topic that does not exist is not an error')
     .action((topics: string[], { ifExists }: { readonly ifExists?: true }, command: Command) =>
       withAdmin(command, async admin => {
@@ -174,9 +181,9 @@ function trim(nowMs: () => number): Command {
   return new Command('trim')
     .description('delete the oldest records of a topic')
     .argument('<topic>')
-    .option('-p, --partitions <list>', 'all when left out', wholes)
+    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', wholes)
     .requiredOption('--before <place>', 'end, or a time: 2026-01-31T12:00, 15m (ago)')
-    .requiredOption('--yes', 'without it nothing is deleted: nobody can bring it back')
+    .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const limit = place(before, nowMs())
@@ -190,14 +197,14 @@ function trim(nowMs: () => number): Command {
         const offsets = new Map(places.map(({ partition, offset }) => [partition, offset]))
         const trimmed = await admin.deleteTopicRecords({
           topic,
-          // Of one that does not exist the brokers say so.
+          // An unknown partition is sent anyway, so that the broker reports the error.
           partitions: (some ?? [...offsets.keys()]).map(partition => {
             return { partition, offset: offsets.get(partition) ?? 0 }
           }),
         })
         printRows(globals, trimmed, [
           { title: 'PARTITION', cell: ({ partition }) => partition },
-          { title: 'BEGIN', cell: ({ lowWatermark }) => lowWatermark },
+          { title: 'START', cell: ({ lowWatermark }) => lowWatermark },
         ])
       }),
     )
@@ -205,9 +212,9 @@ function trim(nowMs: () => number): Command {
 
 function partitions(): Command {
   return new Command('partitions')
-    .description('give a topic more partitions; keys are spread anew from then on')
+    .description('add partitions to a topic; this changes the partition that a key maps to')
     .argument('<topic>')
-    .argument('<count>', 'how many it is to have', whole)
+    .argument('<count>', 'the new number of partitions', whole)
     .action((topic: string, count: number, _options: object, command: Command) =>
       withAdmin(command, admin => addPartitions(admin, topic, count)),
     )

@@ -31,7 +31,7 @@ export function upCommand(): Command {
   return new Command('up')
     .alias('start')
     .description('start a cluster on this machine and stay in the foreground')
-    .option('--data <directory>', 'where the data is kept', './data')
+    .option('--data <directory>', 'the data directory', './data')
     .option('--port <port>', 'port of the first broker; the others take the next ones', whole, 9092)
     .option('--zones <count>', 'number of zones', whole, 3)
     .option('--brokers-per-zone <count>', 'brokers in each zone', whole, 1)
@@ -44,22 +44,22 @@ export function upCommand(): Command {
         .default('worker'),
     )
     .addOption(
-      new Option('--durability <level>', 'what an acknowledgement promises')
+      new Option('--durability <level>', 'where a record is stored before it is acknowledged')
         .choices(['fsync', 'os', 'memory'])
         .default('fsync'),
     )
     .addOption(
-      new Option('--log-level <level>', 'the least that is logged, to standard output')
+      new Option('--log-level <level>', 'the minimum level logged to standard output')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
         .default('warn'),
     )
     .option(
       '--metrics-port <port>',
-      'where metrics and health are served; 9404 when left out, unless it is in use',
+      'port of the metrics and health endpoints; 9404 by default, if it is free',
       whole,
     )
     .option('--slow-request-ms <ms>', 'requests that take longer are logged', whole, 1_000)
-    .option('-c, --config <name=value>', "one of Kafka's broker configs, also several times", pair)
+    .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', pair)
     .addOption(
       new Option(
         '--users <file>',
@@ -67,7 +67,7 @@ export function upCommand(): Command {
           'The first is the super user unless super.users is set',
       ).env('KLAMM_USERS_FILE'),
     )
-    .option('--allow-unauthenticated', 'listen beyond this machine though nobody has to log in')
+    .option('--allow-unauthenticated', 'allow non-loopback listeners without authentication')
     .action(up)
 }
 
@@ -135,7 +135,7 @@ function readUsers(path: string): User[] {
 }
 
 function announce(cluster: Cluster, { mode, durability, data }: UpOptions): void {
-  const kept = durability === 'memory' ? 'nothing is kept' : `data in ${data}`
+  const kept = durability === 'memory' ? 'data is not persisted' : `data in ${data}`
   for (const { brokerId, zone, listeners } of cluster.brokers) {
     const isOne = listeners.length === 1
     const places = listeners.map(({ name, host, port }) => {

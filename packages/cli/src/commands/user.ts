@@ -1,5 +1,5 @@
-// klamm user: who may log in with a password. Passwords are asked for or read from standard input:
-// on a command line everybody on the machine could see them.
+// klamm user: manages SCRAM users. Passwords are prompted for or read from standard input, because
+// every user of the machine can see a command line.
 
 import { Buffer } from 'node:buffer'
 import { isCancel, password as prompt } from '@clack/prompts'
@@ -14,14 +14,14 @@ import { printRows, say } from '../output.ts'
 
 const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
 
-/** The most that Kafka takes: what is stored cannot be guessed fast. */
+/** The maximum that Kafka accepts, which makes brute-forcing stored credentials slowest. */
 const iterations = 16_384
 
 const maxPasswordBytes = 64 * 1024
 
 export function userCommand(): Command {
   return new Command('user')
-    .description('who may log in with a password')
+    .description('manage SASL/SCRAM users and their passwords')
     .addCommand(list())
     .addCommand(create())
     .addCommand(change())
@@ -29,12 +29,12 @@ export function userCommand(): Command {
 }
 
 function list(): Command {
-  return new Command('ls').description('all users').action((_options: object, command: Command) =>
+  return new Command('ls').description('list users').action((_options: object, command: Command) =>
     withAdmin(command, async (admin, globals) => {
       printRows(globals, await admin.describeScramUsers(), [
         { title: 'USER', cell: ({ user }) => user },
         {
-          title: 'LOGS IN BY',
+          title: 'MECHANISMS',
           cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(', '),
         },
       ])
@@ -44,33 +44,33 @@ function list(): Command {
 
 function create(): Command {
   return new Command('create')
-    .description('a user more; the password is asked for, or read from standard input')
+    .description('create a user; prompts for the password or reads it from standard input')
     .argument('<name>')
     .action((user: string, _options: object, command: Command) =>
       withAdmin(command, async admin => {
-        if (await exists(admin, user)) throw new ConfigError(`there is a user ${user} already`)
+        if (await exists(admin, user)) throw new ConfigError(`user ${user} already exists`)
         await setPassword(admin, user, await newPassword(user))
-        say(`${user} can log in`)
+        say(`created user ${user}`)
       }),
     )
 }
 
 function change(): Command {
   return new Command('password')
-    .description('another password for a user; asked for, or read from standard input')
+    .description('change a password; prompts for it or reads it from standard input')
     .argument('<name>')
     .action((user: string, _options: object, command: Command) =>
       withAdmin(command, async admin => {
         if (!(await exists(admin, user))) throw noUser(user)
         await setPassword(admin, user, await newPassword(user))
-        say(`${user} has another password from now on`)
+        say(`changed the password of user ${user}`)
       }),
     )
 }
 
 function remove(): Command {
   return new Command('delete')
-    .description('the user cannot log in any more')
+    .description('delete a user')
     .argument('<name>')
     .action((user: string, _options: object, command: Command) =>
       withAdmin(command, async admin => {
@@ -79,7 +79,7 @@ function remove(): Command {
         await admin.alterScramUsers(
           found.credentials.map(({ mechanism }) => ({ user, mechanism, password: null })),
         )
-        say(`${user} cannot log in any more`)
+        say(`deleted user ${user}`)
       }),
     )
 }
@@ -93,9 +93,9 @@ async function exists(admin: Admin, user: string): Promise<boolean> {
   return (await admin.describeScramUsers()).some(each => each.user === user)
 }
 
-/** By each mechanism that there is. */
+/** Sets the password for every SCRAM mechanism. */
 export async function setPassword(admin: Admin, user: string, password: string): Promise<void> {
-  if (password === '') throw new ConfigError('an empty password is none')
+  if (password === '') throw new ConfigError('the password must not be empty')
   await admin.alterScramUsers(
     mechanisms.map(mechanism => ({ user, mechanism, password, iterations })),
   )
@@ -105,11 +105,11 @@ async function newPassword(user: string): Promise<string> {
   if (process.stdin.isTTY !== true) return await pipedPassword()
   const ask = async (message: string): Promise<string> => {
     const answer = await prompt({ message, output: process.stderr })
-    if (isCancel(answer)) throw new ConfigError('nothing was changed')
+    if (isCancel(answer)) throw new ConfigError('cancelled; nothing was changed')
     return answer ?? ''
   }
-  const password = await ask(`Password of ${user}`)
-  if (password === (await ask('The same again'))) return password
+  const password = await ask(`Password for ${user}`)
+  if (password === (await ask('Repeat the password'))) return password
   throw new ConfigError('passwords do not match; nothing was changed')
 }
 

@@ -18,7 +18,7 @@ export class RecordOutput {
   /** Why nothing more can be written. */
   error: Error | undefined
   readonly #isFile = isFile(process.stdout.fd)
-  /** A write that the reader has not made room for yet. */
+  /** A write that is blocked until the reader drains the pipe. */
   #blocked: Promise<void> | undefined
 
   /** Takes over the errors of standard output from main.ts. */
@@ -28,7 +28,7 @@ export class RecordOutput {
 
   /** Resolves with whether all of the chunk was written. */
   async write(chunk: Buffer, signal: AbortSignal): Promise<boolean> {
-    // One that was given up, for a partition that was revoked.
+    // Wait for an earlier write that was abandoned because its partition was revoked.
     if (!(await this.#unblocked(signal))) return false
     if (this.#isFile) this.#writeFile(chunk)
     else this.#writeStream(chunk)

@@ -19,7 +19,7 @@ export function offsetStart(text: string, nowMs: number): Start {
   )
 }
 
-/** None for the two ends, which are the consumer's reset policy. */
+/** Returns no seeks for 'earliest' and 'latest', which the consumer's reset policy handles. */
 export async function seeksOf(
   admin: Admin,
   start: Start,

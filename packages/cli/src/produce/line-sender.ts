@@ -33,7 +33,7 @@ const maxPendingBytes = 8 * 1024 * 1024
 const maxExactSends = 32
 
 export class LineSender {
-  /** Of the earliest line that failed. */
+  /** The failure of the earliest line that failed. */
   failure: LineFailure | undefined
   /** Acknowledged records. */
   stored = 0

@@ -1,27 +1,27 @@
-// Faults as values: what a program asks for, and what each node is told.
+// The data types of fault injection: the faults that a program requests, and those sent to a node.
 
 import type { Interception } from '@klamm/broker'
 import type { ApiName } from '@klamm/protocol'
 
-/** Something done to requests of clients. */
+/** A fault applied to client requests. */
 export interface AnswerFault extends Interception {
-  /** By its name in Kafka's protocol: `Produce`, `Fetch`, `JoinGroup`. */
+  /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup`. */
   readonly api: ApiName
-  /** At one broker only; at all of them when left out. */
+  /** Applies to this broker only. Default: all brokers. */
   readonly brokerId?: number | undefined
-  /** To the first so many requests at each broker; until it is healed when left out. */
+  /** Affects only this many requests at each broker. Default: until the fault is healed. */
   readonly times?: number | undefined
-  /** To this part of the requests: 0.25 is every fourth. To all of them when left out. */
+  /** The fraction of requests affected: 0.25 is every fourth. Default: all. */
   readonly share?: number | undefined
 }
 
-/** What is wrong with the connections of a node to other brokers. */
+/** A fault on the connections between a node and the other brokers. */
 export interface LinkFault {
-  /** Nothing comes and nothing goes; it is on its way for as long as that lasts. */
+  /** Traffic in both directions is held back until the fault is healed. */
   readonly isCut: boolean
-  /** Each way takes so much longer, in ms. */
+  /** Added latency in each direction, in ms. */
   readonly delayMs: number
-  /** Of what is sent, such a part is lost and comes later, when it was sent again. */
+  /** The fraction of packets that are lost, and so arrive late after a retransmission. */
   readonly lostShare: number
 }
 
@@ -32,11 +32,11 @@ export interface NodeRule extends Interception {
   readonly share: number
 }
 
-/** All that is wrong with one node. It crosses the border between threads as a plain value. */
+/** All faults of one node. Plain data, so that it can be sent to another thread. */
 export interface NodeFaultList {
   readonly rules: readonly NodeRule[]
   readonly link: LinkFault
-  /** No byte is free. */
+  /** The disk reports zero free bytes. */
   readonly isDiskFull: boolean
 }
 

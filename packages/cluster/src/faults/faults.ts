@@ -1,4 +1,4 @@
-// What a program can have go wrong in its cluster, to see how it bears that.
+// Fault injection: lets a program test how it handles failures of its cluster.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -8,29 +8,29 @@ import { checkAnswer, checkBrokerId, checkPositive, checkShare, checkText } from
 import { type AnswerFault, type LinkFault, type NodeFaultList, noLinkFault } from './fault.ts'
 import { moveCoordinator, moveLeader } from './moves.ts'
 
-/** One thing that is wrong, until it is healed. */
+/** An injected fault, active until it is healed. */
 export interface Fault extends AsyncDisposable {
-  /** Resolves when it is over. May be called again and again. */
+  /** Resolves when the fault is removed. Idempotent. */
   heal(): Promise<void>
 }
 
 interface FaultsOptions {
-  /** Of the cluster; whoever asks for it closes it. */
+  /** Creates an admin client for the cluster; the caller closes it. */
   readonly admin: () => Admin
   readonly brokerIds: () => readonly number[]
   /** The id that the next added broker gets; faults can be set for it beforehand. */
   readonly nextBrokerId: () => number
   /** False for a broker that is stopped, killed or paused. */
   readonly isRunning: (brokerId: number) => boolean
-  /** Resolves when the broker is like that, or does not run. */
+  /** Resolves once the broker has applied the faults, or immediately if it is not running. */
   readonly apply: (brokerId: number, faults: NodeFaultList) => Promise<void>
 }
 
 interface LeaderMove {
   readonly topic: string
-  /** 0 when left out. */
+  /** Default: 0. */
   readonly partition?: number | undefined
-  /** Id of the broker. */
+  /** The id of the target broker. */
   readonly to: number
 }
 
@@ -62,8 +62,8 @@ export class Faults {
   }
 
   /**
-   * Requests of clients to this API are refused with an error, answered late, or lost with their
-   * connection. Resolves when that is so. Throws ConfigError when it makes no sense.
+   * Makes client requests to an API fail with an error, get a delayed response, or be lost with
+   * their connection. Resolves once the fault is active. Throws ConfigError for invalid options.
    */
   async answer(fault: AnswerFault): Promise<Fault> {
     checkAnswer(fault)
@@ -71,36 +71,36 @@ export class Faults {
   }
 
   /**
-   * Cuts a broker off from the others, in both directions. Clients reach it still. What is on its
-   * way arrives when that is healed.
+   * Partitions a broker from the other brokers, in both directions. Clients can still reach it.
+   * Data in flight is delivered when the fault is healed.
    */
   isolate(brokerId: number): Promise<Fault> {
     return this.#add(this.#links, { brokerId, isCut: true })
   }
 
-  /** What brokers say to each other takes so much longer, in ms each way; for one broker or all. */
+  /** Adds latency to inter-broker traffic, in ms each way, for one broker or all. */
   async slow(link: { readonly delayMs: number; readonly brokerId?: number }): Promise<Fault> {
     checkPositive('delayMs', link.delayMs)
     return this.#add(this.#links, link)
   }
 
   /**
-   * Of what brokers say to each other this part is lost, 0.1 is every tenth packet; for one broker
-   * or all. It comes all the same, as TCP sends it again, and everything behind it waits.
+   * Simulates packet loss between brokers, for one broker or all: 0.1 is every tenth packet. As
+   * with TCP, a lost packet is retransmitted and delays everything behind it.
    */
   async drop(link: { readonly share: number; readonly brokerId?: number }): Promise<Fault> {
     checkShare(link.share)
     return this.#add(this.#links, { brokerId: link.brokerId, lostShare: link.share })
   }
 
-  /** As if somebody had filled the disk of a broker, or of all, to the last byte. */
+  /** Simulates a completely full disk on one broker or all. */
   fillDisk(disk: { readonly brokerId?: number } = {}): Promise<Fault> {
     return this.#add(this.#disks, disk)
   }
 
   /**
-   * Has another broker lead a partition. One that has no copy gets one first, in place of the last
-   * replica. Resolves when it leads.
+   * Moves the leadership of a partition to a broker. If that broker has no replica, it first
+   * replaces the last replica. Resolves when it is the leader.
    */
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
     checkText('topic', topic)
@@ -108,14 +108,14 @@ export class Faults {
     await moveLeader({ admin, clock: nodeClock }, { topic, partition, to })
   }
 
-  /** Has another broker coordinate a consumer group, as `moveLeader` does; it need not exist. */
+  /** Moves a group's coordinator to a broker, like `moveLeader`. The group need not exist. */
   async moveCoordinator({ groupId, to }: CoordinatorMove): Promise<void> {
     checkText('groupId', groupId)
     await using admin = this.#adminForMove(to)
     await moveCoordinator({ admin, clock: nodeClock }, groupId, to)
   }
 
-  /** Everything is well again. */
+  /** Heals all faults. */
   async heal(): Promise<void> {
     this.#answers.clear()
     this.#links.clear()
@@ -123,7 +123,7 @@ export class Faults {
     await this.#apply()
   }
 
-  /** What is wrong with a broker, for one that starts. */
+  /** The active faults of a broker; also applied when it starts. */
   of(brokerId: number): NodeFaultList {
     const concerns = (rule: Rule): boolean =>
       rule.brokerId === undefined || rule.brokerId === brokerId
@@ -145,7 +145,7 @@ export class Faults {
     return { rules, link, isDiskFull: [...this.#disks.values()].some(concerns) }
   }
 
-  /** Throws ConfigError when the broker cannot take over anything. */
+  /** Throws ConfigError if the target broker is unknown, isolated or not running. */
   #adminForMove(to: number): Admin {
     const { admin, brokerIds, isRunning } = this.#options
     checkBrokerId('to', to, brokerIds())

@@ -1,5 +1,5 @@
-// The network between brokers as one of them has it whose links are ill: what comes and goes is
-// held back. As long as nothing was ever wrong the streams are those of the real network.
+// Wraps a node's inter-broker network to inject link faults by delaying its traffic. Until the
+// first fault, streams are not wrapped, so there is no overhead.
 
 import type {
   Address,
@@ -12,14 +12,14 @@ import type {
 } from '@klamm/base/env'
 import { type LinkFault, noLinkFault } from './fault.ts'
 
-/** Until a sender notices that something was lost and sends it again, in ms: as TCP does. */
+/** The simulated TCP retransmission timeout, in ms. */
 const resendMs = 200
 
 export class IllLinks implements Network {
   readonly #network: Network
   readonly #clock: Clock
   #fault: LinkFault = noLinkFault
-  /** Set with the first fault: streams can be held back from then on. */
+  /** Set by the first fault. From then on, new streams are wrapped. */
   #isWatched = false
   #healthy: WeakRef<ByteStream>[] = []
   readonly #held = new Set<HeldStream>()
@@ -34,7 +34,7 @@ export class IllLinks implements Network {
     const isIll = fault.isCut || fault.delayMs > 0 || fault.lostShare > 0
     if (!this.#isWatched && isIll) {
       this.#isWatched = true
-      // They are made anew, and then they can be held back.
+      // Close the unwrapped streams; the brokers reconnect and get wrapped ones.
       for (const stream of this.#healthy) stream.deref()?.destroy()
       this.#healthy = []
     }
@@ -67,12 +67,12 @@ interface Parcel {
   readonly deliver: () => void
 }
 
-/** Delivers in order, each parcel when its time has come and the link is whole. */
+/** One direction of a stream. Delivers in order, when a parcel is due and the link is not cut. */
 class Lane {
   readonly #clock: Clock
   readonly #fault: () => LinkFault
   #parcels: Parcel[] = []
-  /** What of the next parcel that is lost has come together. */
+  /** Accumulates the loss fraction; a parcel is lost each time it reaches 1. */
   #lostShare = 0
   #timer: Timer | undefined
 
@@ -133,7 +133,7 @@ class HeldStream implements ByteStream {
     return this.#heldBytes + this.#stream.queuedBytes
   }
 
-  /** The fault is another one. */
+  /** Called when the fault has changed. */
   changed(): void {
     this.#incoming.go()
     this.#outgoing.go()

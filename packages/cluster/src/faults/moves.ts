@@ -45,7 +45,7 @@ export async function moveLeader(
 /** The group need not exist. Resolves and throws as `moveLeader`. */
 export async function moveCoordinator(mover: Mover, groupId: string, to: number): Promise<void> {
   const { admin } = mover
-  // Nothing of a broker is loaded here unless it is needed.
+  // Imported lazily, so that broker code is loaded only when needed.
   const { shardPartition, offsetsTopic } = await import('@klamm/broker')
   // Brokers create the offsets topic when a client first looks for a coordinator.
   await admin.describeGroups([groupId], { failures: 'return' })

@@ -1,4 +1,4 @@
-// The faults of one node, where its broker runs.
+// Applies the injected faults of one node, in the thread or process that runs its broker.
 
 import type { Clock, Network, StorageEngine } from '@klamm/base/env'
 import type { Interception } from '@klamm/broker'
@@ -6,11 +6,11 @@ import type { NodeFaultList, NodeRule } from './fault.ts'
 import { IllLinks } from './ill-links.ts'
 
 export class NodeFaults {
-  /** The network between brokers, as this one is to have it. */
+  /** The inter-broker network with this node's link faults applied. */
   readonly peers: Network
   readonly #links: IllLinks
   #rules: readonly NodeRule[] = []
-  /** Requests that each rule has met, by its id. */
+  /** The number of requests that each rule has matched, by rule id. */
   readonly #counts = new Map<number, number>()
   #isDiskFull = false
 
@@ -19,7 +19,7 @@ export class NodeFaults {
     this.peers = this.#links
   }
 
-  /** From now on this is wrong, and nothing else. */
+  /** Replaces the active faults. */
   set({ rules, link, isDiskFull }: NodeFaultList): void {
     this.#rules = rules
     this.#isDiskFull = isDiskFull
@@ -29,7 +29,7 @@ export class NodeFaults {
     this.#links.fault = link
   }
 
-  /** What to do to a request of a client. The oldest rule that is not used up decides. */
+  /** The fault for a client request, if any. The oldest rule that is not exhausted wins. */
   readonly intercept = (apiKey: number): Interception | undefined => {
     for (const rule of this.#rules) {
       if (rule.apiKey !== apiKey) continue
@@ -42,7 +42,7 @@ export class NodeFaults {
     return undefined
   }
 
-  /** The disk as this node is to have it: somebody else may take all the room. */
+  /** Wraps the storage engine so that it reports no free space during a full-disk fault. */
   readonly disk = (engine: StorageEngine): StorageEngine => {
     const freeBytes = (): number => (this.#isDiskFull ? 0 : engine.freeBytes())
     return {

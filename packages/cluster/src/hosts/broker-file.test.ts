@@ -74,10 +74,10 @@ test.each([
   ],
   ['127.0.0.1:9092', '10.0.0.1:9092', 'allowUnauthenticated: true'],
   ['127.0.0.1:9500', '10.0.0.1:9500', 'allowUnauthenticated: metrics'],
-  ["'[::1]:9192'", "'10.0.0.2:9192'", 'could pass for a broker'],
+  ["'[::1]:9192'", "'10.0.0.2:9192'", 'could impersonate a broker'],
   ["'[::1]:9192'", "'[::1]:9192', tsl: {}", "peers: there is no 'tsl'; did you mean 'tls'?"],
   ['4kq2Jt0hQ3GmDq0mVvY0dw', 'orders', 'cluster must be an id of 22 characters'],
-  ['{ 1: broker-1:9192, 2: broker-2:9192 }', '{}', 'voters: at least one broker has to vote'],
+  ['{ 1: broker-1:9192, 2: broker-2:9192 }', '{}', 'voters must list at least one broker'],
   ['voters: {', 'voters: {{', 'line 9'],
 ])('instead of `%s` `%s` is refused', (right, wrong, reason) => {
   const text = whole.replace(right, wrong)
@@ -88,7 +88,7 @@ test.each([
 test('on all addresses a broker can listen, but not be found', () => {
   const open = whole.replace('127.0.0.1:9092', '0.0.0.0:9092')
   const text = `${open}\nallowUnauthenticated: true`
-  expect(() => readBrokerFile(text)).toThrow('nobody can connect to 0.0.0.0')
+  expect(() => readBrokerFile(text)).toThrow("that clients can reach, got '0.0.0.0'")
   const named = text.replace('0.0.0.0:9092', '0.0.0.0:9092, advertise: b:9092')
   expect(readBrokerFile(named).listeners[0]?.advertised).toMatchObject({ host: 'b', port: 9092 })
 })
@@ -97,7 +97,7 @@ test('who opens the metrics to others opens nothing else', () => {
   const metrics = `${whole.replace('127.0.0.1:9500', '10.0.0.1:9500')}\nallowUnauthenticated: metrics`
   expect(readBrokerFile(metrics).metrics?.host).toBe('10.0.0.1')
   expect(() => readBrokerFile(metrics.replace('127.0.0.1:9092', '10.0.0.1:9092'))).toThrow(
-    'PLAINTEXT asks nobody who he is',
+    'PLAINTEXT listener has no authentication',
   )
 })
 

@@ -1,5 +1,5 @@
-// The file by which an operator says what one broker is: one file per host, each the same but for
-// its own id and addresses.
+// The config file of one broker in a multi-host cluster. The files of all hosts are the same except
+// for the broker's own id and addresses.
 
 import { type Address, addressText, ConfigError, hostProblem } from '@klamm/base/env'
 import { type ListenerPlan, securityProtocols } from '@klamm/broker/config'
@@ -26,62 +26,62 @@ const address = z.string().transform((text, context): TcpAddress => {
 })
 
 const listener = z.strictObject({
-  /** Where the broker listens. */
+  /** The address to bind. */
   listen: address,
-  /** Where the others find it, if not there. */
+  /** The address that others connect to. Default: `listen`. */
   advertise: address.optional(),
 })
 
-/** Who is a broker: whoever shows a certificate that this authority has signed, and nobody else. */
+/** Mutual TLS between brokers: only holders of a certificate signed by the CA are accepted. */
 const peerTls = z.strictObject({
   /** A file with the private key and the certificate of this broker: PEM, PKCS12 or JKS. */
   keystore: z.string().min(1),
   keystorePassword: z.string().min(1).optional(),
   /** The password of the private key, when it is not that of the key store. */
   keyPassword: z.string().min(1).optional(),
-  /** A file with the authority, which signs for the brokers of this cluster alone. */
+  /** A file with the CA, which must sign certificates only for the brokers of this cluster. */
   truststore: z.string().min(1),
   truststorePassword: z.string().min(1).optional(),
   /**
-   * The whole name in the certificate of each broker, such as `CN=broker-{id},O=Example`. Left out:
-   * any certificate of the authority may claim any id.
+   * The full subject name in each broker's certificate, such as `CN=broker-{id},O=Example`. If
+   * omitted, any certificate signed by the CA may claim any broker id.
    */
   name: z.string().includes('{id}', { error: 'must contain {id}' }).optional(),
 })
 
-/** What clients speak there; they log in where it begins with SASL, as they do where users are. */
+/** `protocol` defaults to SASL_PLAINTEXT if `users` are configured, otherwise to PLAINTEXT. */
 const clientListener = listener.extend({ protocol: z.enum(securityProtocols).optional() })
 const peerListener = listener.extend({ tls: peerTls.optional() })
 
 const brokerFile = z.strictObject({
   id: z.number().int().min(0).max(2_147_483_647),
-  /** 22 characters, the same for all brokers of the cluster; `klamm cluster new-id` makes one. */
+  /** 22 characters, the same for all brokers. `klamm cluster new-id` generates one. */
   cluster: z
     .string()
     .regex(/^[A-Za-z0-9_-]{22}$/, "must be an id of 22 characters from 'klamm cluster new-id'"),
-  /** What fails together: a rack, a host, a data centre. Replicas are spread over zones. */
+  /** The failure domain: a rack, a host or a data centre. Replicas are spread over zones. */
   zone: z.string().min(1),
   data: z.string().min(1),
-  /** One listener for clients; for several, `listeners` and so on in `config`. */
+  /** A single client listener. For several, set `listeners` and the related keys in `config`. */
   clients: clientListener.optional(),
   peers: peerListener,
-  /** The brokers that vote on the metadata at first, by id, and where the others reach them. */
+  /** The initial voters of the metadata quorum: their peer addresses by broker id. */
   voters: z.record(z.string().regex(/^\d+$/, 'must be a broker id'), address),
   durability: z.enum(['fsync', 'os']).default('fsync'),
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
-  /** Where metrics and health are served; left out: 127.0.0.1:9404, unless that is in use. */
+  /** The address of the metrics and health endpoints. Default: 127.0.0.1:9404, if it is free. */
   metrics: address.optional(),
-  /** Who asks for them has to bring it: `Authorization: Bearer …`. */
+  /** The token that requests to those endpoints must carry: `Authorization: Bearer …`. */
   metricsToken: z.string().min(16).optional(),
-  /** A request of a client that takes longer is logged. */
+  /** Client requests that take longer are logged. */
   slowRequestMs: z.number().positive().default(1_000),
-  /** Who may log in when the cluster is new; the same for all voters. */
+  /** The initial users of a new cluster. Must be the same on all voters. */
   users: z
     .array(z.strictObject({ name: z.string().min(1), password: z.string().min(1) }))
     .default([]),
   /**
-   * Also on other addresses than loopback nobody has to log in: whoever reaches them can read and
-   * write everything. `metrics`: only those are open.
+   * Allows non-loopback listeners without authentication, so that any host that reaches them can
+   * read and write all data. `metrics` allows this for the metrics endpoint only.
    */
   allowUnauthenticated: z.union([z.boolean(), z.literal('metrics')]).default(false),
   config: configs,
@@ -97,7 +97,7 @@ export interface BrokerSettings {
   readonly peers: {
     readonly listen: TcpAddress
     readonly advertised: TcpAddress
-    /** Undefined: whoever reaches the address may say that he is a broker. */
+    /** If undefined, any host that reaches the address can claim to be a broker. */
     readonly tls: z.infer<typeof peerTls> | undefined
   }
   readonly voters: ReadonlyMap<number, TcpAddress>
@@ -113,11 +113,11 @@ export function brokerFileSchema(): z.core.JSONSchema.BaseSchema {
   return z.toJSONSchema(brokerFile, { io: 'input' })
 }
 
-/** `text` is YAML. Throws ConfigError that says what is wrong, where, and what would be right. */
+/** Parses and validates YAML. Throws ConfigError with the key, the problem and the valid form. */
 export function readBrokerFile(text: string): BrokerSettings {
   const schema = brokerFileSchema()
   const values = readYaml(text, 'broker', schema)
-  // Code that zod would write for the schema pays only when it is used often.
+  // Zod's JIT compilation does not pay off for a single parse.
   const parsed = brokerFile.safeParse(values, { jitless: true })
   if (!parsed.success) throw validationError(parsed.error.issues, values, schema)
   const { data } = parsed
@@ -127,19 +127,19 @@ export function readBrokerFile(text: string): BrokerSettings {
   const peers = { ...bothEnds('peers', data.peers), tls: data.peers.tls }
   if (peers.tls === undefined && !isLoopback(peers.listen.host) && allowUnauthenticated !== true) {
     throw new ConfigError(
-      'peers: whoever reaches them could pass for a broker, and read and write everything. ' +
-        'Give peers.tls, listen on 127.0.0.1, or say allowUnauthenticated: true',
+      'peers: without TLS, any host could impersonate a broker and read and write all data. ' +
+        'Set peers.tls, listen on 127.0.0.1, or set allowUnauthenticated: true',
     )
   }
   const areOpen = data.metrics && !isLoopback(data.metrics.host) && !data.metricsToken
   if (areOpen && allowUnauthenticated === false) {
     throw new ConfigError(
-      'metrics: whoever reaches them can read the names of topics and groups. ' +
-        'Listen on 127.0.0.1, give a metricsToken, or say allowUnauthenticated: metrics',
+      'metrics: without a token, any host could read the names of topics and groups. ' +
+        'Listen on 127.0.0.1, set metricsToken, or set allowUnauthenticated: metrics',
     )
   }
   const voters = new Map(Object.entries(data.voters).map(([id, at]) => [Number(id), at]))
-  if (voters.size === 0) throw new ConfigError('voters: at least one broker has to vote')
+  if (voters.size === 0) throw new ConfigError('voters must list at least one broker')
   return {
     brokerId: data.id,
     clusterId: data.cluster,
@@ -158,13 +158,14 @@ export function readBrokerFile(text: string): BrokerSettings {
   }
 }
 
-/** The listener for clients in the words of Kafka's configs. */
+/** Adds the `clients` listener to the config, as `listeners` and `advertised.listeners`. */
 function withClients(
   config: ReadonlyMap<string, string>,
   { clients, users }: z.infer<typeof brokerFile>,
 ): ReadonlyMap<string, string> {
   if (clients === undefined) return config
-  if (config.has('listeners')) throw new ConfigError('clients: config.listeners says it already')
+  if (config.has('listeners'))
+    throw new ConfigError('clients and config.listeners must not both be set')
   const usual = users.length === 0 ? 'PLAINTEXT' : 'SASL_PLAINTEXT'
   const { listen, advertise = listen, protocol = usual } = clients
   return new Map([
@@ -177,7 +178,9 @@ function withClients(
 function bothEnds(name: string, { listen, advertise }: z.infer<typeof listener>) {
   const advertised = advertise ?? listen
   if (isWildcard(advertised.host)) {
-    throw new ConfigError(`${name}.advertise: nobody can connect to ${advertised.host}; name one`)
+    throw new ConfigError(
+      `${name}.advertise must be a reachable address, got the wildcard ${advertised.host}`,
+    )
   }
   return { listen, advertised }
 }

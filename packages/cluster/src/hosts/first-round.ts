@@ -1,28 +1,26 @@
-// Whether an empty data directory is a new cluster or a lost disk. A voter that has lost what it
-// promised must not vote as the one it was (RAFT-16), so the voters of a new cluster make sure of
-// each other first, in two rounds:
-//
-//   empty    until all other voters are seen empty or waiting; this is noted on disk
-//   waiting  until all other voters are seen waiting or started; then the broker starts
-//
-// Who starts has seen all others waiting. So an empty directory beside a voter that has started was
-// not always empty: the broker joins as another replica, and gets its vote back once it has caught
-// up. It does not matter when the others were seen, as long as this process saw them: that was
-// after any loss, and who had not started by then was promised nothing.
+// Decides whether an empty data directory means a new cluster or a lost disk. A voter that lost its
+// Raft state must not vote under its old identity (RAFT-16), so new voters do a two-round
+// handshake:
+//    empty    until all other voters are seen empty or waiting; `waiting` is then persisted
+//    waiting  until all other voters are seen waiting or started; then the broker starts
+// A started voter has seen all others waiting, so an empty directory next to it has lost its data:
+// that broker joins as a new replica and becomes a voter again once it has caught up. Any
+// observation by this process counts: it came after the loss, and a voter not started by then holds
+// no promises.
 
 import { Bell, type Clock, type Logger, NetworkError } from '@klamm/base/env'
 import type { Standing } from './greeting.ts'
 import type { PeerHosts } from './peer-hosts.ts'
 
-/** Without news the others are asked again, in ms; who waits long asks less often. */
+/** Pause between polls, in ms: the first one, the increase per round, and the maximum. */
 const pauseMs = { first: 50, more: 5, most: 300 }
-/** How often an operator is told that others are missing, in rounds. */
-const tellEvery = 30
+/** Missing voters are logged once in this many rounds. */
+const logEveryRounds = 30
 
-/** `ask`: the answers so far decide nothing. `note`: from now on the standing is `waiting`. */
+/** `ask`: undecided, poll again. `note`: persist the standing `waiting`. */
 export type Step = 'ask' | 'note' | 'start' | 'join'
 
-/** `others` are the other voters; undefined for who was not heard of. */
+/** `others` has the standings of the other voters; undefined for one that has not responded. */
 export function nextStep(
   own: Exclude<Standing, 'started'>,
   others: readonly (Standing | undefined)[],
@@ -37,9 +35,9 @@ export function nextStep(
 export interface Meeting {
   /** The ids of the other voters. */
   readonly others: readonly number[]
-  /** It listens, and greets with the standing of this voter. */
+  /** Must be listening already. Its greetings carry this voter's standing. */
   readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
-  /** Resolves when the disk says that this voter is waiting. */
+  /** Persists that this voter is waiting. */
   readonly note: () => Promise<void>
   readonly clock: Pick<Clock, 'setTimer'>
   readonly log: Logger
@@ -47,8 +45,8 @@ export interface Meeting {
 }
 
 /**
- * Resolves when it is known as whom this voter starts. To ask is also to tell, so voters that are
- * all there never wait for a pause to end. Rejects with `signal.reason`.
+ * Resolves with 'start' (as an initial voter) or 'join' (as a new replica). A poll also sends this
+ * voter's standing, so there are no pauses once all voters are up. Rejects with `signal.reason`.
  */
 export async function meetVoters(
   first: Exclude<Standing, 'started'>,
@@ -67,8 +65,8 @@ export async function meetVoters(
     for (let round = 0; ; round++) {
       const missing = await askAll(meeting, seen)
       if (step() === 'ask') {
-        if (round % tellEvery === 0) {
-          log.info('a new cluster begins when all of its voters are there', { missing })
+        if (round % logEveryRounds === 0) {
+          log.info('waiting for all voters before bootstrapping the new cluster', { missing })
         }
         await news.wait(Math.min(pauseMs.first + round * pauseMs.more, pauseMs.most), signal)
       }
@@ -85,7 +83,7 @@ export async function meetVoters(
   }
 }
 
-/** Resolves with who did not answer. A voter that starts does not for a moment. */
+/** Resolves with the voters that did not respond, which a starting voter briefly does not. */
 async function askAll(
   { others, network, signal }: Meeting,
   seen: Map<number, Standing | undefined>,
@@ -95,7 +93,7 @@ async function askAll(
       const before = seen.get(id)
       try {
         const standing = await network.ask(id, signal)
-        // Else it has called meanwhile, perhaps after it answered.
+        // A call from that voter in the meantime may be newer than an `empty` response.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

@@ -1,6 +1,6 @@
-// The first words on a connection between brokers of different hosts: who calls, of which cluster,
-// and where the caller is to be reached, for nobody may know it yet. One frame each way; what comes
-// then is the brokers' own.
+// The handshake on a connection between brokers of different hosts: broker id, cluster id and
+// advertised address, which the other side may not know yet. One frame in each direction, followed
+// by the inter-broker protocol.
 
 import { Buffer } from 'node:buffer'
 import type { Address } from '@klamm/base/env'
@@ -9,12 +9,12 @@ import { z } from 'zod'
 
 const formatVersion = 1
 
-/** Longer ones are nonsense: nobody is known yet. */
+/** A small limit, because the peer is not yet identified. */
 export const maxGreetingBytes = 4 * 1024
 
 /**
- * How far a broker is that has never started: its directory is `empty`; it is `waiting` once it has
- * seen that all voters are as new as itself; or it has `started`, whenever that was.
+ * A broker's bootstrap state: its directory is `empty`; it is `waiting` once it has seen that all
+ * voters are new too; or it has `started` at some time.
  */
 export type Standing = 'empty' | 'waiting' | 'started'
 
@@ -30,12 +30,12 @@ const greetingSchema = z.object({
 export interface Greeting {
   readonly clusterId: string
   readonly brokerId: number
-  /** Where the other brokers reach this one. */
+  /** The advertised peer address. */
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: Standing
 }
 
-/** With its length before it, as all frames between brokers have. */
+/** Encodes a greeting with a length prefix, like all inter-broker frames. */
 export function greetingFrame({ address, ...who }: Greeting): Uint8Array {
   const { host, port } = address
   const text = JSON.stringify({ klamm: formatVersion, ...who, host, port })
@@ -45,12 +45,12 @@ export function greetingFrame({ address, ...who }: Greeting): Uint8Array {
   return frame
 }
 
-/** Throws DecodeError when the frame (without its length) is none of a broker of ours. */
+/** Throws DecodeError if the frame (without its length prefix) is not a valid greeting. */
 export function readGreeting(frame: Uint8Array): Greeting {
   const parsed = greetingSchema.safeParse(parse(Buffer.from(frame).toString('utf8')), {
     jitless: true,
   })
-  if (!parsed.success) throw new DecodeError('no greeting of a broker')
+  if (!parsed.success) throw new DecodeError('invalid inter-broker handshake')
   const { clusterId, brokerId, host, port, standing } = parsed.data
   return { clusterId, brokerId, address: { kind: 'tcp', host, port }, standing }
 }

@@ -1,5 +1,5 @@
-// One broker as a process of its own on its host, one of a cluster on several: what `klamm broker`
-// runs. Finds out first whether the cluster is new.
+// Runs one broker of a multi-host cluster in this process, for `klamm broker`. It first determines
+// whether the cluster is new.
 
 import { createHash } from 'node:crypto'
 import type { Uuid } from '@klamm/base'
@@ -19,7 +19,7 @@ import { meetVoters } from './first-round.ts'
 import type { Standing } from './greeting.ts'
 import { PeerHosts } from './peer-hosts.ts'
 
-/** A broker, and the place where it tells how it is. */
+/** A broker and its metrics and health endpoint. */
 export class HostBroker {
   readonly #broker: Broker
   readonly #server: AsyncDisposable
@@ -29,12 +29,12 @@ export class HostBroker {
     this.#server = server
   }
 
-  /** Resolves when the controller has let it serve. */
+  /** Resolves when the controller has unfenced the broker. */
   ready(): Promise<void> {
     return this.#broker.ready()
   }
 
-  /** Stops in order, see Broker. */
+  /** Shuts down gracefully, see Broker. */
   async stop(handOverMs: number): Promise<void> {
     try {
       await this.#broker.stop(handOverMs)
@@ -45,8 +45,8 @@ export class HostBroker {
 }
 
 /**
- * Starts the broker; `ready` of it tells when it serves. Waits, when the cluster is new, for all of
- * its voters. Rejects with ConfigError when the operator can mend the reason.
+ * Starts the broker; await `ready()` for it to serve clients. In a new cluster, waits for all
+ * voters first. Rejects with ConfigError for problems that the operator can fix.
  */
 export async function startHostBroker(
   settings: BrokerSettings,
@@ -86,7 +86,7 @@ async function peerSockets({ tls }: BrokerSettings['peers'], log: Logger): Promi
   return peerTlsNetwork(tls, log)
 }
 
-/** Several brokers may be on one host: then the first one has the port that is taken by default. */
+/** If several brokers share a host, the first one gets the default port. */
 async function openServer(
   { metrics, metricsToken: token }: BrokerSettings,
   states: AskStates,
@@ -95,7 +95,8 @@ async function openServer(
   if (metrics !== undefined) return ObserveServer.open({ ...metrics, token }, states)
   const usual = { host: '127.0.0.1', port: defaultPort, token }
   const server = await ObserveServer.openIfFree(usual, states)
-  if (server === undefined) log.warn('no metrics are served: the port is in use', { defaultPort })
+  if (server === undefined)
+    log.warn('metrics are disabled: the default port is in use', { defaultPort })
   return server
 }
 
@@ -106,7 +107,7 @@ function registeredAddress(broker: Broker, brokerId: number): Address | undefine
   return { kind: 'tcp', host: endpoint.host, port: endpoint.port }
 }
 
-/** See `first-round.ts`. Returns when it is known as whom this voter starts. */
+/** Runs the bootstrap handshake of `first-round.ts`, unless this voter has started before. */
 async function firstRound(
   { brokerId, dataDirectory, voters }: BrokerSettings,
   network: PeerHosts,
@@ -117,7 +118,7 @@ async function firstRound(
   const own = standingOf(dataDirectory)
   if (own === 'started') return
   network.standing = own
-  // Who calls wants the greeting; there is no broker here yet.
+  // The broker is not running yet, so connections are closed after the greeting.
   const listener = await network
     .listen({ kind: 'peer', brokerId }, stream => stream.end())
     .catch((error: unknown) => {
@@ -127,7 +128,7 @@ async function firstRound(
     const note = (): Promise<void> => markFirstStart(dataDirectory)
     const end = await meetVoters(own, { others, network, note, clock: nodeClock, log, signal })
     if (end === 'start') network.expectOthers()
-    else log.warn('the data directory is empty and the cluster is not new: what was here is lost')
+    else log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')
   } finally {
     await listener.close()
   }
@@ -161,8 +162,8 @@ function nodeOptions(settings: BrokerSettings): NodeOptions {
 }
 
 /**
- * Voters know each other by broker and directory (KIP-853). No host can tell the others the id of
- * its first directory before there is a quorum, so it follows from what all of them know.
+ * Voters are identified by broker id and directory id (KIP-853). Directory ids cannot be exchanged
+ * before a quorum exists, so the initial one is derived from the cluster id and broker id.
  */
 function firstDirectoryId(clusterId: string, brokerId: number): Uuid {
   const hash = createHash('sha256').update(`${clusterId}/${brokerId}`).digest()

@@ -69,7 +69,7 @@ test('who was called by a broker that no configuration names finds it from then 
   const one = await broker(1)
   const two = await broker(2, { contacts: new Map([[1, one.address]]) })
   const call = one.network.connect({ kind: 'peer', brokerId: 2 })
-  await expect(call).rejects.toThrow('nobody knows where peer:2 is')
+  await expect(call).rejects.toThrow('no address is known for peer:2')
   expect(await echo(two.network, 1, 'hello')).toBe('hello')
   expect(await echo(one.network, 2, 'and back')).toBe('and back')
 })
@@ -78,9 +78,9 @@ test('a broker of another cluster is refused, and told of whom', async () => {
   const one = await broker(1, { clusterId: 'theirs' })
   const two = await broker(2, { contacts: new Map([[1, one.address]]) })
   const call = two.network.connect({ kind: 'peer', brokerId: 1 })
-  await expect(call).rejects.toThrow('is a broker of cluster theirs, not of ours')
+  await expect(call).rejects.toThrow('belongs to cluster theirs, expected ours')
   // Nor has the other one learned an address of it.
-  await expect(one.network.connect({ kind: 'peer', brokerId: 2 })).rejects.toThrow('nobody knows')
+  await expect(one.network.connect({ kind: 'peer', brokerId: 2 })).rejects.toThrow('no address')
 })
 
 test('a configuration that takes one broker for another is noticed', async () => {
@@ -121,7 +121,7 @@ test('a broker says no other id than its certificate, whoever calls', async () =
   expect(await echo(three.network, 1, 'it is not')).toBe('closed')
   const four = await broker(4, { contacts, certificateName, sockets: showing('CN=broker-3') })
   const call = four.network.connect({ kind: 'peer', brokerId: 1 })
-  await expect(call).rejects.toThrow('is CN=broker-3, and says he is broker 1')
+  await expect(call).rejects.toThrow('claims to be broker 1, but its certificate is CN=broker-3')
 })
 
 test("peers.tls.name may be in Kafka's form or in OpenSSL's", async () => {

@@ -1,6 +1,6 @@
-// The private network between brokers on several hosts: `peer` addresses over TCP. Every connection
-// begins with a greeting, by which brokers learn where those are that no configuration names, and
-// notice a broker of another cluster.
+// The inter-broker network of a multi-host cluster: `peer` addresses over TCP. Every connection
+// starts with a greeting, from which brokers learn addresses that are not configured and detect
+// brokers of another cluster.
 
 import {
   type Address,
@@ -25,41 +25,41 @@ import {
 export interface PeerHostsOptions {
   readonly clusterId: string
   readonly brokerId: number
-  /** Where this broker listens, and where the others find it. */
+  /** The bind address, followed by the address that other brokers connect to. */
   readonly listen: Address
   readonly advertised: Address & { readonly kind: 'tcp' }
-  /** The brokers that the configuration names. */
+  /** The configured broker addresses. */
   readonly contacts: ReadonlyMap<number, Address>
-  /** Where a broker has registered that it is to be reached. */
+  /** The peer address that a broker registered in the cluster metadata. */
   readonly registered: (brokerId: number) => Address | undefined
   readonly sockets: Network
-  /** What a certificate says of the broker with the id `{id}`; undefined: nothing certain. */
+  /** The certificate name required of broker `{id}`; undefined accepts any name. */
   readonly certificateName?: string | undefined
   readonly clock: Clock
   readonly log: Logger
 }
 
-/** How long the other side may take with its greeting, in ms. */
+/** Timeout for the peer's greeting, in ms. */
 const greetingTimeoutMs = 5_000
 
-/** Between two lines about callers who were refused, in ms. */
+/** Minimum interval between log lines about rejected connections, in ms. */
 const refusalPauseMs = 10_000
 
-/** Addresses learned of greetings; more brokers than this no cluster has. */
+/** Bounds the addresses learned from greetings; no cluster has this many brokers. */
 const maxLearned = 10_000
 
-/** For how long voters that have just met are called again, and after what pause, in ms. */
+/** After bootstrap: how long connections to other voters are retried, and the pause, in ms. */
 const starting = { forMs: 200, pauseMs: 5 }
 
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
-  /** As the brokers themselves have told, until nobody answers there any more. */
+  /** Addresses from greetings. An entry is dropped when a connection to it fails. */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: Seldom
-  /** Undefined: counted from the next call on. */
+  /** Deadline for those retries. Undefined: the period starts with the next connection attempt. */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: Standing = 'started'
-  /** Hears of every broker of the cluster that calls. */
+  /** Called for every accepted incoming connection. */
   onCall: ((greeting: Greeting) => void) | undefined
 
   constructor(options: PeerHostsOptions) {
@@ -81,13 +81,19 @@ export class PeerHosts implements Network {
             return
           }
           this.#refusals.tell(others =>
-            log.warn('a broker was refused', { error: foreign, others }),
+            log.warn('rejected a broker with the wrong cluster id or certificate', {
+              error: foreign,
+              others,
+            }),
           )
           stream.end()
         },
         (error: unknown) => {
           this.#refusals.tell(others =>
-            log.warn('a connection between brokers was refused', { error, others }),
+            log.warn('rejected an inter-broker connection: the handshake failed', {
+              error,
+              others,
+            }),
           )
           stream.destroy()
         },
@@ -96,8 +102,8 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * The others start at this moment too. Calls wait a little for them, or whoever is first would
-   * ask for votes in vain.
+   * Declares that the other voters are starting now too. Connection attempts then retry briefly, so
+   * that the first broker's vote requests do not fail.
    */
   expectOthers(): void {
     this.#expectedUntilMs = undefined
@@ -111,7 +117,7 @@ export class PeerHosts implements Network {
       try {
         const { stream, greeting } = await this.#call(address, signal)
         if (greeting.standing === 'started' || clock.monotonicMs() >= untilMs) return stream
-        // It greets and hangs up: no broker is there yet.
+        // The peer is still bootstrapping and closes the connection after the greeting.
         stream.destroy()
       } catch (error) {
         const isAbsent = error instanceof NetworkError && error.code === 'refused'
@@ -121,7 +127,7 @@ export class PeerHosts implements Network {
     }
   }
 
-  /** How far another broker is. Rejects with NetworkError when it cannot be reached. */
+  /** Fetches another broker's standing. Rejects with NetworkError if it is unreachable. */
   async ask(brokerId: number, signal?: AbortSignal): Promise<Standing> {
     const { stream, greeting } = await this.#call({ kind: 'peer', brokerId }, signal)
     stream.destroy()
@@ -135,7 +141,7 @@ export class PeerHosts implements Network {
     const brokerId = address.kind === 'peer' ? address.brokerId : -1
     const found = this.#find(brokerId)
     if (found === undefined) {
-      throw new NetworkError('unreachable', `nobody knows where ${addressText(address)} is`)
+      throw new NetworkError('unreachable', `no address is known for ${addressText(address)}`)
     }
     try {
       const stream = await this.#options.sockets.connect(found, signal)
@@ -167,13 +173,13 @@ export class PeerHosts implements Network {
   ): NetworkError | undefined {
     const { clusterId: own, certificateName: pattern } = this.#options
     if (clusterId !== own) {
-      const message = `at ${from} is a broker of cluster ${clusterId}, not of ${own}`
+      const message = `the broker at ${from} belongs to cluster ${clusterId}, expected ${own}`
       return new NetworkError('unreachable', message)
     }
     const expected = pattern?.replaceAll('{id}', `${brokerId}`)
     if (expected === undefined || [certificateName, certificateAlias].includes(expected))
       return undefined
-    const message = `at ${from} is ${certificateName ?? 'nobody'}, and says he is broker ${brokerId}`
+    const message = `${from} claims to be broker ${brokerId}, but its certificate is ${certificateName ?? 'missing'}`
     return new NetworkError('unreachable', message)
   }
 
@@ -186,14 +192,14 @@ export class PeerHosts implements Network {
     return greetingFrame({ clusterId, brokerId, address: advertised, standing: this.standing })
   }
 
-  /** The first frame of the other side, which sends no more before it is answered. */
+  /** Reads the peer's first frame. The peer sends nothing more until it gets a response. */
   #greeting(stream: ByteStream, signal?: AbortSignal): Promise<Greeting> {
     const { clock } = this.#options
     const frames = new FrameReader({ maxFrameBytes: maxGreetingBytes })
     const { promise, resolve, reject } = Promise.withResolvers<Greeting>()
     const from = stream.remoteAddress
     const timer = clock.setTimer(greetingTimeoutMs, () => {
-      reject(new NetworkError('timeout', `${from} does not greet`))
+      reject(new NetworkError('timeout', `timed out waiting for the handshake from ${from}`))
     })
     const onAbort = (): void => reject(signal?.reason)
     signal?.addEventListener('abort', onAbort, { once: true })
@@ -209,7 +215,8 @@ export class PeerHosts implements Network {
           reject(new NetworkError('unreachable', `${from}: ${error.message}`, { cause: error }))
         }
       },
-      onClose: cause => reject(new NetworkError('closed', `${from} has closed`, { cause })),
+      onClose: cause =>
+        reject(new NetworkError('closed', `${from} closed the connection`, { cause })),
     })
     return promise.finally(() => {
       timer.cancel()

@@ -1,5 +1,5 @@
-// Moves partitions between brokers through an admin client, so for any cluster: to make room for a
-// new broker, or to empty one that leaves.
+// Reassigns partitions through an admin client, so it works on any cluster: to balance load onto a
+// new broker, or to drain a broker that is being removed.
 
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
@@ -9,27 +9,29 @@ import { throttleMoves } from './throttle.ts'
 
 export { liftThrottles, throttleMoves } from './throttle.ts'
 
-/** Partitions that are copied at the same time: the others go on being served at full speed. */
-const movesAtOnce = 20
+/** Maximum concurrent reassignments, so that other partitions are still served at full speed. */
+const maxConcurrentMoves = 20
 
-/** Between two looks at whether moves are done, in ms. */
+/** Interval between polls of the reassignments in progress, in ms. */
 const pollMs = 100
 
 export interface MoveOptions {
-  /** Hears how many partitions of how many have moved. */
+  /** Progress callback: `done` of `total` partitions have moved. */
   readonly onMoved?: (done: number, total: number) => void
-  /** Bytes a second that each broker may send and receive for it; as fast as it can by default. */
+  /** Replication limit per broker and direction, in bytes per second. Unlimited by default. */
   readonly throttle?: number | undefined
 }
 
-/** Gives every broker its share of replicas and leaderships. Resolves with what had to move. */
+/**
+ * Balances replicas and leaders across the brokers. Resolves with the number of partitions moved.
+ */
 export async function spreadPartitions(admin: Admin, options: MoveOptions = {}): Promise<number> {
   const moves = planMoves({ ...(await placement(admin)), spread: true })
   await movePartitions(admin, moves, options)
   return moves.length
 }
 
-/** Moves everything off a broker, running or not. Throws ConfigError when there is no room. */
+/** Drains a broker, running or not. Throws ConfigError if too few brokers would remain. */
 export async function emptyBroker(
   admin: Admin,
   brokerId: number,
@@ -42,7 +44,7 @@ export async function emptyBroker(
   }
 }
 
-/** Takes its vote, and removes it from the metadata. It must have been stopped. */
+/** Removes a stopped broker from the voters and unregisters it. */
 export async function forgetBroker(admin: Admin, brokerId: number): Promise<void> {
   const { voters } = await admin.describeQuorum()
   const voter = voters.find(({ replicaId }) => replicaId === brokerId)
@@ -52,7 +54,7 @@ export async function forgetBroker(admin: Admin, brokerId: number): Promise<void
   await admin.unregisterBroker(brokerId)
 }
 
-/** `leaving` is to hold nothing any more. */
+/** The current replica placement. The broker `leaving` is excluded as a target. */
 async function placement(admin: Admin, leaving?: number) {
   const [{ brokers }, names] = await Promise.all([
     admin.describeCluster({ includeFenced: true }),
@@ -72,9 +74,9 @@ async function placement(admin: Admin, leaving?: number) {
 }
 
 /**
- * Resolves when all replicas are where they are to be, and led by whom they prefer. Throws
- * ConfigError when somebody cancels a move, and, when all others have moved, for partitions without
- * a leader: nobody could copy them.
+ * Resolves when the reassignments are complete and a preferred leader election has run. Throws
+ * ConfigError if a reassignment is cancelled. Leaderless partitions cannot be replicated, so they
+ * also cause a ConfigError, after all other partitions have moved.
  */
 export async function movePartitions(
   admin: Admin,
@@ -92,8 +94,8 @@ export async function movePartitions(
   const names = stuck.slice(0, 5).map(({ topic, partition }) => `${topic}-${partition}`)
   const more = stuck.length > names.length ? ` and ${stuck.length - names.length} more` : ''
   throw new ConfigError(
-    `${names.join(', ')}${more} could not move: no broker that has them is there. ` +
-      'Start one that has, or delete them',
+    `${names.join(', ')}${more} could not move: all their replicas are offline. ` +
+      'Start a broker that has a replica, or delete the topics',
   )
 }
 
@@ -115,8 +117,8 @@ async function moveLed(
   if (moves.length === 0) return
   await using _throttle =
     throttle === undefined ? undefined : await throttleMoves(admin, moves, throttle)
-  for (let i = 0; i < moves.length; i += movesAtOnce) {
-    const some = moves.slice(i, i + movesAtOnce)
+  for (let i = 0; i < moves.length; i += maxConcurrentMoves) {
+    const some = moves.slice(i, i + maxConcurrentMoves)
     await admin.alterPartitionReassignments(some)
     for (;;) {
       const left = (await admin.listPartitionReassignments(some)).length
@@ -124,20 +126,20 @@ async function moveLed(
       if (left === 0) break
       await nodeClock.sleep(pollMs)
     }
-    await refuseCancelled(admin, some)
+    await throwIfCancelled(admin, some)
   }
-  // One that cannot lead yet gets its partitions back by itself, later.
+  // A preferred leader that cannot lead yet is elected automatically later.
   await admin.electLeaders({ partitions: moves }, { failures: 'return' })
 }
 
-async function refuseCancelled(admin: Admin, moves: readonly PlacedPartition[]): Promise<void> {
+async function throwIfCancelled(admin: Admin, moves: readonly PlacedPartition[]): Promise<void> {
   const names = [...new Set(moves.map(({ topic }) => topic))]
   const topics = await admin.describeTopics(names, { failures: 'return' })
   for (const { topic, partition, replicas } of moves) {
-    // A topic that is deleted meanwhile has nothing left to move.
+    // Skip topics that were deleted in the meantime.
     const found = topics.find(({ key }) => key === topic)?.value?.partitions[partition]
     if (found === undefined || `${found.replicas}` === `${replicas}`) continue
     const name = `${topic}-${partition}`
-    throw new ConfigError(`the move of ${name} was cancelled: it is on ${found.replicas}`)
+    throw new ConfigError(`the move of ${name} was cancelled: its replicas are ${found.replicas}`)
   }
 }

@@ -1,5 +1,5 @@
-// Which replicas go where when a broker leaves, or when new ones are to take their share. As little
-// as can be is copied, and no partition ends up in fewer zones than it could keep. Pure.
+// Plans replica placement when a broker is removed or new brokers are added. It minimizes the data
+// copied and keeps each partition spread over as many zones as possible. Pure.
 
 import { assert } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -13,19 +13,19 @@ export interface PlacedPartition {
 
 export interface MoveRequest {
   readonly partitions: readonly PlacedPartition[]
-  /** Who may hold replicas afterwards; whatever others hold moves to them. */
+  /** The brokers that may hold replicas afterwards. Replicas on other brokers move to these. */
   readonly brokers: readonly { readonly id: number; readonly zone: string | undefined }[]
   /**
-   * Who does not serve now, and may be back in a moment: a partition that it has stays as it is,
-   * unless another of its replicas has to go. None when left out.
+   * Brokers that are offline but may return soon. Their partitions stay unchanged, unless another
+   * replica of the partition has to move. Empty by default.
    */
   readonly away?: ReadonlySet<number>
-  /** Whether brokers with few replicas get some of those with many. */
+  /** Whether to also balance replica counts across the brokers. */
   readonly spread: boolean
 }
 
-/** A broker while moves are planned. */
-interface Seat {
+/** A broker's load during planning. */
+interface BrokerLoad {
   readonly id: number
   readonly zone: string | undefined
   replicas: number
@@ -33,14 +33,14 @@ interface Seat {
 }
 
 /**
- * Partitions whose replicas change, with what they are to have. Throws ConfigError when there are
- * too few brokers for one.
+ * Returns the partitions whose replicas change, with their target replicas. Throws ConfigError if
+ * there are too few brokers for a partition.
  */
 export function planMoves({ partitions, brokers, away, spread }: MoveRequest): PlacedPartition[] {
-  const seats = new Map(
-    brokers.map(({ id, zone }) => [id, { id, zone, replicas: 0, leaders: 0 } satisfies Seat]),
+  const loads = new Map(
+    brokers.map(({ id, zone }) => [id, { id, zone, replicas: 0, leaders: 0 } satisfies BrokerLoad]),
   )
-  const plan = new Plan(seats, partitions, away ?? new Set())
+  const plan = new Plan(loads, partitions, away ?? new Set())
   plan.replaceAbsent()
   if (spread) plan.spreadReplicas()
   plan.spreadLeaders()
@@ -48,24 +48,24 @@ export function planMoves({ partitions, brokers, away, spread }: MoveRequest): P
 }
 
 class Plan {
-  readonly #seats: ReadonlyMap<number, Seat>
+  readonly #loads: ReadonlyMap<number, BrokerLoad>
   readonly #partitions: readonly PlacedPartition[]
-  /** What each partition is to have, by its place in the list. */
+  /** The target replicas, in the order of `#partitions`. */
   readonly #targets: number[][]
-  /** Of each partition, whether it waits for a broker that is away. */
+  /** For each partition, whether it stays unchanged because one of its brokers is offline. */
   readonly #waits: readonly boolean[]
 
   constructor(
-    seats: ReadonlyMap<number, Seat>,
+    loads: ReadonlyMap<number, BrokerLoad>,
     partitions: readonly PlacedPartition[],
     away: ReadonlySet<number>,
   ) {
-    this.#seats = seats
+    this.#loads = loads
     this.#partitions = partitions
     this.#targets = partitions.map(({ replicas }) => [...replicas])
     this.#waits = partitions.map(({ replicas }) => {
       return (
-        replicas.some(id => away.has(id)) && replicas.every(id => seats.has(id) || away.has(id))
+        replicas.some(id => away.has(id)) && replicas.every(id => loads.has(id) || away.has(id))
       )
     })
     for (const replicas of this.#targets) {
@@ -74,32 +74,32 @@ class Plan {
     }
   }
 
-  /** Every replica of a broker that may hold none goes to another one, at the same place. */
+  /** Replaces each replica on an excluded broker, keeping its position in the replica list. */
   replaceAbsent(): void {
     this.#targets.forEach((replicas, index) => {
       if (this.#waits[index] === true) return
       replicas.forEach((id, place) => {
-        if (this.#seats.has(id)) return
-        const candidates = [...this.#seats.values()].filter(seat => !replicas.includes(seat.id))
-        const beside = (seat: Seat): number =>
-          replicas.filter(other => other !== id && this.#seats.get(other)?.zone === seat.zone)
+        if (this.#loads.has(id)) return
+        const candidates = [...this.#loads.values()].filter(load => !replicas.includes(load.id))
+        const beside = (load: BrokerLoad): number =>
+          replicas.filter(other => other !== id && this.#loads.get(other)?.zone === load.zone)
             .length
         const [best] = candidates.sort(
           (a, b) => beside(a) - beside(b) || a.replicas - b.replicas || a.id - b.id,
         )
-        if (best === undefined) throw tooFew(this.#partitions[index], this.#seats.size)
+        if (best === undefined) throw tooFew(this.#partitions[index], this.#loads.size)
         this.#replace(index, place, best.id)
       })
     })
   }
 
-  /** From the broker with the most replicas to the one with the fewest, as long as that helps. */
+  /** Moves replicas from the most to the least loaded broker while that improves the balance. */
   spreadReplicas(): void {
     const limit = this.#targets.reduce((sum, replicas) => sum + replicas.length, 0)
     for (let moves = 0; moves < limit; moves++) if (!this.#moveOne()) return
   }
 
-  /** Who leads by preference is a matter of order alone: nothing is copied for it. */
+  /** Balances preferred leaders by reordering replica lists, which copies no data. */
   spreadLeaders(): void {
     for (let changes = 0; changes < this.#targets.length; changes++) {
       if (!this.#moveOneLeader()) return
@@ -115,7 +115,7 @@ class Plan {
   }
 
   #moveOne(): boolean {
-    const byLoad = [...this.#seats.values()].sort((a, b) => b.replicas - a.replicas || a.id - b.id)
+    const byLoad = [...this.#loads.values()].sort((a, b) => b.replicas - a.replicas || a.id - b.id)
     for (const from of byLoad) {
       for (const to of byLoad.toReversed()) {
         if (from.replicas - to.replicas < 2) break
@@ -128,8 +128,8 @@ class Plan {
     return false
   }
 
-  /** A replica that can go without its partition being in fewer zones. */
-  #movable(from: Seat, to: Seat): { index: number; place: number } | undefined {
+  /** Finds a replica that can move without reducing the number of zones of its partition. */
+  #movable(from: BrokerLoad, to: BrokerLoad): { index: number; place: number } | undefined {
     for (let index = 0; index < this.#targets.length; index++) {
       const replicas = this.#targets[index] ?? []
       const place = replicas.indexOf(from.id)
@@ -143,16 +143,16 @@ class Plan {
     let best: { index: number; place: number; gain: number } | undefined
     this.#targets.forEach((replicas, index) => {
       if (this.#waits[index] === true) return
-      const leader = this.#seats.get(replicas[0] ?? -1)
+      const leader = this.#loads.get(replicas[0] ?? -1)
       replicas.forEach((id, place) => {
-        const gain = (leader?.leaders ?? 0) - (this.#seats.get(id)?.leaders ?? 0)
+        const gain = (leader?.leaders ?? 0) - (this.#loads.get(id)?.leaders ?? 0)
         if (gain > (best?.gain ?? 1)) best = { index, place, gain }
       })
     })
     if (best === undefined) return false
     const replicas = this.#targets[best.index] ?? []
     const [first, next] = [replicas[0], replicas[best.place]]
-    assert(first !== undefined && next !== undefined, 'both replicas are there')
+    assert(first !== undefined && next !== undefined, 'both replicas must exist')
     this.#countLeader(first, -1)
     this.#countLeader(next, 1)
     replicas[0] = next
@@ -173,17 +173,17 @@ class Plan {
   }
 
   #zones(replicas: readonly number[]): number {
-    return new Set(replicas.map(id => this.#seats.get(id)?.zone)).size
+    return new Set(replicas.map(id => this.#loads.get(id)?.zone)).size
   }
 
   #count(id: number, by: number): void {
-    const seat = this.#seats.get(id)
-    if (seat !== undefined) seat.replicas += by
+    const load = this.#loads.get(id)
+    if (load !== undefined) load.replicas += by
   }
 
   #countLeader(id: number | undefined, by: number): void {
-    const seat = this.#seats.get(id ?? -1)
-    if (seat !== undefined) seat.leaders += by
+    const load = this.#loads.get(id ?? -1)
+    if (load !== undefined) load.leaders += by
   }
 }
 

@@ -1,5 +1,5 @@
-// Holds partitions that move to a rate (KIP-73), so that clients go on being served at full speed.
-// Replicas in sync are not held up.
+// Replication throttles for reassignments (KIP-73), so that clients are still served at full speed.
+// In-sync replicas are not throttled.
 
 import type { Admin, ConfigsToAlter } from '@klamm/client'
 import type { PlacedPartition } from './plan-moves.ts'
@@ -9,8 +9,8 @@ const rateOf = (role: string): string => `${role}.replication.throttled.rate`
 const replicasOf = (role: string): string => `${role}.replication.throttled.replicas`
 
 /**
- * From now on every broker sends and receives at most so many bytes a second for partitions that
- * are copied. Disposing of it lifts that.
+ * Limits the reassignment traffic that each broker sends and receives to `bytesPerSecond`.
+ * Disposing of the result removes the throttle.
  */
 export async function throttleMoves(
   admin: Admin,
@@ -27,7 +27,7 @@ export async function throttleMoves(
           const present = partitions[partition]?.replicas ?? []
           const coming = replicas.filter(id => !present.includes(id))
           const pair = (id: number): string => `${partition}:${id}`
-          // Any of those that have it now may come to lead it meanwhile.
+          // Any current replica may become the leader during the reassignment.
           return { leader: present.map(pair), follower: coming.map(pair) }
         })
         const list = (role: 'leader' | 'follower') => pairs.flatMap(each => each[role]).join(',')
@@ -38,7 +38,7 @@ export async function throttleMoves(
   return { [Symbol.asyncDispose]: () => lift(admin, [...partitionsOf.keys()]) }
 }
 
-/** Takes away what a program that did not end well has left. Resolves with the topics concerned. */
+/** Removes throttles that an interrupted program left behind. Resolves with the affected topics. */
 export async function liftThrottles(admin: Admin): Promise<readonly string[]> {
   const names = await admin.listTopics({ includeInternal: true })
   const configNames = roles.map(replicasOf)
@@ -53,7 +53,7 @@ export async function liftThrottles(admin: Admin): Promise<readonly string[]> {
   return topics
 }
 
-/** A topic that was deleted meanwhile has nothing to be lifted. */
+/** Ignores topics that were deleted in the meantime. */
 async function lift(admin: Admin, topics: readonly string[]): Promise<void> {
   const resources: ConfigsToAlter[] = [
     { type: 'broker', name: '', configs: valuesOf(rateOf, () => null) },

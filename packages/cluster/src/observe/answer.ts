@@ -1,4 +1,4 @@
-// What is answered under which path: metrics for Prometheus, health for whoever supervises.
+// The HTTP routes: metrics for Prometheus, and liveness, readiness and health checks.
 
 import {
   type BrokerHealth,
@@ -14,24 +14,24 @@ export interface Answer {
   readonly body: string
 }
 
-/** What `/healthz` says, as JSON. */
+/** The JSON body of `/healthz`. */
 export interface HealthPage extends ClusterHealth {
   readonly clusterId: string | undefined
-  /** Brokers that ended by themselves, as their supervisor tells. */
+  /** Brokers that are down after a crash, according to their supervisor. */
   readonly broken: readonly { readonly brokerId: number; readonly trouble: string }[]
 }
 
-/** Asks the brokers how they are; one that does not answer soon has no report. */
+/** Collects the brokers' states. A broker that does not respond in time has no report. */
 export type AskStates = () => Promise<readonly NodeState[]>
 
 export const paths = ['/metrics', '/livez', '/readyz', '/healthz'] as const
 
-/** `target` is the path with its query, as a request has it. */
+/** `target` is the request's path and query string. */
 export async function answerTo(target: string, states: AskStates): Promise<Answer> {
   const { pathname, searchParams } = new URL(target, 'http://localhost')
   switch (pathname) {
     case '/metrics': {
-      // Nobody who never asks for metrics has to load what makes them.
+      // Imported lazily, so that the metrics code is loaded only by the first scrape.
       const { contentType, metricsText } = await import('./exposition.ts')
       const reports = (await states()).flatMap(({ report }) => report ?? [])
       const level = searchParams.get('level') === 'topic' ? 'topic' : 'partition'
@@ -53,7 +53,7 @@ export async function answerTo(target: string, states: AskStates): Promise<Answe
       return { status, type: 'application/json', body: `${JSON.stringify(page)}\n` }
     }
     default:
-      return text(404, `there is ${paths.join(', ')}\n`)
+      return text(404, `not found; available paths: ${paths.join(', ')}\n`)
   }
 }
 

@@ -1,10 +1,10 @@
-// Asks one broker how it is, without waiting for one that stands still.
+// Requests one broker's report, with a timeout in case the broker hangs.
 
 import type { Clock } from '@klamm/base/env'
 import type { NodeHandle } from '../launcher.ts'
 import type { NodeState } from './health.ts'
 
-/** Prometheus gives a scrape 10 s; whoever is alive answers in a few ms. */
+/** Prometheus allows 10 s per scrape; a live broker responds within a few ms. */
 export const answerLimitMs = 2_000
 
 /** `node` is undefined when the broker does not run. */
@@ -16,7 +16,7 @@ export async function askState(
   if (node === undefined) return { brokerId, report: undefined }
   const { promise: late, resolve } = Promise.withResolvers<undefined>()
   const timer = clock.setTimer(answerLimitMs, () => resolve(undefined))
-  // One that ends meanwhile does not answer either.
+  // A broker that exits during the request has no report either.
   const report = await Promise.race([node.report().catch(() => undefined), late])
   timer.cancel()
   return { brokerId, report }

@@ -1,12 +1,12 @@
-// What brokers tell of themselves, under the names that dashboards and alerts for Apache Kafka ask
-// for: those that Strimzi's rules make of what Kafka has.
+// Broker metrics under the names that dashboards and alerts for Apache Kafka use: the names that
+// Strimzi's exporter rules give Kafka's metrics.
 
 import type { LeadershipReport, TopicCounts } from '@klamm/broker'
 import { type Metric, type Metrics, perBroker, type Sample } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 import { quantileMs } from './quantile.ts'
 
-/** Those that Kafka's own histograms have. */
+/** The quantiles of Kafka's own histograms. */
 const quantiles = [0.5, 0.75, 0.95, 0.98, 0.99, 0.999]
 
 function perTopic(help: string, value: (counts: TopicCounts) => number): Metric {
@@ -37,7 +37,7 @@ function countLed(help: string, isCounted: (leads: LeadershipReport) => boolean)
   })
 }
 
-/** Only the active controller speaks for the cluster, so that sums over brokers are right. */
+/** Only the active controller reports the value, so that sums over all brokers are correct. */
 function ofController(help: string, value: (report: NodeReport) => number): Metric {
   return perBroker('gauge', help, report => (report.isActiveController ? value(report) : 0))
 }
@@ -70,7 +70,7 @@ const topics: Metrics = {
     ({ produceRequests }) => produceRequests,
   ),
   kafka_server_brokertopicmetrics_failedproducerequests_total: perTopic(
-    'Produce requests refused other than for another leader',
+    'Failed produce requests, excluding not-leader errors',
     ({ failedProduceRequests }) => failedProduceRequests,
   ),
   kafka_server_brokertopicmetrics_totalfetchrequests_total: perTopic(
@@ -78,7 +78,7 @@ const topics: Metrics = {
     ({ fetchRequests }) => fetchRequests,
   ),
   kafka_server_brokertopicmetrics_failedfetchrequests_total: perTopic(
-    'Fetch requests of consumers refused other than for another leader or offset',
+    'Failed consumer fetch requests, excluding not-leader and offset errors',
     ({ failedFetchRequests }) => failedFetchRequests,
   ),
 }
@@ -92,24 +92,24 @@ const replication: Metrics = {
   kafka_server_replicamanager_leadercount: countLed('Partitions that the broker leads', () => true),
   kafka_server_replicamanager_offlinereplicacount: perBroker(
     'gauge',
-    'Replicas out of service: lost, and not filled again yet',
+    'Offline replicas: lost and not yet re-replicated',
     ({ replicas }) => replicas.filter(({ log }) => log === undefined).length,
   ),
   kafka_log_logmanager_offlinelogdirectorycount: perBroker(
     'gauge',
-    '1 when all replicas of the broker are out of service, since its data directory lost them',
+    '1 when all replicas of the broker are offline because its data directory lost them',
     ({ replicas }) => Number(replicas.length > 0 && replicas.every(({ log }) => log === undefined)),
   ),
   kafka_server_replicamanager_underreplicatedpartitions: countLed(
-    'Partitions led here with replicas that are not in sync',
+    'Under-replicated partitions that the broker leads',
     isUnderReplicated,
   ),
   kafka_server_replicamanager_underminisrpartitioncount: countLed(
-    'Partitions led here with fewer replicas in sync than min.insync.replicas',
+    'Partitions that the broker leads with fewer replicas in sync than min.insync.replicas',
     isUnderMinIsr,
   ),
   kafka_server_replicamanager_atminisrpartitioncount: countLed(
-    'Partitions led here with just min.insync.replicas in sync',
+    'Partitions that the broker leads with exactly min.insync.replicas in sync',
     isAtMinIsr,
   ),
   kafka_cluster_partition_underminisr: perLedPartition(
@@ -117,7 +117,7 @@ const replication: Metrics = {
     leads => Number(isUnderMinIsr(leads)),
   ),
   kafka_cluster_partition_atminisr: perLedPartition(
-    '1 when just min.insync.replicas are in sync',
+    '1 when exactly min.insync.replicas are in sync',
     leads => Number(isAtMinIsr(leads)),
   ),
   kafka_cluster_partition_replicascount: perLedPartition(
@@ -137,20 +137,20 @@ const controller: Metrics = {
     () => 1,
   ),
   kafka_controller_kafkacontroller_offlinepartitionscount: ofController(
-    'Partitions without a leader; only the active controller counts',
+    'Partitions without a leader; reported by the active controller only',
     ({ cluster }) => cluster.offline.count,
   ),
   kafka_controller_kafkacontroller_activebrokercount: ofController(
-    'Brokers that serve; only the active controller counts',
+    'Unfenced brokers; reported by the active controller only',
     ({ cluster }) => cluster.brokers.filter(({ isServing }) => isServing).length,
   ),
   kafka_controller_controllerstats_uncleanleaderelections_total: perBroker(
     'counter',
-    'Times that the broker became a leader which may lack acknowledged records',
+    'Unclean leader elections won by the broker; acknowledged records may be lost',
     ({ uncleanElections }) => uncleanElections,
   ),
   kafka_controller_kafkacontroller_fencedbrokercount: ofController(
-    'Brokers that are registered and do not serve; only the active controller counts',
+    'Registered brokers that are fenced; reported by the active controller only',
     ({ cluster }) => cluster.brokers.filter(({ isServing }) => !isServing).length,
   ),
 }
@@ -193,17 +193,17 @@ const quorum: Metrics = {
   ),
   kafka_server_raftmetrics_commit_latency_max: perBroker(
     'gauge',
-    'The longest of these times, in ms',
+    'Maximum commit latency of the metadata log, in ms',
     report => report.quorum.commitLatencyMs.max,
   ),
   kafka_server_raftmetrics_append_records_rate: perBroker(
     'gauge',
-    'Entries that the leader of the metadata quorum appends in a second',
+    'Entries that the leader of the metadata quorum appends per second',
     report => report.quorum.appendRate,
   ),
   kafka_server_raftmetrics_fetch_records_rate: perBroker(
     'gauge',
-    'Entries that the broker gets from the leader of the metadata quorum in a second',
+    'Entries that the broker receives from the leader of the metadata quorum per second',
     report => report.quorum.fetchRate,
   ),
 }
@@ -219,7 +219,7 @@ const network: Metrics = {
   ),
   kafka_network_requestmetrics_requests_total: perBroker(
     'counter',
-    'Requests of clients that were answered',
+    'Completed client requests',
     ({ requests }) =>
       requests.client.map(({ api, count }) => ({ labels: { request: api }, value: count })),
   ),
@@ -235,10 +235,10 @@ const network: Metrics = {
       ),
   ),
   kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent: eventLoopIdle(
-    'Idle part of the event loop of the broker since the last scrape, from 0 to 1',
+    'Idle fraction of the event loop of the broker since the last scrape, from 0 to 1',
   ),
   kafka_network_socketserver_networkprocessoravgidle_percent: eventLoopIdle(
-    'The same: the network has no threads of its own',
+    'Idle fraction of the event loop, which also handles the network, from 0 to 1',
   ),
 }
 

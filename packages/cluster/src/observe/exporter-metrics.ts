@@ -1,6 +1,5 @@
-// Topics and consumer groups under the names of kafka_exporter, which needs no process of its own
-// here. They are the cluster's, whichever broker tells them, and have no label `broker`: a series
-// goes on when another broker takes over.
+// Topic and consumer group metrics under the names of kafka_exporter, with no separate process.
+// They describe the cluster and have no `broker` label, so a series continues after a failover.
 
 import type { GroupReport, LeadershipReport, ReplicaReport } from '@klamm/broker'
 import { type Metric, type Metrics, oncePerScrape, type Sample } from './metric.ts'
@@ -25,7 +24,7 @@ function ofPartitions(help: string, value: (partition: Led) => number | undefine
   return { type: 'gauge', help, samples }
 }
 
-/** Each once: while leadership moves, two brokers tell of a partition, and the later has more. */
+/** One entry per partition. If two brokers claim leadership, the higher high watermark wins. */
 const ledPartitions = oncePerScrape((reports): readonly Led[] => {
   const led = new Map<string, Led>()
   for (const { brokerId: leaderId, replicas } of reports) {
@@ -40,7 +39,7 @@ const ledPartitions = oncePerScrape((reports): readonly Led[] => {
   return [...led.values()]
 })
 
-/** Told by the active controller alone: the same from several brokers would be summed. */
+/** Reported by the active controller only, because duplicates would be summed. */
 function ofCluster(
   help: string,
   samples: (cluster: NodeReport['cluster']) => readonly Sample[],
@@ -58,11 +57,11 @@ function ofCluster(
 interface Committed {
   readonly labels: { consumergroup: string; topic: string; partition: number }
   readonly offset: number
-  /** Undefined when no broker that was asked has the partition. */
+  /** Undefined if no reporting broker has a replica of the partition. */
   readonly lag: number | undefined
 }
 
-/** Each once: two brokers may tell of a group while it gets another coordinator. */
+/** One entry per group: two brokers may report a group while its coordinator changes. */
 const groupsOf = oncePerScrape((reports): readonly GroupReport[] => {
   const groups = reports.flatMap(report => report.groups)
   return [...new Map(groups.map(group => [group.groupId, group])).values()]
@@ -96,7 +95,7 @@ function ofGroups(help: string, value: (committed: Committed) => number | undefi
   return { type: 'gauge', help, samples }
 }
 
-/** The same over all partitions of a topic; nothing when it is unknown for one of them. */
+/** The sum over a topic's partitions. Omitted if the value of any partition is unknown. */
 function summed(help: string, value: (committed: Committed) => number | undefined): Metric {
   const samples = (reports: readonly NodeReport[]): Sample[] => {
     const sums = new Map<string, { labels: Sample['labels']; value: number }>()
@@ -113,18 +112,18 @@ function summed(help: string, value: (committed: Committed) => number | undefine
 }
 
 export const exporterMetrics: Metrics = {
-  kafka_brokers: ofCluster('Brokers that serve', ({ brokers }) => {
+  kafka_brokers: ofCluster('Unfenced brokers', ({ brokers }) => {
     return [{ labels: {}, value: brokers.filter(({ isServing }) => isServing).length }]
   }),
   kafka_topic_partitions: ofCluster('Partitions of the topic', ({ topics }) =>
     topics.map(({ topic, partitions }) => ({ labels: { topic }, value: partitions })),
   ),
   kafka_topic_partition_current_offset: ofPartitions(
-    'Offset up to which consumers can read',
+    'High watermark of the partition',
     ({ log }) => log?.highWatermark,
   ),
   kafka_topic_partition_oldest_offset: ofPartitions(
-    'Offset of the first record that is kept',
+    'Log start offset of the partition',
     ({ log }) => log?.logStartOffset,
   ),
   kafka_topic_partition_leader: ofPartitions('Id of the leader', ({ leaderId }) => leaderId),
@@ -142,9 +141,9 @@ export const exporterMetrics: Metrics = {
     ({ leads }) => Number(leads.inSync < leads.replicas),
   ),
   kafka_consumergroup_current_offset: ofGroups('Committed offset', ({ offset }) => offset),
-  kafka_consumergroup_lag: ofGroups('Records that are not committed yet', ({ lag }) => lag),
+  kafka_consumergroup_lag: ofGroups('Consumer lag, in records', ({ lag }) => lag),
   kafka_consumergroup_current_offset_sum: summed('Committed offsets', ({ offset }) => offset),
-  kafka_consumergroup_lag_sum: summed('Records that are not committed yet', ({ lag }) => lag),
+  kafka_consumergroup_lag_sum: summed('Consumer lag summed over the partitions', ({ lag }) => lag),
   kafka_consumergroup_members: {
     type: 'gauge',
     help: 'Members of the group',

@@ -1,4 +1,4 @@
-// The text that Prometheus reads: what the brokers tell, and what prom-client tells of any process.
+// Builds the Prometheus exposition: the brokers' metrics plus prom-client's process metrics.
 
 import { AggregatorRegistry, collectDefaultMetrics, Registry } from 'prom-client'
 import { brokerMetrics } from './broker-metrics.ts'
@@ -12,7 +12,7 @@ export const metrics: Metrics = { ...brokerMetrics, ...exporterMetrics, ...ownMe
 
 export const contentType = Registry.PROMETHEUS_CONTENT_TYPE
 
-/** A metric as prom-client hands it from process to process. */
+/** A metric in the format that prom-client uses to aggregate across processes. */
 interface ProcessFamily {
   readonly name: string
   readonly help: string
@@ -21,10 +21,10 @@ interface ProcessFamily {
   readonly values: readonly Sample[]
 }
 
-/** Of this process; it has only one, whatever clusters it has. */
+/** One registry per process, shared by all its clusters. */
 let processRegistry: Registry | undefined
 
-/** `topic` leaves out every series of a single partition: they are most of the text. */
+/** `topic` omits the per-partition series, which are most of the output. */
 export type Level = 'partition' | 'topic'
 
 export async function metricsText(
@@ -45,7 +45,7 @@ export async function metricsText(
   return `${families.join('')}${await processes.metrics()}`
 }
 
-/** Brokers in processes of their own, under the names that prom-client has for this one. */
+/** Process metrics of brokers that run in other processes, under prom-client's names. */
 function otherProcesses(reports: readonly NodeReport[]): ProcessFamily[] {
   const others = reports.filter(report => report.process.pid !== process.pid)
   const family = (

@@ -23,7 +23,7 @@ test('a broker that is away degrades the cluster; partitions without a leader ma
   const missing = { brokerId: 2, report: undefined }
   expect(clusterHealth([stateOf(reportWith({ cluster: away })), missing])).toEqual({
     status: 'degraded',
-    reasons: ['broker 2 does not serve', 'replicas not in sync: orders-0, orders-1 and 5 more'],
+    reasons: ['broker 2 is fenced', 'replicas not in sync: orders-0, orders-1 and 5 more'],
   })
   const offline = { ...away, offline: { count: 1, examples: ['orders-0'] } }
   expect(clusterHealth([stateOf(reportWith({ cluster: offline })), missing])).toMatchObject({
@@ -50,7 +50,7 @@ test('who has applied more of the metadata is believed', () => {
 test('without a broker that answers nothing is known', () => {
   expect(clusterHealth([{ brokerId: 1, report: undefined }])).toEqual({
     status: 'unavailable',
-    reasons: ['no broker answers'],
+    reasons: ['no broker responds'],
   })
 })
 
@@ -68,8 +68,8 @@ test('readiness names who has to be waited for, and with verbose everybody', asy
     { brokerId: 3, report: undefined },
   ]
   const waiting =
-    'broker 2: the controller does not let it serve yet; not in sync: orders-3\n' +
-    'broker 3: it does not answer\n' +
+    'broker 2: the controller has not unfenced it yet; not in sync: orders-3\n' +
+    'broker 3: it does not respond\n' +
     'not ready\n'
   const ask = async () => states
   expect(await answerTo('/readyz', ask)).toMatchObject({ status: 503, body: waiting })

@@ -1,34 +1,36 @@
-// Whether a cluster is well, in words that say what is not. Decides by what the brokers tell.
+// Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
 import type { Partitions } from '@klamm/broker'
 import type { NodeReport } from './node-report.ts'
 
-/** `report` is undefined when the broker does not run, or does not answer. */
+/** `report` is undefined if the broker is not running or does not respond. */
 export interface NodeState {
   readonly brokerId: number
   readonly report: NodeReport | undefined
-  /** Why it does not run, if its supervisor knows. */
+  /** Why the broker is down, if its supervisor knows. */
   readonly trouble?: string | undefined
 }
 
 export interface BrokerHealth {
   readonly brokerId: number
-  /** Why clients and a rolling restart have to wait for it; none: they need not. */
+  /**
+   * Why the broker is not ready for clients or the next step of a rolling restart; empty if ready.
+   */
   readonly reasons: readonly string[]
 }
 
-/** `degraded`: clients are served, but less may fail than was asked for. */
+/** `degraded`: clients are served, but with less redundancy than configured. */
 export interface ClusterHealth {
   readonly status: 'healthy' | 'degraded' | 'unavailable'
   readonly reasons: readonly string[]
 }
 
-/** A broker is ready when it is registered, serves, and all its replicas are in sync. */
+/** A broker is ready when it is registered and unfenced, and all its replicas are in sync. */
 export function brokerHealth({ brokerId, report, trouble }: NodeState): BrokerHealth {
-  if (report === undefined) return { brokerId, reasons: [trouble ?? 'it does not answer'] }
+  if (report === undefined) return { brokerId, reasons: [trouble ?? 'it does not respond'] }
   const reasons: string[] = []
   if (!report.isRegistered) reasons.push('the controller has not registered it')
-  else if (!report.isServing) reasons.push('the controller does not let it serve yet')
+  else if (!report.isServing) reasons.push('the controller has not unfenced it yet')
   const behind = report.replicas.filter(({ isInSync }) => !isInSync)
   if (behind.length > 0) {
     const names = behind.slice(0, 5).map(({ topic, partition }) => `${topic}-${partition}`)
@@ -37,14 +39,14 @@ export function brokerHealth({ brokerId, report, trouble }: NodeState): BrokerHe
   return { brokerId, reasons }
 }
 
-/** By the metadata of the broker that has applied most of them. */
+/** Uses the report of the broker with the most recent metadata. */
 export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const reports = states.flatMap(({ report }) => report ?? [])
   const latest = reports.toSorted((a, b) => b.cluster.metadataOffset - a.cluster.metadataOffset)[0]
   const broken = states.flatMap(({ brokerId, trouble }) => (trouble ? [{ brokerId, trouble }] : []))
   const mild = broken.map(({ brokerId, trouble }) => `broker ${brokerId}: ${trouble}`)
   if (latest === undefined)
-    return { status: 'unavailable', reasons: ['no broker answers', ...mild] }
+    return { status: 'unavailable', reasons: ['no broker responds', ...mild] }
   const { offline, underMinIsr, underReplicated, brokers } = latest.cluster
   const severe: string[] = []
   if (reports.every(({ quorum }) => quorum.leaderId < 0)) {
@@ -59,7 +61,7 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   }
   for (const { brokerId, isServing } of brokers) {
     if (isServing || broken.some(other => other.brokerId === brokerId)) continue
-    mild.push(`broker ${brokerId} does not serve`)
+    mild.push(`broker ${brokerId} is fenced`)
   }
   if (underReplicated.count > 0) mild.push(`replicas not in sync: ${listed(underReplicated)}`)
   const status = severe.length > 0 ? 'unavailable' : mild.length > 0 ? 'degraded' : 'healthy'

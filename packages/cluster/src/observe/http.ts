@@ -1,5 +1,5 @@
-// The HTTP listener for metrics and health. It only reads, and has no users: it belongs on loopback
-// or on a network that is trusted, or wants a token.
+// The read-only HTTP listener for metrics and health. It has no user accounts, so it must listen on
+// loopback or a trusted network, or require a token.
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
@@ -9,14 +9,14 @@ import { ConfigError } from '@klamm/base/env'
 import { nodeModule, tcpPlace } from '@klamm/base/node'
 import { type AskStates, answerTo } from './answer.ts'
 
-/** Where it is found unless told otherwise: the port that exporters for Kafka's brokers use. */
+/** The conventional port of metrics exporters for Kafka brokers. */
 export const defaultPort = 9404
 
 export interface HttpAddress {
   readonly host: string
-  /** 0: a free one. */
+  /** 0 picks a free port. */
   readonly port: number
-  /** Who asks has to bring it (RFC 6750); undefined: nobody has to. */
+  /** The bearer token that requests must carry (RFC 6750); undefined disables the check. */
   readonly token?: string | undefined
 }
 
@@ -46,7 +46,7 @@ export class ObserveServer implements AsyncDisposable {
     return new ObserveServer(server, host)
   }
 
-  /** The same where it may be left out: undefined when somebody else has the port. */
+  /** Like `open`, but resolves with undefined if the port is in use. */
   static async openIfFree(at: HttpAddress, states: AskStates): Promise<ObserveServer | undefined> {
     try {
       return await ObserveServer.open(at, states)
@@ -56,7 +56,7 @@ export class ObserveServer implements AsyncDisposable {
     }
   }
 
-  /** `http://127.0.0.1:9404`. */
+  /** The base URL, such as `http://127.0.0.1:9404`. */
   get url(): string {
     const { port } = this.#server.address() as AddressInfo
     return `http://${isIP(this.#host) === 6 ? `[${this.#host}]` : this.#host}:${port}`
@@ -70,7 +70,7 @@ export class ObserveServer implements AsyncDisposable {
   }
 }
 
-/** Hashes are compared: how long that takes tells nothing of the token. */
+/** Compares hashes in constant time, so that timing reveals nothing about the token. */
 function isAllowed({ headers }: IncomingMessage, token: string | undefined): boolean {
   if (token === undefined) return true
   const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
@@ -100,8 +100,8 @@ async function respond(
 }
 
 /**
- * A page in a browser may have the name of its own host lead to this machine, and would read what
- * is meant for local programs. It cannot choose under which name the browser asks.
+ * Guards against DNS rebinding: a web page can point its own host name at this machine and read
+ * endpoints meant for local programs, but it cannot choose the Host header.
  */
 function isOwnName(host: string | undefined, localAddress: string | undefined): boolean {
   const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')

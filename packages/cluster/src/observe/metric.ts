@@ -1,11 +1,11 @@
-// What a metric is: a name, and how its samples follow from the reports of the brokers.
+// A metric definition: its type, its help text, and how to compute samples from broker reports.
 
 import type { NodeReport } from './node-report.ts'
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string | number>>
   readonly value: number
-  /** Of a histogram: its name with `_bucket`, `_sum` or `_count`. */
+  /** For a histogram: the name with the suffix `_bucket`, `_sum` or `_count`. */
   readonly metricName?: string
 }
 
@@ -19,7 +19,7 @@ export type Metrics = Readonly<Record<string, Metric>>
 
 type OfBroker = (report: NodeReport) => readonly Sample[] | number
 
-/** Samples of every broker by itself, which the label `broker` tells apart. */
+/** A metric with separate samples for each broker, labelled `broker`. */
 export function perBroker(type: Metric['type'], help: string, of: OfBroker): Metric {
   const samples = (report: NodeReport): readonly Sample[] => {
     const found = of(report)
@@ -31,7 +31,7 @@ export function perBroker(type: Metric['type'], help: string, of: OfBroker): Met
   return { type, help, samples: reports => reports.flatMap(samples) }
 }
 
-/** What several metrics are made of is made once for the same reports. */
+/** Memoizes a computation that several metrics share, per set of reports. */
 export function oncePerScrape<T>(
   make: (reports: readonly NodeReport[]) => T,
 ): (reports: readonly NodeReport[]) => T {

@@ -1,11 +1,11 @@
-// What a node tells: the report of its broker, and how the thread and the process it runs in are.
+// A node's report: the broker's report plus statistics of its thread and process.
 
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks'
 import type { Broker, BrokerReport } from '@klamm/broker'
 
 export interface NodeReport extends BrokerReport {
   readonly process: ProcessReport
-  /** How often it ended by itself and was started again; undefined when nobody supervises it. */
+  /** The number of crashes; undefined if the broker is not supervised. */
   readonly breaks?: number
 }
 
@@ -13,21 +13,21 @@ export interface ProcessReport {
   readonly pid: number
   readonly cpuSeconds: number
   readonly residentBytes: number
-  /** Of this thread, since the question before; undefined for the first one. */
+  /** This thread's event loop since the previous report; undefined in the first report. */
   readonly eventLoop: EventLoopReport | undefined
 }
 
 export interface EventLoopReport {
-  /** From 0 to 1. */
+  /** The idle fraction, from 0 to 1. */
   readonly idle: number
-  /** How much later than asked for a timer fires, in seconds. */
+  /** How late timers fire, in seconds. */
   readonly delay: { readonly median: number; readonly p99: number; readonly max: number }
 }
 
-/** Timers by which the delay is measured come so often, in ms. */
+/** The sampling interval of the event loop delay, in ms. */
 const resolutionMs = 20
 
-/** One per thread, since what it tells is the thread's; it begins with the first question. */
+/** One per thread, since it measures the thread's event loop. Starts with the first report. */
 class EventLoopWatch {
   readonly #delay = monitorEventLoopDelay({ resolution: resolutionMs })
   #usage = performance.eventLoopUtilization()
@@ -41,7 +41,7 @@ class EventLoopWatch {
     const { utilization } = performance.eventLoopUtilization(usage, this.#usage)
     const delay = this.#delay
     if (delay.count === 0) return undefined
-    // The measured time is that between two timers.
+    // The histogram records the whole interval between two timers, so subtract the resolution.
     const seconds = (ns: number): number => Math.max(0, ns / 1e9 - resolutionMs / 1e3)
     const report = {
       idle: 1 - utilization,

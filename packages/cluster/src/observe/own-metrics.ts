@@ -1,4 +1,4 @@
-// What has no name in the world of Kafka: real histograms, times by stage, the event loop.
+// Metrics without a Kafka equivalent: true histograms, request time by stage, the event loop.
 
 import type { ApiTimes } from '@klamm/broker'
 import { type Metrics, perBroker, type Sample } from './metric.ts'
@@ -6,7 +6,7 @@ import type { NodeReport } from './node-report.ts'
 
 const duration = 'klamm_request_duration_seconds'
 
-/** Every API of every listener, with the labels that name it. */
+/** Maps over every API of every listener, passing its labels. */
 function requestsOf<T>(
   { requests }: NodeReport,
   of: (times: ApiTimes, labels: { request: string; listener: string }) => readonly T[],
@@ -46,13 +46,13 @@ function stages(times: ApiTimes, labels: Sample['labels']): Sample[] {
 export const ownMetrics: Metrics = {
   [duration]: perBroker(
     'histogram',
-    'From the last byte of a request to its answer on the socket',
+    'Time from reading the last byte of a request to writing its response',
     report =>
       requestsOf(report, (times, labels) => histogram(times, labels, report.requests.boundsMs)),
   ),
   klamm_request_stage_seconds_total: perBroker(
     'counter',
-    'The same by stage: queue, handler, waiting, sending',
+    'Request time by stage: queue, handler, waiting, sending',
     report => requestsOf(report, stages),
   ),
   klamm_request_bytes_total: perBroker('counter', 'Bytes of requests', report =>
@@ -60,45 +60,45 @@ export const ownMetrics: Metrics = {
   ),
   klamm_throttled_seconds_total: perBroker(
     'counter',
-    'How long connections of clients had to wait because of their quotas',
+    'Time that client connections were throttled by quotas',
     ({ connections }) => connections.throttledMs / 1_000,
   ),
-  klamm_broker_serving: perBroker('gauge', '1 when the controller lets the broker serve', report =>
+  klamm_broker_serving: perBroker('gauge', '1 when the broker is unfenced', report =>
     Number(report.isServing),
   ),
   klamm_broker_restarts_total: perBroker(
     'counter',
-    'Times that the broker ended by itself and was started again',
+    'Restarts of the broker after a crash',
     ({ breaks }) => (breaks === undefined ? [] : breaks),
   ),
   klamm_disk_free_bytes: perBroker(
     'gauge',
-    'Free on the volume of the data directory',
+    'Free bytes on the volume of the data directory',
     ({ disk }) => disk.freeBytes,
   ),
   klamm_disk_used_bytes: perBroker(
     'gauge',
-    'Used by the broker in its data directory',
+    'Bytes used by the broker in its data directory',
     ({ disk }) => disk.usedBytes,
   ),
   klamm_volume_bytes: perBroker(
     'gauge',
-    'How much of its disk the broker may take',
+    'Disk capacity available to the broker, in bytes',
     ({ disk }) => disk.freeBytes + disk.usedBytes,
   ),
   klamm_volume_expansions_total: perBroker(
     'counter',
-    'Times that the volume of the broker became larger',
+    'Expansions of the volume of the broker',
     ({ disk }) => disk.expansions,
   ),
   klamm_disk_full: perBroker(
     'gauge',
-    '1 while the broker takes nothing from producers for want of room on its disk',
+    '1 while the broker accepts no produce requests because its disk is full',
     ({ disk }) => Number(disk.isFull),
   ),
   klamm_event_loop_delay_seconds: perBroker(
     'gauge',
-    'How much too late timers of the broker fire, since the last scrape; quantile 1: the most',
+    'Event loop delay of the broker since the last scrape; quantile 1 is the maximum',
     ({ process: { eventLoop } }) => {
       if (eventLoop === undefined) return []
       const { median, p99, max } = eventLoop.delay

@@ -1,9 +1,9 @@
-// A quantile of values of which only the buckets are known, as Prometheus' histogram_quantile
-// estimates it: evenly spread within each.
+// Estimates a quantile from histogram buckets like Prometheus' histogram_quantile: by linear
+// interpolation within a bucket.
 
 /**
- * `boundsMs` are the upper ends of the buckets but the last, of which the lower end is taken. NaN
- * without any value.
+ * `boundsMs` are the upper bounds of all buckets but the last, which is represented by its lower
+ * bound. Returns NaN for an empty histogram.
  */
 export function quantileMs(
   buckets: readonly number[],

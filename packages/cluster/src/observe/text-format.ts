@@ -1,5 +1,5 @@
-// Prometheus' text format, version 0.0.4. prom-client writes it too, with ten times the work for
-// each series, and a cluster has tens of thousands of them.
+// Writes Prometheus' text format, version 0.0.4. prom-client's own writer costs ten times as much
+// per series, and a cluster has tens of thousands of series.
 
 import type { Metric, Sample } from './metric.ts'
 

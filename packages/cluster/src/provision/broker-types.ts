@@ -1,29 +1,29 @@
-// The sizes of brokers there are. A type is a set of limits that the brokers keep, so that a small
-// one behaves like a small machine, wherever it runs.
+// The broker types (instance sizes). A type is a set of limits that the broker enforces, so a small
+// broker behaves like a small machine on any hardware.
 
 const mebibyte = 1024 * 1024
 
 interface BrokerType {
-  /** Bytes of requests that one broker has in memory at a time. */
+  /** Maximum bytes of requests that one broker holds in memory. */
   readonly memoryBytes: number
-  /** For everything else that its process keeps, without its code and buffers. */
+  /** Heap limit of the broker's process, which excludes code and buffers. */
   readonly heapMiB: number
-  /** Replicas that one broker may hold. */
+  /** Maximum partition replicas per broker. */
   readonly partitions: number
-  /** Connections of clients to one broker. */
+  /** Maximum client connections per broker. */
   readonly connections: number
-  /** Bytes by the second that all clients together may send to one broker. */
+  /** Bytes per second that all clients together may send to one broker. */
   readonly ingressBytes: number
-  /** And read from it. */
+  /** Bytes per second that all clients together may read from one broker. */
   readonly egressBytes: number
-  /** And that it may write to its volume: also copies of what other brokers lead. */
+  /** Bytes per second that a broker may write to its volume, including follower replication. */
   readonly storageBytes: number
 }
 
 /**
- * Partitions as managed clusters allow them for machines of that size. With all partitions and
- * connections of its type, under load, a small broker has 40 MiB on its heap and an xlarge one 110;
- * the rest is for what grows with the cluster: metadata, groups, producers.
+ * The partition limits follow those of managed Kafka services for machines of the same size. Under
+ * load, at its partition and connection limits, a small broker uses 40 MiB of heap and an xlarge
+ * one 110 MiB. The rest is for state that grows with the cluster: metadata, groups, producers.
  */
 export const brokerTypes = {
   small: {
@@ -66,12 +66,12 @@ export const brokerTypes = {
 
 export type BrokerTypeName = keyof typeof brokerTypes
 
-/** As configs with which a broker is started. */
+/** The memory limit of a type, as static broker configs. */
 export function memoryOf(type: BrokerTypeName): Readonly<Record<string, string>> {
   return { 'queued.max.request.bytes': `${brokerTypes[type].memoryBytes}` }
 }
 
-/** As configs that hold at once. */
+/** The other limits of a type, as dynamic broker configs. */
 export function limitsOf(type: BrokerTypeName): Readonly<Record<string, string>> {
   const { partitions, connections, ingressBytes, egressBytes, storageBytes } = brokerTypes[type]
   return {

@@ -1,4 +1,4 @@
-// Carries out the steps of a plan on a cluster that runs. What is decided was decided before.
+// Executes the steps of a plan on a running cluster. All decisions are made by the planner.
 
 import { unreachable } from '@klamm/base'
 import { type Clock, ConfigError } from '@klamm/base/env'
@@ -13,19 +13,19 @@ export interface Site {
   readonly admin: Admin
   readonly clock: Clock
   readonly passwordOf: (user: string) => string
-  /** A broker runs as it is to be now, and where. */
+  /** Called when a broker has started with the desired revision. `zone` is set for a new broker. */
   readonly onStarted: (brokerId: number, zone?: string) => void
   readonly onRemoved: (brokerId: number) => void
 }
 
-/** How long partitions may take until all copies are in sync again, in ms. */
+/** How long to wait for all replicas to be in sync again, in ms. */
 const catchUpLimitMs = 3_600_000
 const pollMs = 200
 
-/** Every password is good for both, whichever the clients know. */
+/** Every password is stored for both mechanisms, so that clients can use either. */
 const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
 
-/** Steps without which there is no cluster are not among them. */
+/** Executes one step. The provisioner handles `create` and `start`, when no cluster runs yet. */
 export async function carryOut(
   step: Exclude<Step, { readonly kind: 'create' | 'start' }>,
   site: Site,
@@ -43,9 +43,9 @@ export async function carryOut(
       site.onRemoved(step.brokerId)
       return
     case 'restartBroker':
-      // Whoever is down since an earlier attempt would be waited for in vain.
+      // First start brokers that an earlier attempt left down, or the wait below would time out.
       for (const id of brokersDown(cluster)) await restart(id, site)
-      // One at a time, and only when everybody has everything: nobody notices.
+      // Rolling restart: one broker at a time, with all replicas in sync, so there is no downtime.
       await allInSync(site)
       await restart(step.brokerId, site)
       await allInSync(site)
@@ -108,7 +108,7 @@ async function configure(
   await admin.alterConfigs({ resources: [{ ...resource, configs }] })
 }
 
-/** Resolves when every partition has all its copies. */
+/** Resolves when no partition is under-replicated. */
 export async function allInSync({ admin, clock }: Pick<Site, 'admin' | 'clock'>): Promise<void> {
   const deadlineMs = clock.monotonicMs() + catchUpLimitMs
   for (;;) {

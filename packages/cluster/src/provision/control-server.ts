@@ -1,5 +1,5 @@
-// By which the command line speaks with the process that has a cluster: HTTP on a unix socket in
-// the directory of the cluster, which only its owner can open.
+// The supervisor's control API for the CLI: HTTP on a Unix socket in the cluster's directory, which
+// only its owner can open.
 
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
@@ -18,18 +18,18 @@ export interface ZoneCut {
 
 export interface AskedPlan {
   readonly spec: ProvisionSpec
-  /** Which Klamm would apply it. */
+  /** The Klamm version that would apply the spec. */
   readonly version: string
 }
 
-/** What is sent comes from control.ts, which has the types. */
+/** Request bodies are not validated here: they come from control.ts, which has the types. */
 type Answer = (body: unknown) => unknown
 
 export class ControlServer implements AsyncDisposable {
   readonly #server: Server
   /**
-   * The cluster was stopped or deleted: nobody is needed any more. Or another version has it now,
-   * and needs the brokers.
+   * Resolves when this supervisor is finished: with undefined after a stop or destroy, or with the
+   * running brokers after a supervisor of another version has taken over.
    */
   readonly ended: Promise<Keeper | undefined>
 
@@ -38,7 +38,7 @@ export class ControlServer implements AsyncDisposable {
     this.ended = ended
   }
 
-  /** Whoever opens it is the only one with this cluster. */
+  /** The caller must hold the lock on the cluster's directory. */
   static async open(path: string, provisioner: Provisioner, log: Logger): Promise<ControlServer> {
     const ended = Promise.withResolvers<Keeper | undefined>()
     const answers: Readonly<Record<string, Answer>> = {
@@ -72,7 +72,7 @@ export class ControlServer implements AsyncDisposable {
       if (answer === undefined) response.writeHead(404).end()
       else void respond(request, response, answer, log)
     })
-    // A process that was killed leaves its socket.
+    // A killed process leaves its socket file behind.
     await rm(path, { force: true })
     server.listen(path)
     await once(server, 'listening')
@@ -97,9 +97,9 @@ async function respond(
   try {
     body = await answer(await json(request))
   } catch (error) {
-    // What the operator can mend is told as it is; the rest is for the log as well.
+    // Errors that the operator can fix are only returned; unexpected ones are also logged.
     status = error instanceof ConfigError ? 422 : 500
-    if (status === 500) log.error('provisioning', { error })
+    if (status === 500) log.error('provisioning request failed', { error })
     body = { error: error instanceof Error ? error.message : String(error) }
   }
   response.writeHead(status, { 'content-type': 'application/json', connection: 'close' })

@@ -1,4 +1,4 @@
-// The other end of control-server.ts: finds the process that has a cluster, or starts it.
+// The client of control-server.ts: connects to a cluster's supervisor, starting one if needed.
 
 import { access, constants, mkdir, readFile } from 'node:fs/promises'
 import { request } from 'node:http'
@@ -24,12 +24,12 @@ import {
 import { stateOf } from './state.ts'
 import { versionHere } from './version.ts'
 
-/** The names of unix sockets are short, on every system. */
+/** Every operating system limits the length of a Unix socket path. */
 const maxSocketPath = 100
 
 const pollMs = 50
 
-/** From one supervisor to the next: no broker starts meanwhile. */
+/** Timeout for a new supervisor to take over, in ms. No broker starts during the takeover. */
 const successionLimitMs = 60_000
 
 function ownProgram(): SupervisorProgram {
@@ -37,12 +37,12 @@ function ownProgram(): SupervisorProgram {
   return { node: process.execPath, main }
 }
 
-/** A provisioned cluster on this machine, by its name. */
+/** A provisioned cluster on this machine, identified by its name. */
 export class ProvisionedCluster {
   readonly #directory: string
   readonly #socket: string
 
-  /** `home` has all of them. Throws ConfigError. */
+  /** `home` is the directory that contains all provisioned clusters. Throws ConfigError. */
   constructor(home: string, name: string) {
     checkName(name)
     this.#directory = join(home, name)
@@ -52,12 +52,12 @@ export class ProvisionedCluster {
     }
   }
 
-  /** Also when nobody runs it. Undefined: there is no such cluster. */
+  /** Works without a running supervisor too. Undefined if the cluster does not exist. */
   async status(): Promise<ProvisionStatus | undefined> {
-    const status = await this.#ask<ProvisionStatus>('/status')
+    const status = await this.#request<ProvisionStatus>('/status')
     if (status !== undefined) return status
     const { spec, operations } = await readJournal(this.#directory)
-    // Whoever carried them out is gone.
+    // No supervisor is running, so unfinished operations were interrupted.
     interrupt(operations)
     if (operations.length === 0) return undefined
     const left = operations.map(operation => {
@@ -70,14 +70,16 @@ export class ProvisionedCluster {
     return { ...nobody, state, operations: left, spec }
   }
 
-  /** What `apply` would do. Starts nothing. Throws ConfigError when it cannot be done. */
+  /**
+   * The steps that `apply` would run. Starts nothing. Throws ConfigError if it would be rejected.
+   */
   async plan(spec: ProvisionSpec): Promise<readonly string[]> {
     const { begunWith, spec: before } = await readJournal(this.#directory)
     const checked = checkProvision(spec, before)
     await checkFiles(checked)
     const version = versionHere()
     const asked: AskedPlan = { spec, version }
-    const steps = await this.#ask<readonly string[]>('/plan', asked)
+    const steps = await this.#request<readonly string[]>('/plan', asked)
     if (steps !== undefined) return steps
     const wanted = wantedCluster(checked, {}, version)
     checkChange(before, checked)
@@ -87,63 +89,67 @@ export class ProvisionedCluster {
   }
 
   /**
-   * Makes the cluster what `spec` says, and leaves it running. Resolves with what was done;
-   * undefined when it was so already. Throws ConfigError when it cannot be; to try again goes on.
+   * Brings the cluster to the state in `spec` and leaves it running. Resolves with the operation,
+   * or undefined if nothing had to change. Throws ConfigError on failure; calling it again resumes.
    */
   async apply(spec: ProvisionSpec): Promise<Operation | undefined> {
     const { spec: before } = await readJournal(this.#directory)
     await checkFiles(checkProvision(spec, before))
-    await this.#supervised()
-    await this.#succeeded()
-    const done = await this.#ask<Operation | null>('/apply', spec)
-    if (done === undefined) throw new ConfigError('whoever has the cluster has ended; apply again')
+    await this.#ensureSupervisor()
+    await this.#ensureSameVersion()
+    const done = await this.#request<Operation | null>('/apply', spec)
+    if (done === undefined)
+      throw new ConfigError('the supervisor exited during the operation; run apply again to resume')
     return done ?? undefined
   }
 
   /**
-   * Cuts the brokers of a zone off from all others for `durationMs`, to see how clients bear that.
-   * Resolves when they are back and have everything. Throws ConfigError when it does not run.
+   * Isolates the brokers of a zone for `durationMs`, to test how clients handle a zone outage.
+   * Resolves when they are in sync again. Throws ConfigError if the cluster is not running.
    */
   async cutZone(zone: string, durationMs: number): Promise<void> {
     const cut: ZoneCut = { zone, durationMs }
-    const done = await this.#ask('/cut', cut)
-    if (done === undefined) throw new ConfigError('nobody runs the cluster: apply it first')
+    const done = await this.#request('/cut', cut)
+    if (done === undefined) throw new ConfigError('the cluster is not running; run apply first')
   }
 
-  /** Ends its brokers in order, if they run; `apply` starts them again. */
+  /** Shuts down the running brokers gracefully; `apply` starts them again. */
   async stop(): Promise<void> {
-    await this.#ask('/stop')
+    await this.#request('/stop')
   }
 
-  /** Deletes it with everything in it. */
+  /** Deletes the cluster and all its data. */
   async destroy(): Promise<void> {
-    // Somebody who is killed over it has left the rest to the next one.
-    do await this.#supervised()
-    while ((await this.#ask('/destroy')) === undefined)
+    // If the supervisor is killed during the deletion, the next one finishes it.
+    do await this.#ensureSupervisor()
+    while ((await this.#request('/destroy')) === undefined)
   }
 
-  /** Somebody has the cluster; if nobody did, a process that outlives this one. */
-  async #supervised(): Promise<void> {
-    if ((await this.#ask('/status')) !== undefined) return
+  /** Ensures that a supervisor is running; spawns a detached one if not. */
+  async #ensureSupervisor(): Promise<void> {
+    if ((await this.#request('/status')) !== undefined) return
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
     const child = spawnSupervisor(ownProgram(), this.#directory, 'ignore')
-    while ((await this.#ask('/status')) === undefined) {
-      // Of two that start at once one has the cluster in the end, and both ask it.
+    while ((await this.#request('/status')) === undefined) {
+      // If two supervisors start concurrently, the one that loses the lock exits with code 0.
       if (child.exitCode !== null && child.exitCode !== 0) {
         const log = await readFile(join(this.#directory, logName), 'utf8')
         const [last = ''] = log.trimEnd().split('\n').slice(-1)
-        throw new ConfigError(`the cluster cannot be supervised: ${last}`)
+        throw new ConfigError(`the supervisor failed to start: ${last}`)
       }
       await nodeClock.sleep(pollMs)
     }
   }
 
-  /** Whoever has the cluster is of our version: if he was not, he has handed it over. */
-  async #succeeded(): Promise<void> {
+  /**
+   * Ensures that the supervisor runs this Klamm version, by requesting a handover if it does not.
+   */
+  async #ensureSameVersion(): Promise<void> {
     const version = versionHere()
-    const isOurs = async () => (await this.#ask<ProvisionStatus>('/status'))?.version === version
+    const isOurs = async () =>
+      (await this.#request<ProvisionStatus>('/status'))?.version === version
     if (await isOurs()) return
-    await this.#ask('/succeed', ownProgram())
+    await this.#request('/succeed', ownProgram())
     const deadlineMs = nodeClock.monotonicMs() + successionLimitMs
     while (!(await isOurs())) {
       if (nodeClock.monotonicMs() >= deadlineMs) {
@@ -155,8 +161,8 @@ export class ProvisionedCluster {
     }
   }
 
-  /** Undefined: nobody is there, or is no more. */
-  async #ask<T>(path: string, body?: unknown): Promise<T | undefined> {
+  /** Sends a request to the supervisor. Undefined if none is running or it exits meanwhile. */
+  async #request<T>(path: string, body?: unknown): Promise<T | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
     const sent = request({ socketPath: this.#socket, path, method: 'POST' }, response => {
       const isDone = response.statusCode === 200
@@ -175,7 +181,9 @@ export class ProvisionedCluster {
   }
 }
 
-/** Each broker would say so when it starts, and nobody looks there first. Throws ConfigError. */
+/**
+ * Checks the TLS files early, so that errors are not only in the broker log. Throws ConfigError.
+ */
 async function checkFiles(spec: CheckedProvision): Promise<void> {
   const { tls, listeners } = spec.access
   for (const [name, path] of Object.entries(tls ?? {})) {

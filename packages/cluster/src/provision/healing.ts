@@ -1,5 +1,5 @@
-// Brokers that end by themselves are started again by the cluster. Here that is remembered as an
-// operation, which ends when every partition has all its copies again.
+// The cluster restarts crashed brokers automatically. This records each recovery in the journal as
+// a `heal` operation, which completes when no partition is under-replicated.
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '../cluster.ts'
@@ -26,7 +26,7 @@ export class Healing {
     return this.#operation !== undefined
   }
 
-  /** No broker runs any more, and none will. */
+  /** True when all brokers are down and none will be restarted. */
   get isLost(): boolean {
     return this.#loss !== undefined && this.#operation === undefined
   }

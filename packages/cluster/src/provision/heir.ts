@@ -1,6 +1,6 @@
-// Starts the brokers of a cluster that a supervisor of another version has had so far. Those that
-// run are as if they had been started here; whoever is stopped is started by this version from then
-// on. One that this version cannot start runs on as it was, with the old one.
+// The new supervisor's launcher during a rolling upgrade. It adopts the running brokers and
+// controls them through the old supervisor. Once a broker is stopped, this version starts it. If
+// this version cannot start it, the old supervisor restarts it with the old version.
 
 import { type Clock, TimeoutError } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '../launcher.ts'
@@ -8,10 +8,12 @@ import type { NodeOptions } from '../node-options.ts'
 import type { ProcessStarter } from './keeper.ts'
 import type { FromNew, FromOld, Inherited, Line, Wish } from './succession.ts'
 
-/** What starts and does not serve after so long is as bad as what does not start, in ms. */
+/** A broker that is not ready after this many ms counts as having failed to start. */
 const servingLimitMs = 600_000
 
-/** Whose turn it is to start a broker that does not run. */
+/**
+ * Which supervisor makes the next attempt to start a stopped broker: new (ours) or old (theirs).
+ */
 type Turn = 'ours' | 'theirs'
 
 export class Heir implements ProcessStarter {
@@ -20,13 +22,13 @@ export class Heir implements ProcessStarter {
   readonly #launcher: ProcessStarter
   readonly #old: Line<FromNew, FromOld>
   readonly #clock: Clock
-  /** Brokers that the old one has, with their ports. */
+  /** The ports of the brokers that still run under the old supervisor, by broker id. */
   readonly #running = new Map<number, readonly number[]>()
   readonly #turns = new Map<number, Turn>()
   readonly #events = new Map<number, NodeEvents>()
   readonly #asked = new Map<number, PromiseWithResolvers<unknown>>()
   #nextId = 1
-  #isAlone = false
+  #isDisconnected = false
 
   constructor(
     launcher: ProcessStarter,
@@ -41,8 +43,8 @@ export class Heir implements ProcessStarter {
     this.#old = old
     for (const { brokerId, ports } of brokers) this.#running.set(brokerId, ports)
     old.listen(
-      message => this.#heard(message),
-      () => this.#left(),
+      message => this.#onMessage(message),
+      () => this.#onDisconnect(),
     )
   }
 
@@ -52,7 +54,7 @@ export class Heir implements ProcessStarter {
     if (ports !== undefined) return this.#handle(brokerId, ports, events)
     if (!this.#turns.has(brokerId)) return this.#launcher.launch(options, events)
     try {
-      const node = await this.#proven(options, events)
+      const node = await this.#launchUntilReady(options, events)
       this.#turns.delete(brokerId)
       return node
     } catch (error) {
@@ -61,12 +63,16 @@ export class Heir implements ProcessStarter {
     }
   }
 
-  /** Of our version, and it serves. */
-  async #proven(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+  /** Launches the broker with this version and waits until it is ready; kills it on failure. */
+  async #launchUntilReady(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, events)
     const late = Promise.withResolvers<never>()
     const timer = this.#clock.setTimer(servingLimitMs, () => {
-      late.reject(new TimeoutError(`broker ${options.brokerId} does not come to serve`))
+      late.reject(
+        new TimeoutError(
+          `broker ${options.brokerId} did not become ready within ${servingLimitMs} ms`,
+        ),
+      )
     })
     try {
       await Promise.race([node.ready(), late.promise])
@@ -79,7 +85,7 @@ export class Heir implements ProcessStarter {
     }
   }
 
-  /** Lets the old one end, when it has no broker any more. */
+  /** Lets the old supervisor exit if it has no brokers left. */
   release(): void {
     if (this.#running.size === 0) this.#old.end()
   }
@@ -95,7 +101,7 @@ export class Heir implements ProcessStarter {
 
   async #startedByOld(brokerId: number): Promise<readonly number[] | undefined> {
     if (this.#turns.get(brokerId) !== 'theirs') return undefined
-    // If they cannot either, we try again.
+    // If the old supervisor fails too, the next attempt is ours again.
     this.#turns.set(brokerId, 'ours')
     const ports = (await this.#ask(brokerId, 'launch')) as readonly number[]
     this.#running.set(brokerId, ports)
@@ -128,7 +134,7 @@ export class Heir implements ProcessStarter {
   }
 
   #ask(brokerId: number, wish: Wish, argument?: unknown): Promise<unknown> {
-    if (this.#isAlone) return Promise.reject(gone())
+    if (this.#isDisconnected) return Promise.reject(gone())
     const id = this.#nextId++
     const answer = Promise.withResolvers<unknown>()
     this.#asked.set(id, answer)
@@ -136,30 +142,32 @@ export class Heir implements ProcessStarter {
     return answer.promise
   }
 
-  #heard(message: FromOld): void {
+  #onMessage(message: FromOld): void {
     if (message.kind === 'answer') {
       const answer = this.#asked.get(message.id)
       this.#asked.delete(message.id)
       if (message.error === undefined) answer?.resolve(message.value)
       else answer?.reject(new Error(message.error))
-    } else if (message.kind === 'broke') this.#broke(message.brokerId, new Error(message.error))
+    } else if (message.kind === 'broke') this.#onCrash(message.brokerId, new Error(message.error))
   }
 
-  #broke(brokerId: number, error: Error): void {
+  #onCrash(brokerId: number, error: Error): void {
     if (!this.#running.has(brokerId)) return
     this.#ended(brokerId)
     this.#events.get(brokerId)?.onFailure(brokerId, error)
   }
 
-  /** Its brokers end with it, in order, and are started here. */
-  #left(): void {
-    this.#isAlone = true
+  /**
+   * The old supervisor disconnected. Its brokers shut down with it and are restarted by this one.
+   */
+  #onDisconnect(): void {
+    this.#isDisconnected = true
     for (const answer of this.#asked.values()) answer.reject(gone())
     this.#asked.clear()
-    for (const brokerId of [...this.#running.keys()]) this.#broke(brokerId, gone())
+    for (const brokerId of [...this.#running.keys()]) this.#onCrash(brokerId, gone())
   }
 }
 
 function gone(): Error {
-  return new Error('the process of the other version has ended')
+  return new Error('the supervisor of the previous version has exited')
 }

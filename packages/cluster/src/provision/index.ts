@@ -1,4 +1,4 @@
-// @klamm/cluster/provision: clusters that are made and kept as a file says.
+// @klamm/cluster/provision: creates and manages clusters from a declarative spec.
 
 export { ProvisionedCluster } from './control.ts'
 export type { Operation } from './journal.ts'

@@ -1,5 +1,5 @@
-// What is remembered of a provisioned cluster, in one file: what it was begun as, who and what was
-// provisioned, and the history of its operations. No password is in there, see passwords.ts.
+// The persistent state of a provisioned cluster (provision.json): its initial size, the last spec,
+// the provisioned users and ACLs, and the operation history. It has no passwords, see passwords.ts.
 
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,7 +12,7 @@ import type { withoutSecrets } from './spec.ts'
 
 const formatVersion = 1
 
-/** Older ones are forgotten. */
+/** Older operations are dropped from the history. */
 const maxOperations = 100
 
 const times = { startedMs: z.number().optional(), endedMs: z.number().optional() }
@@ -26,9 +26,9 @@ const stepSchema = z.object({
 const operationSchema = z.object({
   id: z.number(),
   kind: z.enum(['create', 'update', 'expand', 'heal', 'cut', 'delete']),
-  /** `interrupted`: whoever carried it out is gone. */
+  /** `interrupted`: the supervisor exited during the operation. */
   state: z.enum(['running', 'done', 'failed', 'interrupted']),
-  /** Which Klamm carried it out. */
+  /** The Klamm version that ran the operation. */
   version: z.string().optional(),
   steps: z.array(stepSchema),
   error: z.string().optional(),
@@ -37,14 +37,14 @@ const operationSchema = z.object({
 
 const contentSchema = z.object({
   formatVersion: z.literal(formatVersion),
-  /** Brokers in each zone as it was begun; undefined: it was not. */
+  /** Brokers per zone at creation; undefined if the cluster has not been created. */
   begunWith: z.number().optional(),
-  /** As it was applied last, without what is secret. */
+  /** The last applied spec, without secrets. */
   spec: z.custom<ReturnType<typeof withoutSecrets>>().optional(),
-  /** What stands for the password of each user. */
+  /** Password fingerprints by user name. */
   users: z.record(z.string(), z.string()),
   acls: z.array(z.custom<FullAcl>()).readonly(),
-  /** When its volumes grew by themselves the last time, in ms since 1970. */
+  /** When the volumes were last auto-expanded, in ms since 1970. */
   grownMs: z.number().optional(),
   operations: z.array(operationSchema),
 })
@@ -54,7 +54,7 @@ type Content = z.output<typeof contentSchema>
 
 const nothing = { formatVersion, users: {}, acls: [] } as const
 
-/** What may be changed from outside; operations have methods of their own. */
+/** The fields that callers may update; operations have their own methods. */
 type Facts = Omit<Content, 'formatVersion' | 'operations'>
 
 export class Journal {
@@ -62,7 +62,7 @@ export class Journal {
   readonly #clock: Clock
   readonly #version: string
   #content: Content
-  /** Writes follow each other, so that the last one holds. */
+  /** Serializes writes, so that the latest content wins. */
   #written: Promise<void> = Promise.resolve()
 
   private constructor(path: string, clock: Clock, version: string, content: Content) {
@@ -72,7 +72,7 @@ export class Journal {
     this.#content = content
   }
 
-  /** Operations that were running are interrupted: only one process has the journal. */
+  /** Marks running operations as interrupted: only one process has the journal open at a time. */
   static async open(directory: string, clock: Clock, version: string): Promise<Journal> {
     const path = join(directory, 'provision.json')
     const content = await readJournal(directory)
@@ -84,7 +84,7 @@ export class Journal {
     return this.#content
   }
 
-  /** The latest last. */
+  /** Oldest first. */
   get operations(): readonly Operation[] {
     return this.#content.operations
   }
@@ -110,7 +110,7 @@ export class Journal {
     return operation
   }
 
-  /** An operation from its begin to its end. Rejects as its work does. */
+  /** Runs and records a complete operation. Rejects if a step rejects. */
   async whole(
     kind: Operation['kind'],
     steps: readonly (readonly [what: string, work: () => Promise<void>])[],
@@ -129,16 +129,16 @@ export class Journal {
     }
   }
 
-  /** It turned out that more is to be done. */
+  /** Appends steps to a running operation. */
   async extend(operation: Operation, steps: readonly string[]): Promise<void> {
     for (const what of steps) operation.steps.push({ what, state: 'waiting' })
     await this.#save()
   }
 
-  /** Carries out the first step that waits. Rejects as `work` does. */
+  /** Runs `work` as the first waiting step. Rejects if `work` rejects. */
   async step(operation: Operation, work: () => Promise<void>): Promise<void> {
     const step = operation.steps.find(({ state }) => state === 'waiting')
-    assert(step !== undefined, 'a step that is carried out was announced')
+    assert(step !== undefined, 'the operation must have a waiting step')
     step.state = 'running'
     step.startedMs = this.#clock.wallMs()
     await this.#save()
@@ -153,7 +153,7 @@ export class Journal {
     }
   }
 
-  /** Without an error it is done. */
+  /** Marks the operation as done, or as failed if `error` is given. */
   async end(operation: Operation, error?: unknown): Promise<void> {
     operation.state = error === undefined ? 'done' : 'failed'
     operation.endedMs = this.#clock.wallMs()
@@ -173,7 +173,7 @@ export class Journal {
   }
 }
 
-/** Nobody carries out any more what was running. */
+/** Marks running operations and their running steps as interrupted. */
 export function interrupt(operations: readonly Operation[]): void {
   for (const operation of operations) {
     if (operation.state !== 'running') continue
@@ -182,7 +182,7 @@ export function interrupt(operations: readonly Operation[]): void {
   }
 }
 
-/** Also for whoever only wants to know. Throws ConfigError when it is of another release. */
+/** Reads the journal without changing it. Throws ConfigError if its format is not supported. */
 export async function readJournal(directory: string): Promise<Content> {
   let text: string
   try {
@@ -194,8 +194,10 @@ export async function readJournal(directory: string): Promise<Content> {
   const parsed = contentSchema.safeParse(JSON.parse(text))
   if (parsed.success) {
     const { operations } = parsed.data
-    // Nobody wants back what was half deleted: only the history is left.
+    // A partly deleted cluster is not restored: only its history is kept.
     return operations.at(-1)?.kind === 'delete' ? { ...nothing, operations } : parsed.data
   }
-  throw new ConfigError(`${directory} holds a provision.json that is not of this version`)
+  throw new ConfigError(
+    `${directory} has a provision.json in a format that this version does not support`,
+  )
 }

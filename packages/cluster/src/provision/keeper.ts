@@ -1,6 +1,6 @@
-// Has the brokers of a provisioned cluster. When a supervisor of another version follows, the
-// cluster here is closed, its brokers run on, and from then on only the successor tells them what
-// to do: it stops one after the other and starts each anew.
+// Owns the broker processes of a provisioned cluster. When a supervisor of another version takes
+// over, the Cluster object here is closed but its brokers keep running. From then on only the new
+// supervisor controls them, and it restarts them one at a time with its own version.
 
 import type { Launcher, NodeEvents, NodeHandle } from '../launcher.ts'
 import type { NodeOptions } from '../node-options.ts'
@@ -12,10 +12,10 @@ interface Kept {
   hasEnded: boolean
 }
 
-/** Brokers in processes, which reach each other in a directory. */
+/** Launches brokers as processes that communicate through sockets in a shared directory. */
 export interface ProcessStarter extends Launcher {
   readonly socketDirectory: string
-  /** Leaves that directory to the next supervisor. */
+  /** Leaves the socket directory in place for the next supervisor. */
   disown(): Promise<void>
 }
 
@@ -58,12 +58,14 @@ export class Keeper implements ProcessStarter {
     }
   }
 
-  /** Whoever has started the brokers may close now what it has: that ends none of them. */
+  /** Transfers control to the new supervisor. After this, closing the cluster stops no broker. */
   giveTo(successor: Line<FromOld, FromNew>): void {
     this.#successor = successor
   }
 
-  /** Resolves when the successor needs nothing any more, or is gone; then nothing runs here. */
+  /**
+   * Serves the new supervisor's requests until it disconnects, then stops any remaining brokers.
+   */
   async serve(): Promise<void> {
     const successor = this.#successor
     if (successor === undefined) return
@@ -94,7 +96,8 @@ export class Keeper implements ProcessStarter {
   ): Promise<void> {
     try {
       const kept = this.#kept.get(brokerId)
-      if (kept === undefined) throw new Error(`there was no broker ${brokerId}`)
+      if (kept === undefined)
+        throw new Error(`broker ${brokerId} is unknown to the previous supervisor`)
       if (wish === 'stop' || wish === 'kill') this.#ended(brokerId)
       const value =
         wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)
@@ -114,7 +117,7 @@ export class Keeper implements ProcessStarter {
   }
 
   async #launchAgain({ options }: Kept): Promise<readonly number[]> {
-    // Whom it tells when it breaks is the successor.
+    // Failures are reported to the new supervisor, not to this callback.
     const { ports } = await this.launch(options, { onFailure: () => undefined })
     return ports
   }

@@ -1,5 +1,5 @@
-// A supervisor and its brokers write to one log for as long as the cluster exists. It may not fill
-// the disk: when it is long it is put aside, in the place of the one that was before.
+// Log file rotation. A supervisor and its brokers share one log file for the life of the cluster.
+// So that it cannot fill the disk, it is rotated at a size limit, keeping one previous file.
 
 import { copyFile, rm, stat, truncate } from 'node:fs/promises'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
@@ -12,8 +12,8 @@ export interface LogKeeperOptions {
 }
 
 const defaultMaxBytes = 50 * 1024 * 1024
-/** Between two looks, in ms. */
-const lookMs = 60_000
+/** Interval between size checks, in ms. */
+const checkIntervalMs = 60_000
 
 export class LogKeeper implements AsyncDisposable {
   readonly #options: LogKeeperOptions
@@ -22,7 +22,7 @@ export class LogKeeper implements AsyncDisposable {
   constructor(options: LogKeeperOptions) {
     this.#options = options
     this.#scope = new TaskScope((_task, error) => {
-      options.log.error('nobody looks after the log', { error })
+      options.log.error('log file rotation stopped after an unexpected error', { error })
     })
     this.#scope.spawn('log keeper', signal => this.#run(signal))
   }
@@ -34,25 +34,25 @@ export class LogKeeper implements AsyncDisposable {
   async #run(signal: AbortSignal): Promise<void> {
     const { path, maxBytes = defaultMaxBytes, clock, log } = this.#options
     for (;;) {
-      await clock.sleep(lookMs, signal)
+      await clock.sleep(checkIntervalMs, signal)
       try {
-        if ((await stat(path)).size > maxBytes) await this.#putAside()
+        if ((await stat(path)).size > maxBytes) await this.#rotate()
       } catch (error) {
-        log.warn('the log grows on', { error })
+        log.warn('log file rotation failed: the file keeps growing', { error })
       }
     }
   }
 
   /**
-   * All processes have it open and go on at its end, wherever that is. What they write between the
-   * two steps is lost.
+   * Copies and truncates, because all processes have the file open in append mode. Lines written
+   * between the two steps are lost.
    */
-  async #putAside(): Promise<void> {
+  async #rotate(): Promise<void> {
     const { path, log } = this.#options
     const aside = `${path}.1`
     await copyFile(path, aside).catch(async (error: unknown) => {
-      // On a full disk room is worth more than what was said.
-      log.warn('the log cannot be put aside, and begins anew', { error })
+      // On a full disk, free space matters more than old log lines.
+      log.warn(`log file rotation failed: truncating ${path} without keeping a copy`, { error })
       await rm(aside, { force: true })
     })
     await truncate(path)

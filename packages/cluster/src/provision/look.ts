@@ -1,4 +1,4 @@
-// What there is of a cluster that runs, for the planner to compare with what is wanted.
+// Reads the actual state of a running cluster, which the planner compares with the desired state.
 
 import { type Admin, KafkaError } from '@klamm/client'
 import type { FoundCluster, FullAcl } from './plan-steps.ts'
@@ -6,17 +6,17 @@ import { textOfAcl } from './plan-steps.ts'
 
 export const volumeConfig = 'log.dir.max.bytes'
 
-/** All brokers together, in the configs of the cluster. */
+/** The config resource for cluster-wide broker defaults. */
 export const allBrokers = { type: 'broker', name: '' } as const
 
-/** What only the provisioner knows. */
+/** State that the provisioner tracks because the cluster does not report it. */
 export interface Remembered {
-  /** With which revision each broker was started. */
+  /** The revision that each broker was started with. */
   readonly revisions: ReadonlyMap<number, Readonly<Record<string, string>>>
   readonly zones: ReadonlyMap<number, string>
-  /** Who was provisioned, with what stands for his password. */
+  /** Password fingerprints of the provisioned users. */
   readonly users: Readonly<Record<string, string>>
-  /** What was provisioned; other ACLs are somebody else's business. */
+  /** The provisioned ACLs. Other ACLs are left alone. */
   readonly acls: readonly FullAcl[]
   readonly metricsPort: number | undefined
 }
@@ -47,7 +47,7 @@ export async function look(admin: Admin, remembered: Remembered): Promise<FoundC
   }
 }
 
-/** Partitions with fewer copies in sync than they have, or without a leader. */
+/** Counts the partitions that are under-replicated or have no leader. */
 export async function underReplicated(admin: Admin): Promise<number> {
   let count = 0
   for await (const { partitions } of admin.topics({ includeInternal: true })) {
@@ -62,7 +62,7 @@ async function aclsOf(admin: Admin): Promise<readonly FullAcl[]> {
   try {
     return await admin.describeAcls()
   } catch (error) {
-    // Nobody is refused anything, yet.
+    // No authorizer is configured yet.
     if (KafkaError.is(error) && error.code === 'SECURITY_DISABLED') return []
     throw error
   }
@@ -88,7 +88,7 @@ async function topicsOf(admin: Admin) {
   return { found, replicas }
 }
 
-/** What is set for all brokers while they run. */
+/** The dynamic cluster-wide broker configs. */
 export async function liveConfigs(admin: Admin): Promise<Readonly<Record<string, string>>> {
   const [found] = await admin.describeConfigs({ resources: [allBrokers] })
   const set = [...(found?.configs.values() ?? [])].filter(({ source }) => {

@@ -1,5 +1,5 @@
-// Both ends of the moment in which a supervisor of another version follows: how the old one starts
-// it, and how the new one begins.
+// Both sides of the handover to a supervisor of another version: how the old supervisor spawns the
+// new one, and how the new one starts up.
 
 import { spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { startSpec } from './settings.ts'
 import { checkStored } from './spec.ts'
 import type { FromNew, FromOld, Heritage } from './succession.ts'
 
-/** How a supervisor is started. */
+/** The Node executable and entry script of a supervisor. */
 export interface SupervisorProgram {
   readonly node: string
   readonly main: string
@@ -21,7 +21,7 @@ export interface SupervisorProgram {
 
 export const logName = 'supervisor.log'
 
-/** Of a process of its own, which outlives this one; what it says is in a file. */
+/** Spawns a detached supervisor process whose output goes to the log file. */
 export function spawnSupervisor(
   { node, main }: SupervisorProgram,
   directory: string,
@@ -40,7 +40,9 @@ export function spawnSupervisor(
   }
 }
 
-/** Resolves when it could take over. Throws ConfigError when it cannot: then nothing changed. */
+/**
+ * Resolves when the new supervisor is ready. Otherwise throws ConfigError, with nothing changed.
+ */
 export async function startSuccessor(
   program: SupervisorProgram,
   directory: string,
@@ -49,16 +51,16 @@ export async function startSuccessor(
   const first = await line.next()
   if (first?.kind === 'ready' && first.error === undefined) return line
   const why = (first?.kind === 'ready' && first.error) || `see ${join(directory, logName)}`
-  throw new ConfigError(`this version cannot take over, and all is as it was: ${why}`)
+  throw new ConfigError(`this version cannot take over, so the cluster is unchanged: ${why}`)
 }
 
-/** Who has had the cluster, and what there is. */
+/** The channel to the old supervisor, and the state that it handed over. */
 export interface Inheritance {
   readonly old: ProcessLine<FromNew, FromOld>
   readonly heritage: Heritage
 }
 
-/** Undefined when the old one keeps it. */
+/** Undefined if the old supervisor does not hand the cluster over. */
 export async function inherit(directory: string): Promise<Inheritance | undefined> {
   const old = new ProcessLine<FromNew, FromOld>(process)
   try {

@@ -1,9 +1,9 @@
-// Whether a password is still the one that was provisioned, without keeping it.
+// Detects whether a provisioned password has changed, without storing the password.
 
 import { Buffer } from 'node:buffer'
 import { randomBytes, scryptSync, timingSafeEqual } from 'node:crypto'
 
-/** What is kept of a password: guessing it of this takes long. */
+/** A salted scrypt hash, which is slow to brute-force. */
 export function fingerprintOf(password: string): string {
   const salt = randomBytes(16)
   return `${salt.toString('base64')}:${derived(password, salt).toString('base64')}`

@@ -1,12 +1,12 @@
-// What has to be done for a cluster to become what it is to be. Pure: nothing is remembered of how
-// far somebody came, so whoever was interrupted plans anew and goes on.
+// Plans the steps from a cluster's actual state to its desired state. Pure: progress is not stored,
+// so an interrupted operation resumes by planning again.
 
 import { unreachable } from '@klamm/base'
 import type { Acl } from '@klamm/client'
 
 type Configs = Readonly<Record<string, string>>
 
-/** Undefined: its default. */
+/** An undefined `from` or `to` means the default value. */
 export interface ConfigChange {
   readonly name: string
   readonly from: string | undefined
@@ -16,38 +16,38 @@ export interface ConfigChange {
 export interface WantedTopic {
   readonly name: string
   readonly partitions: number
-  /** When it is made; undefined: as the cluster decides. */
+  /** Used only at creation; undefined means the cluster's default. */
   readonly replicas?: number | undefined
   readonly config: Configs
 }
 
-/** An ACL with nothing left out. */
+/** An ACL with all defaults filled in. */
 export type FullAcl = Required<Acl>
 
 export interface WantedCluster {
   readonly zones: readonly string[]
   readonly brokersPerZone: number
-  /** Configs with which a broker is started. */
+  /** The static settings that a broker is started with; a change requires a restart. */
   readonly revision: Configs
-  /** Configs of all brokers that hold as soon as they are set. */
+  /** Dynamic cluster-wide broker configs, which take effect immediately. */
   readonly live: Configs
   readonly volumeBytes: number
   readonly topics: readonly WantedTopic[]
-  /** What stands for the password of each. */
+  /** Password fingerprints by user name. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
-  /** Where metrics are to be served; undefined: wherever they are. */
+  /** The desired metrics port; undefined keeps the current one. */
   readonly metricsPort: number | undefined
 }
 
 export interface FoundCluster {
   readonly brokers: readonly FoundBroker[]
-  /** Of all brokers, set while they run. */
+  /** Dynamic cluster-wide broker configs. */
   readonly live: Configs
-  /** Undefined: as large as the disk. */
+  /** Undefined: limited only by the disk. */
   readonly volumeBytes: number | undefined
   readonly topics: readonly Omit<WantedTopic, 'replicas'>[]
-  /** Those that were provisioned; others are not looked at. */
+  /** Only the provisioned users; others are ignored. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
   readonly metricsPort: number | undefined
@@ -56,13 +56,13 @@ export interface FoundCluster {
 export interface FoundBroker {
   readonly brokerId: number
   readonly zone: string
-  /** With which it was started. */
+  /** The static settings that the broker was started with. */
   readonly revision: Configs
-  /** Copies of partitions that it has. */
+  /** The number of partition replicas on the broker. */
   readonly replicas: number
 }
 
-/** `create` makes the brokers, `start` starts those that there are. */
+/** `create` creates the brokers; `start` starts the existing ones. */
 export type Step =
   | { readonly kind: 'create' }
   | { readonly kind: 'start' }
@@ -92,10 +92,10 @@ export type Step =
   | { readonly kind: 'allow' | 'disallow'; readonly acl: FullAcl }
   | { readonly kind: 'setPassword' | 'removeUser'; readonly user: string }
 
-/** Configs that tools set for a while, which is their business. */
+/** Replication throttles, which reassignment tools set temporarily. They are not removed. */
 const passing = /\.throttled\.(rate|replicas)$/
 
-/** In the order in which they are to be done. */
+/** Returns the steps in execution order. */
 export function planSteps(wanted: WantedCluster, found: FoundCluster): readonly Step[] {
   const { missing, surplus } = brokerSteps(wanted, found.brokers)
   const leaving = new Set(surplus.map(({ brokerId }) => brokerId))
@@ -112,12 +112,12 @@ export function planSteps(wanted: WantedCluster, found: FoundCluster): readonly 
     }),
     ...wanted.topics.flatMap(topic => topicSteps(topic, found.topics)),
     ...accessSteps(wanted, found),
-    // Last, so that everything there is finds room meanwhile.
+    // Brokers are removed last, so that their capacity is available for the other steps.
     ...surplus,
   ]
 }
 
-/** A cluster as `create` leaves it. */
+/** The state of a cluster right after `create`. */
 export function newCluster({ zones, brokersPerZone, revision }: WantedCluster): FoundCluster {
   const brokers = Array.from({ length: zones.length * brokersPerZone }, (_, i) => {
     return { brokerId: i + 1, zone: zones[i % zones.length] ?? '', revision, replicas: 0 }
@@ -136,7 +136,7 @@ export function newCluster({ zones, brokersPerZone, revision }: WantedCluster): 
 function brokerSteps({ zones, brokersPerZone }: WantedCluster, brokers: readonly FoundBroker[]) {
   const missing: Step[] = []
   const surplus: (Step & { readonly kind: 'removeBroker' })[] = []
-  // Zone by zone in turn, so that none is ever much larger than the others.
+  // Round-robin over the zones, so that they stay balanced.
   for (let i = 0; i < brokersPerZone; i++) {
     for (const zone of zones) {
       const count = brokers.filter(broker => broker.zone === zone).length
@@ -146,7 +146,7 @@ function brokerSteps({ zones, brokersPerZone }: WantedCluster, brokers: readonly
   for (const zone of zones) {
     const there = brokers.filter(broker => broker.zone === zone)
     const ids = there.map(({ brokerId }) => brokerId).sort((a, b) => a - b)
-    // The oldest stay: the voters are among them.
+    // Keep the oldest brokers, which include the voters.
     for (const brokerId of ids.slice(brokersPerZone)) {
       surplus.push({ kind: 'removeBroker', brokerId })
     }
@@ -154,14 +154,14 @@ function brokerSteps({ zones, brokersPerZone }: WantedCluster, brokers: readonly
   return { missing, surplus: surplus.sort((a, b) => b.brokerId - a.brokerId) }
 }
 
-/** Who was added gets its share then; without any, somebody was interrupted. */
+/** Adding a broker also rebalances, so a broker without replicas means that was interrupted. */
 function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
   const total = brokers.reduce((sum, { replicas }) => sum + replicas, 0)
   const isIdle = total >= brokers.length && brokers.some(({ replicas }) => replicas === 0)
   return isIdle ? [{ kind: 'balance' }] : []
 }
 
-/** A volume never shrinks: it has grown since because somebody needed it. */
+/** Volumes never shrink: a larger one was expanded because the space was needed. */
 function volumeSteps({ volumeBytes }: WantedCluster, found: FoundCluster): readonly Step[] {
   if (found.volumeBytes !== undefined && found.volumeBytes >= volumeBytes) return []
   return [{ kind: 'resizeVolumes', from: found.volumeBytes, bytes: volumeBytes }]
@@ -189,7 +189,7 @@ function topicSteps(topic: WantedTopic, topics: FoundCluster['topics']): readonl
   return steps
 }
 
-/** Rules before users, and what is new before what goes: nobody may do more for a moment. */
+/** Adds ACLs before users, and adds before removing, to avoid briefly granting extra access. */
 function accessSteps(wanted: WantedCluster, found: FoundCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {
     const there = new Set(acls.map(textOfAcl))
@@ -214,7 +214,7 @@ function changesTo(wanted: Configs, found: Configs): readonly ConfigChange[] {
     .filter(({ from, to }) => from !== to)
 }
 
-/** `User:alice may read topic orders`, for people; two that differ have different texts. */
+/** Formats an ACL: `User:alice may read topic orders`. Different ACLs have different texts. */
 export function textOfAcl(acl: FullAcl): string {
   const { principal, permission, operation, resourceType, resourceName, patternType, host } = acl
   const may = permission === 'allow' ? 'may' : 'may not'
@@ -222,7 +222,7 @@ export function textOfAcl(acl: FullAcl): string {
   return `${principal} ${may} ${operation} ${what}${host === '*' ? '' : ` from ${host}`}`
 }
 
-/** One line for people: `broker 4 leaves`. No secret is ever in a step. */
+/** Describes a step in one line, such as `broker 4 leaves`. The text never contains a secret. */
 export function textOfStep(step: Step): string {
   switch (step.kind) {
     case 'create':
@@ -269,7 +269,7 @@ function textOfChanges(changes: readonly ConfigChange[]): string {
   return texts.join(', ')
 }
 
-/** What was not there before is told without an arrow. */
+/** Omits the arrow when there was no previous value. */
 function textOfChange(from: string | undefined, to = 'default'): string {
   return from === undefined ? to : `${from} → ${to}`
 }
@@ -278,7 +278,7 @@ function mebibytes(bytes: number | undefined): string | undefined {
   return bytes === undefined ? undefined : `${Math.round(bytes / 2 ** 20)} MiB`
 }
 
-/** Its value is never shown and never kept. */
+/** Whether the config's value must never be shown or stored. */
 export function isSecretConfig(name: string): boolean {
   return /password|passphrase|secret|jaas|[.]key$/.test(name)
 }

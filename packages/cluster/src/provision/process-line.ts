@@ -1,15 +1,15 @@
-// A line between a process and the one it was started by.
+// An IPC channel between a parent and a child process.
 
 import type { ChildProcess } from 'node:child_process'
 import type { Line } from './succession.ts'
 
-/** Of a process, or of one that it has started. */
+/** One end of the channel: `process` in the child, or the ChildProcess in the parent. */
 interface End extends Pick<ChildProcess, 'connected' | 'disconnect'> {
   readonly send?: ChildProcess['send'] | undefined
   on(event: string, listener: (message: unknown) => void): unknown
 }
 
-/** What comes before anybody listens is kept for him. */
+/** Buffers messages that arrive before a listener is set. */
 export class ProcessLine<Said extends object, Heard> implements Line<Said, Heard> {
   readonly #end: End
   readonly #early: Heard[] = []
@@ -26,12 +26,12 @@ export class ProcessLine<Said extends object, Heard> implements Line<Said, Heard
       this.#onEnd()
     }
     end.on('disconnect', ended)
-    // It could not even be started.
+    // For example, the process could not be spawned.
     end.on('error', ended)
   }
 
   say(message: Said): void {
-    // Whoever is gone hears nothing, and that is told by `listen`.
+    // Messages to a disconnected peer are dropped; `listen` reports the disconnect.
     if (this.#end.connected) this.#end.send?.(message, () => undefined)
   }
 
@@ -42,7 +42,7 @@ export class ProcessLine<Said extends object, Heard> implements Line<Said, Heard
     if (this.#hasEnded) onEnd()
   }
 
-  /** The next message; undefined when there will be none. */
+  /** The next message; undefined once the channel is closed. */
   next(): Promise<Heard | undefined> {
     const early = this.#early.shift()
     if (early !== undefined || this.#hasEnded) return Promise.resolve(early)

@@ -1,5 +1,6 @@
-// Keeps one cluster as its operator wants it: plans, carries out and remembers. Lives in a process
-// of its own, see run-supervisor.ts. After that was killed the next one goes on by planning anew.
+// Reconciles one cluster with its spec: plans the steps, executes them and records them. Runs in
+// the supervisor process, see run-supervisor.ts. If that is killed, the next one resumes by
+// replanning.
 
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -39,31 +40,31 @@ import { type ClusterState, stateOf } from './state.ts'
 import { rejectWarnings } from './stored-configs.ts'
 import { Volumes } from './volumes.ts'
 
-/** What an operator is told of a cluster. */
+/** The status of a cluster, as reported to the operator. */
 export interface ProvisionStatus {
-  /** Of the process that has the cluster; undefined: nobody does. */
+  /** The supervisor's process id; undefined if none is running. */
   readonly pid: number | undefined
-  /** Its Klamm, see version.ts. */
+  /** The supervisor's Klamm version, see version.ts. */
   readonly version: string | undefined
   readonly state: ClusterState
   readonly clusterId: string | undefined
   readonly brokers: Cluster['brokers']
-  /** The latest last. */
+  /** Oldest first. */
   readonly operations: readonly Operation[]
-  /** As it was applied last, without passwords. */
+  /** The last applied spec, without passwords. */
   readonly spec: Journal['facts']['spec']
 }
 
-/** What is planned leads to what is wanted; more rounds than this would be a mistake of ours. */
+/** Planning must converge; more rounds than this indicate a bug. */
 const maxRounds = 5
 
-/** Between two looks at whether all brokers run and have room, in ms. */
+/** Interval between checks for crashed brokers and full volumes, in ms. */
 const watchMs = 1_000
 
 export interface ProvisionSite {
-  /** Of the cluster alone, and this process has it. */
+  /** The cluster's own directory, locked by this process. */
   readonly directory: string
-  /** Of this process, and of the brokers that it starts. */
+  /** The Klamm version of this process and of the brokers that it starts. */
   readonly version: string
   readonly clock: Clock
   readonly log: Logger
@@ -78,13 +79,13 @@ export class Provisioner implements AsyncDisposable {
   readonly #tasks: TaskScope
   #cluster: Cluster | undefined
   #keeper: Keeper | undefined
-  /** While another version has brokers of the cluster. */
+  /** Set after taking over from a supervisor of another version, which may still run brokers. */
   #heir: Heir | undefined
   #admin: Admin | undefined
-  /** With what each broker was started, and where it is. */
+  /** The revision that each broker was started with, and its zone. */
   readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
   readonly #zones = new Map<number, string>()
-  /** Operations follow each other. Never rejects. */
+  /** Serializes operations. Never rejects. */
   #turn: Promise<unknown> = Promise.resolve()
   #isBusy = false
   #isOver = false
@@ -98,12 +99,12 @@ export class Provisioner implements AsyncDisposable {
     this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
   }
 
-  /** `inheritance`: what another version has had so far. */
+  /** `inheritance` is given when taking over from a supervisor of another version. */
   static async open(site: ProvisionSite, inheritance?: Inheritance): Promise<Provisioner> {
     const { directory, clock, version } = site
     await mkdir(directory, { recursive: true, mode: 0o700 })
     const journal = await Journal.open(directory, clock, version)
-    // Somebody was interrupted there.
+    // Finish an interrupted deletion.
     if (journal.operations.at(-1)?.kind === 'delete') await removeData(directory)
     const provisioner = new Provisioner(site, journal)
     if (inheritance !== undefined) await provisioner.#inherit(inheritance)
@@ -124,7 +125,7 @@ export class Provisioner implements AsyncDisposable {
   }
 
   /**
-   * What `apply` by that version would do, for people. Throws ConfigError when it cannot be done.
+   * Describes the steps that `apply` by `version` would run. Throws ConfigError if it is rejected.
    */
   async plan(spec: ProvisionSpec, version: string): Promise<readonly string[]> {
     const checked = checkProvision(spec, this.#journal.facts.spec)
@@ -133,21 +134,22 @@ export class Provisioner implements AsyncDisposable {
     return (await this.#plan(wanted)).map(textOfStep)
   }
 
-  /** Resolves when the cluster is as `spec` says, with what was done; rejects when it cannot be. */
+  /** Resolves with the operation once the cluster matches `spec`; rejects on failure. */
   apply(spec: ProvisionSpec): Promise<Operation | undefined> {
     const checked = checkProvision(spec, this.#journal.facts.spec)
     for (const warning of rejectWarnings(spec)) this.#log.warn(warning)
-    return this.#inTurn(() => this.#apply(checked, withoutSecrets(spec)))
+    return this.#enqueue(() => this.#apply(checked, withoutSecrets(spec)))
   }
 
   /**
-   * Cuts the brokers of a zone off from all others for so long, to see how clients bear that.
-   * Resolves when they have everything again.
+   * Isolates the brokers of a zone for `durationMs`, to test how clients handle a zone outage.
+   * Resolves when they are in sync again.
    */
   cutZone(zone: string, durationMs: number): Promise<Operation> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const [cluster, admin] = [this.#cluster, this.#admin]
-      if (cluster === undefined || admin === undefined) throw new ConfigError('it does not run')
+      if (cluster === undefined || admin === undefined)
+        throw new ConfigError('the cluster is not running; run apply first')
       const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
       if (ids.length === 0) throw new ConfigError(`no broker runs in ${zone}`)
       return this.#journal.whole('cut', [
@@ -165,11 +167,12 @@ export class Provisioner implements AsyncDisposable {
   }
 
   /**
-   * Has a supervisor of another version follow, which finds the brokers running. Resolves with what
-   * is left to be done here: to serve it. Throws ConfigError, and goes on, when it cannot begin.
+   * Hands the running brokers over to a supervisor of another version. Resolves with the object
+   * that must keep serving its requests. If it cannot start, throws ConfigError and stays in
+   * charge.
    */
   handOver(program: SupervisorProgram): Promise<Keeper | undefined> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const successor = await startSuccessor(program, this.#directory)
       const keeper = this.#keeper
       const brokers = (this.#cluster?.brokers ?? []).map(({ brokerId, listeners }) => ({
@@ -186,17 +189,17 @@ export class Provisioner implements AsyncDisposable {
     })
   }
 
-  /** Ends the brokers in order; `apply` starts them again. */
+  /** Shuts the brokers down gracefully; `apply` starts them again. */
   stop(): Promise<void> {
-    return this.#inTurn(() => this.#closeCluster())
+    return this.#enqueue(() => this.#closeCluster())
   }
 
-  /** Deletes the cluster with everything in it. */
+  /** Deletes the cluster and all its data. */
   destroy(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#journal.begin('delete', ['the cluster is deleted with everything in it'])
       await this.#close()
-      // Last what says that the rest is to be deleted.
+      // The journal goes last, because it records that a deletion is in progress.
       await removeData(this.#directory)
       await rm(this.#directory, { recursive: true, force: true })
     })
@@ -220,9 +223,10 @@ export class Provisioner implements AsyncDisposable {
     await cluster?.close()
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#turn.then(async () => {
-      if (this.#isOver) throw new ConfigError('another version has the cluster now: try again')
+      if (this.#isOver)
+        throw new ConfigError('a supervisor of another version has taken over; try again')
       this.#isBusy = true
       try {
         return await work()
@@ -247,14 +251,14 @@ export class Provisioner implements AsyncDisposable {
     await this.#journal.remember({
       begunWith: facts.begunWith ?? spec.brokersPerZone,
       spec: shown,
-      // From now on what there is of these may be ours.
+      // Track both old and new ACLs until the operation completes, as either may exist.
       acls: [...known.values()],
     })
     const kind = steps[0]?.kind === 'create' ? 'create' : 'update'
     const operation = await this.#journal.begin(kind, steps.map(textOfStep))
     try {
       for (let round = 1; steps.length > 0; round++) {
-        assert(round <= maxRounds, 'steps lead to what is wanted')
+        assert(round <= maxRounds, 'the plan must converge on the desired state')
         if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
           await this.#journal.step(operation, () => this.#carryOut(step, spec, wanted))
@@ -281,7 +285,7 @@ export class Provisioner implements AsyncDisposable {
       const remembered = { revisions, zones, users, acls, metricsPort }
       return planSteps(wanted, await look(admin, remembered))
     }
-    // What else there is to do is known when the brokers run.
+    // The remaining steps can be planned only once the brokers are running.
     if (this.#journal.facts.begunWith !== undefined) return [{ kind: 'start' }]
     return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
   }
@@ -292,7 +296,7 @@ export class Provisioner implements AsyncDisposable {
       return
     }
     const [cluster, admin] = [this.#cluster, this.#admin]
-    assert(cluster !== undefined && admin !== undefined, 'the brokers were started before')
+    assert(cluster !== undefined && admin !== undefined, 'the cluster must be running')
     cluster.reconfigure(this.#startSpec(spec))
     const site: Site = {
       cluster,
@@ -318,7 +322,7 @@ export class Provisioner implements AsyncDisposable {
   }
 
   async #start(spec: CheckedProvision, { revision }: WantedCluster): Promise<void> {
-    // One that did not come to serve, or has lost all of its brokers.
+    // Close a cluster that never became ready or has lost all its brokers.
     await this.#closeCluster()
     const keeper = new Keeper(await ProcessLauncher.open())
     await this.#run(keeper, this.#startSpec(spec), () => revision)
@@ -333,7 +337,7 @@ export class Provisioner implements AsyncDisposable {
     const launcher = await ProcessLauncher.open(socketDirectory)
     this.#heir = new Heir(launcher, old, brokers, this.#clock)
     const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
-    // Without what is secret: nothing is started before `apply` says it.
+    // The stored spec has no secrets, but no broker is started until `apply` supplies them.
     const begun = this.#startSpec(checkStored(spec))
     await this.#run(new Keeper(this.#heir), begun, id => revisions.get(id) ?? {})
   }
@@ -357,13 +361,13 @@ export class Provisioner implements AsyncDisposable {
     this.#tasks.spawn('watching the brokers', signal => this.#watch(cluster, admin, signal))
   }
 
-  /** Its shape is that in which the cluster was begun; brokers have come and gone since. */
+  /** Uses the cluster's initial broker count; brokers may have been added or removed since. */
   #startSpec(spec: CheckedProvision): ClusterSpec {
     const brokersPerZone = this.#journal.facts.begunWith ?? spec.brokersPerZone
     return startSpec({ ...spec, brokersPerZone }, dataIn(this.#directory))
   }
 
-  /** Of passwords that are as they were, the one that is known. */
+  /** Password fingerprints by user. An unchanged password keeps its stored fingerprint. */
   #fingerprints({ users }: CheckedProvision): Readonly<Record<string, string>> {
     const known = this.#journal.facts.users
     const entries = users.map(({ name, password }) => {
@@ -374,7 +378,7 @@ export class Provisioner implements AsyncDisposable {
     return Object.fromEntries(entries)
   }
 
-  /** What happens by itself is remembered like what somebody asked for. */
+  /** Records broker recoveries and expands volumes, as operations in the journal. */
   async #watch(cluster: Cluster, admin: Admin, signal: AbortSignal): Promise<void> {
     const healing = new Healing(cluster, admin, this.#journal)
     const volumes = new Volumes(admin, this.#journal, this.#clock)
@@ -384,7 +388,7 @@ export class Provisioner implements AsyncDisposable {
         if (!this.#isBusy || healing.isUnderWay) await healing.look()
         if (!this.#isBusy && !healing.isUnderWay) await volumes.look()
       } catch (error) {
-        // Who cannot be asked now is asked again.
+        // A failed request is retried at the next check.
         if (!KafkaError.is(error)) throw error
       }
       if (healing.isLost) await this.#closeCluster()

@@ -1,5 +1,5 @@
-// Takes a provisioned cluster for this process, answers the command line, and ends when the cluster
-// is destroyed, somebody stops the process, or another version has taken over.
+// The supervisor: locks a provisioned cluster and serves the CLI. It exits when the cluster is
+// stopped or destroyed, on SIGTERM or SIGINT, or after another version has taken over.
 
 import { join } from 'node:path'
 import { collectByAllMemory } from '@klamm/base/collector'
@@ -12,14 +12,14 @@ import { type Inheritance, inherit, logName } from './next-supervisor.ts'
 import { Provisioner } from './provisioner.ts'
 import { versionHere } from './version.ts'
 
-/** A new version and the old one pass the lock on; between two attempts, in ms. */
+/** Interval between attempts to take the lock from the old supervisor, in ms. */
 const pollMs = 20
 const passingLimitMs = 10_000
 
 export async function runSupervisor(directory: string): Promise<void> {
   collectByAllMemory()
   const log = createLogger({ level: 'info' })
-  // Later there may be other code in the same place.
+  // Computed at startup, because an upgrade may replace the files later.
   const version = versionHere()
   const isSuccessor = process.connected
   const inherited = isSuccessor ? await inherit(directory) : undefined
@@ -29,7 +29,7 @@ export async function runSupervisor(directory: string): Promise<void> {
   inherited?.old.end()
 }
 
-/** Resolves at the end, with the brokers that run on for another version. */
+/** Resolves when supervision ends; after a handover, with the brokers that are still running. */
 async function supervise(
   directory: string,
   version: string,
@@ -38,7 +38,7 @@ async function supervise(
 ): Promise<Keeper | undefined> {
   await using stack = new AsyncDisposableStack()
   const lock = await take(directory, inherited === undefined ? 0 : passingLimitMs)
-  // Somebody else was faster, and has the cluster.
+  // Another supervisor took the lock first.
   if (lock === undefined) return undefined
   stack.use(lock)
   stack.use(new LogKeeper({ path: join(directory, logName), clock: nodeClock, log }))
@@ -53,8 +53,8 @@ async function supervise(
   return await Promise.race([server.ended, stopped.promise])
 }
 
-async function take(directory: string, patienceMs: number): Promise<ProcessLock | undefined> {
-  const deadlineMs = nodeClock.monotonicMs() + patienceMs
+async function take(directory: string, timeoutMs: number): Promise<ProcessLock | undefined> {
+  const deadlineMs = nodeClock.monotonicMs() + timeoutMs
   for (;;) {
     try {
       return await lockDirectory(directory)

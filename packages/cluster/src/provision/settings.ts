@@ -1,4 +1,4 @@
-// A provisioned cluster in the words of `startCluster`, and in those of the planner. Pure.
+// Translates a provisioning spec into the inputs of `startCluster` and of the planner. Pure.
 
 import { isLiveConfig } from '@klamm/broker/config'
 import type { ClusterSpec } from '../spec.ts'
@@ -8,11 +8,11 @@ import type { CheckedProvision } from './spec.ts'
 
 const authorization = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  // Whoever has the cluster may do everything anyway, and so no user has to.
+  // The cluster's owner has full access anyway, so no user needs to be a super user.
   'super.users': 'Owner:CLUSTER',
 }
 
-/** With what the brokers are started. */
+/** The spec that the brokers are started with. */
 export function startSpec(spec: CheckedProvision, dataDirectory: string): ClusterSpec {
   const { subnets } = spec.network
   return {
@@ -32,7 +32,7 @@ export function startSpec(spec: CheckedProvision, dataDirectory: string): Cluste
   }
 }
 
-/** `users` has what stands for the password of each; `version` is the Klamm that is to run it. */
+/** The desired state. `users` has the password fingerprints; `version` is the Klamm to run. */
 export function wantedCluster(
   spec: CheckedProvision,
   users: Readonly<Record<string, string>>,
@@ -56,7 +56,7 @@ export function wantedCluster(
   }
 }
 
-/** Nobody says who he is. */
+/** Whether all listeners are unauthenticated. */
 export function isOpen(listeners: CheckedProvision['access']['listeners']): boolean {
   return listeners.every(({ protocol }) => protocol === 'PLAINTEXT')
 }
@@ -67,7 +67,7 @@ function allowedConnections({ network }: CheckedProvision): Readonly<Record<stri
   return { 'allowed.connections': sources.join(',') }
 }
 
-/** Listeners by the names of their protocols. Who logs in may do what the ACLs say, and no more. */
+/** Names listeners after their protocols. With authentication, ACLs are enforced. */
 function accessConfig({ access }: CheckedProvision): Readonly<Record<string, string>> {
   const { listeners, sasl, tls } = access
   return {

@@ -1,4 +1,4 @@
-// Storage sizes as people write them.
+// Parses storage sizes with units.
 
 /** A decimal point before exactly three digits is rejected: it may separate thousands. */
 const sizePattern = /^(\d+(?:\.(?:\d{1,2}|\d{4,}))?)\s*(?:([kmgtp])(i?)b?|b)$/i

@@ -1,5 +1,5 @@
-// What a provisioned cluster is to be, as its operator writes it in YAML or in a program. One
-// schema checks it, tells editors what there is, and names what was meant by a wrong key.
+// The spec of a provisioned cluster, written in YAML or in code. One schema validates it, provides
+// completion in editors, and suggests corrections for unknown keys.
 
 import { durationMs } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
@@ -46,15 +46,15 @@ const listener = z.strictObject({
 })
 
 const autoExpand = z.strictObject({
-  /** In percent of the volume: when the fullest broker has used so much, all volumes grow. */
+  /** All volumes grow when the fullest one reaches this utilization, in percent. */
   targetUtilization: z.number().int().min(10).max(80),
-  /** The least that is added; it is a tenth of the volume when that is more. */
+  /** The minimum increase. A volume grows by 10% if that is more. */
   step: size.default(10 * 2 ** 30),
-  /** No volume grows beyond it. */
+  /** The maximum size of a volume. */
   maximum: size,
-  /** Between two times. */
+  /** The minimum time between two expansions. */
   cooldown: duration.default(6 * 3_600_000),
-  /** How often it is looked. */
+  /** The interval between utilization checks. */
   checkEvery: duration.default(60_000),
 })
 
@@ -63,7 +63,7 @@ const topic = z.strictObject({
     .string()
     .regex(/^[\w.-]{1,249}$/, 'must be 1 to 249 letters, digits, dots, hyphens and underscores'),
   partitions: z.number().int().min(1).default(1),
-  /** Copies of each partition; left out, as the cluster decides. */
+  /** The replication factor; the cluster's default if omitted. */
   replicas: z.number().int().min(1).optional(),
   config: configs,
 })
@@ -79,14 +79,14 @@ const acl = z.strictObject({
 })
 
 const schema = z.strictObject({
-  /** By which the cluster is found again. */
+  /** Identifies the cluster in later commands. */
   name: z.string().regex(namePattern, nameRule),
   network: z.strictObject({
-    /** The zones by their names, each with its network: brokers take their addresses there. */
+    /** The subnet of each zone, by zone name. Brokers get their addresses from it. */
     subnets: z
       .record(z.string().min(1), z.cidrv4('must be a CIDR block such as 10.0.1.0/24'))
       .refine(zones => Object.keys(zones).length > 0, 'must have at least one zone'),
-    /** From where clients may connect, to one port or to all; left out: from everywhere. */
+    /** The networks that clients may connect from, to one port or to all. Default: any network. */
     allow: z
       .array(z.strictObject({ from: anyNetwork, port: port.optional() }))
       .min(1)
@@ -95,14 +95,14 @@ const schema = z.strictObject({
   brokersPerZone: z.number().int().min(1).max(30).default(1),
   brokerType: z.enum(Object.keys(brokerTypes) as [BrokerTypeName]).default('medium'),
   storage: z.strictObject({
-    /** Of the volume of each broker. It may be raised and never lowered. */
+    /** The size of each broker's volume. It can be increased but not decreased. */
     size,
     autoExpand: autoExpand.optional(),
   }),
   access: z
     .strictObject({
       listeners: z.array(listener).min(1),
-      /** By which users log in, where the protocol is one with SASL. */
+      /** The SASL mechanisms enabled on SASL listeners. */
       sasl: z.array(z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])).default(['SCRAM-SHA-512']),
       /** Files in PEM, PKCS12 or JKS. Their passwords are Kafka's `ssl.*` keys in `config`. */
       tls: z
@@ -112,19 +112,19 @@ const schema = z.strictObject({
     .default({ listeners: [{ protocol: 'PLAINTEXT', port: 9092 }], sasl: ['SCRAM-SHA-512'] }),
   monitoring: z
     .strictObject({
-      /** Of 127.0.0.1, where metrics and health are served. */
+      /** The port on 127.0.0.1 for the metrics and health endpoints. */
       port,
     })
     .optional(),
-  /** Of all brokers, by Kafka's names. */
+  /** Configs of all brokers, by their Kafka names. */
   config: configs,
-  /** That there are at least. One that is taken out of the list keeps its records. */
+  /** Topics that must exist. Removing a topic from the list does not delete it. */
   topics: z.array(topic).default([]),
-  /** Who is taken out of the list cannot log in any more. */
+  /** SCRAM users. Removing a user from the list deletes its credentials. */
   users: z
     .array(z.strictObject({ name: z.string().min(1), password: z.string().min(1) }))
     .default([]),
-  /** What is taken out of the list is not allowed any more. */
+  /** Removing an ACL from the list deletes it. */
   acls: z.array(acl).default([]),
 })
 
@@ -132,10 +132,10 @@ export type ProvisionSpec = z.input<typeof schema>
 
 type StoredSpec = Omit<ProvisionSpec, 'users'>
 
-/** With everything filled in, sizes in bytes and times in ms. */
+/** A spec with defaults filled in, sizes in bytes and durations in ms. */
 export type CheckedProvision = z.output<typeof schema>
 
-/** For editors: completion, and mistakes as one types. */
+/** The JSON Schema for completion and validation in editors. */
 export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
   return z.toJSONSchema(schema, { io: 'input' })
 }
@@ -153,7 +153,9 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
   for (const [i, topic] of topics.entries()) checkTopicConfig(`topics.${i}.config`, topic.config)
   const isOpen = access.listeners.every(({ protocol }) => protocol === 'PLAINTEXT')
   if (isOpen && users.length + acls.length > 0) {
-    throw new ConfigError('access.listeners: users and acls need one where somebody logs in')
+    throw new ConfigError(
+      'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
+    )
   }
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],
@@ -166,21 +168,21 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
       seen.add(name)
     }
   }
-  checkMeans(parsed.data)
+  checkFeasible(parsed.data)
   const { size: volume, autoExpand: growth } = parsed.data.storage
   if (growth !== undefined && growth.maximum < volume) {
-    throw new ConfigError('storage.autoExpand.maximum: it is less than storage.size')
+    throw new ConfigError('storage.autoExpand.maximum must be at least storage.size')
   }
   return parsed.data
 }
 
-/** The spec that was applied last, as provision.json has it. */
+/** Validates the last applied spec, as stored in provision.json. */
 export function checkStored(stored: StoredSpec): CheckedProvision {
   return checkProvision({ ...stored, users: [] }, stored)
 }
 
-/** What is asked for can be had with the brokers that there are to be. */
-function checkMeans(spec: CheckedProvision): void {
+/** Checks that the spec is feasible: enough brokers for the replicas, a keystore for TLS. */
+function checkFeasible(spec: CheckedProvision): void {
   const { network, brokersPerZone, access, topics } = spec
   const brokers = Object.keys(network.subnets).length * brokersPerZone
   const wide = topics.find(({ replicas = 0 }) => replicas > brokers)
@@ -197,7 +199,7 @@ function checkMeans(spec: CheckedProvision): void {
   checkSpec(startSpec(spec, 'data'))
 }
 
-/** `before`: as it was applied last. Throws ConfigError about what cannot be changed afterwards. */
+/** Throws ConfigError for a change that is not allowed. `before` is the last applied spec. */
 export function checkChange(
   before: StoredSpec | undefined,
   { network, storage }: CheckedProvision,
@@ -205,7 +207,9 @@ export function checkChange(
   if (before === undefined) return
   const old = checkStored(before)
   if (JSON.stringify(old.network.subnets) !== JSON.stringify(network.subnets)) {
-    throw new ConfigError('network.subnets: a cluster stays in the networks it was made in')
+    throw new ConfigError(
+      'network.subnets: the subnets cannot be changed after the cluster is created',
+    )
   }
   if (storage.size < old.storage.size) {
     throw new ConfigError(
@@ -215,7 +219,7 @@ export function checkChange(
   }
 }
 
-/** For what is kept and shown: whoever applies it again has to say the passwords. */
+/** The spec as it is stored and shown. Applying it again requires adding the passwords back. */
 export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'> {
   const { users = [], config = {}, ...others } = spec
   const shown = Object.entries(config).flatMap(([name, value]) => {
@@ -229,7 +233,7 @@ export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'
   }
 }
 
-/** It becomes that of a directory, which is deleted with the cluster. Throws ConfigError. */
+/** The name becomes a directory name, which is deleted with the cluster. Throws ConfigError. */
 export function checkName(name: string): void {
   if (name === '') throw new ConfigError('name is required')
   if (!namePattern.test(name)) throw new ConfigError(`name ${nameRule}, got '${name.slice(0, 80)}'`)
@@ -246,7 +250,7 @@ export function parseProvision(text: string): ProvisionSpec {
   return spec
 }
 
-/** The same as a file again. */
+/** Serializes a spec as YAML. */
 export function textOfProvision(spec: object): string {
   return stringify(spec).trimEnd()
 }

@@ -1,4 +1,4 @@
-// The state of a cluster in one word, as managed clusters tell it. Pure.
+// Derives the state of a cluster, named as in managed Kafka services. Pure.
 
 import type { Operation } from './journal.ts'
 
@@ -21,9 +21,9 @@ const whileRunning = {
   delete: 'DELETING',
 } as const satisfies Readonly<Record<Operation['kind'], ClusterState>>
 
-/** `STOPPED`: nobody runs it, and `apply` goes on with it. */
+/** `STOPPED` means that the brokers are not running and `apply` starts them again. */
 export function stateOf(operations: readonly Operation[], isRunning: boolean): ClusterState {
-  // What somebody asked for is told before what happens by itself.
+  // Other operations take precedence over automatic healing.
   const running = operations
     .filter(({ state }) => state === 'running')
     .toSorted((a, b) => Number(a.kind === 'heal') - Number(b.kind === 'heal'))[0]

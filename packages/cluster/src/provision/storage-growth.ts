@@ -1,25 +1,25 @@
-// When volumes grow by themselves, and by how much. Pure.
+// Decides when volumes are auto-expanded, and by how much. Pure.
 
 export interface GrowthRule {
-  /** In percent of the volume. */
+  /** The utilization that triggers an expansion, in percent. */
   readonly targetUtilization: number
-  /** The least that is added. */
+  /** The minimum increase, in bytes. */
   readonly step: number
   readonly maximum: number
-  /** Between two times, in ms. */
+  /** The minimum time between two expansions, in ms. */
   readonly cooldown: number
 }
 
 export interface VolumeState {
-  /** As all brokers have it. */
+  /** The volume size, which is the same on all brokers. */
   readonly volumeBytes: number
-  /** On the fullest one. */
+  /** The bytes used on the fullest volume. */
   readonly usedBytes: number
-  /** Since it grew the last time, in ms; undefined: it never has. */
+  /** The time since the last expansion, in ms; undefined if there was none. */
   readonly sinceGrownMs: number | undefined
 }
 
-/** How large volumes are to be; undefined: as they are. Never less than they are. */
+/** The new, larger volume size, or undefined for no change. */
 export function grownVolume(rule: GrowthRule, volume: VolumeState): number | undefined {
   const { volumeBytes, usedBytes, sinceGrownMs = Number.POSITIVE_INFINITY } = volume
   if (usedBytes * 100 < volumeBytes * rule.targetUtilization) return undefined

@@ -145,5 +145,7 @@ test('without the new version the brokers end in order, without the old one they
   toOld.end()
   await served
   expect(log.slice(-2)).toEqual(['old: stop 1', 'old: stop 2'])
-  expect(failures).toEqual([1, 2].map(id => `${id}: the process of the other version has ended`))
+  expect(failures).toEqual(
+    [1, 2].map(id => `${id}: the supervisor of the previous version has exited`),
+  )
 })

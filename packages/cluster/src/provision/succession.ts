@@ -1,41 +1,41 @@
-// What two supervisors say to each other when one of another version follows: the old one keeps the
-// brokers that it has started, and does with them what the new one asks, until all have restarted.
-// The two are of different releases. What is said here may get more, and nothing else may change.
+// The protocol between the old and the new supervisor during a rolling upgrade. The old one keeps
+// the brokers that it started and executes the new one's requests until all have restarted. The two
+// run different releases, so this protocol may only be extended, never changed.
 
 import type { NodeHandle } from '../launcher.ts'
 
-/** What is asked of one broker: `launch` starts it again as it was. */
+/** A request for one broker. `launch` restarts it with its previous options. */
 export type Wish = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
 
-/** A broker that runs. */
+/** A running broker that is handed over. */
 export interface Inherited {
   readonly brokerId: number
   readonly ports: readonly number[]
-  /** With what it was started. */
+  /** The static settings that the broker was started with. */
   readonly revision: Readonly<Record<string, string>>
 }
 
-/** Everything there is: the old one has given back its locks and its port for metrics. */
+/** The handed-over state, sent once the old supervisor has released its locks and metrics port. */
 export interface Heritage {
-  /** Where the brokers reach each other. */
+  /** The directory of the inter-broker sockets. */
   readonly socketDirectory: string
   readonly brokers: readonly Inherited[]
 }
 
 export type FromOld =
   | { readonly kind: 'heritage'; readonly heritage: Heritage }
-  /** `value` is what the broker has answered; with an error it has not. */
+  /** The response to an `ask`: the broker's result in `value`, or an `error`. */
   | {
       readonly kind: 'answer'
       readonly id: number
       readonly value?: unknown
       readonly error?: string
     }
-  /** A broker has ended by itself, and is not started again. */
+  /** A broker crashed. The old supervisor does not restart it. */
   | { readonly kind: 'broke'; readonly brokerId: number; readonly error: string }
 
 export type FromNew =
-  /** It could begin; with an error it cannot, and ends. */
+  /** The new supervisor can take over; with `error`, it cannot and exits. */
   | { readonly kind: 'ready'; readonly error?: string }
   | {
       readonly kind: 'ask'
@@ -45,10 +45,10 @@ export type FromNew =
       readonly argument?: unknown
     }
 
-/** Between two processes. Both hear when the other one is gone. */
+/** A message channel between two processes. Each side is notified when the other disconnects. */
 export interface Line<Said, Heard> {
   say(message: Said): void
-  /** Once, before anything else. */
+  /** Call once, before any other method. */
   listen(onMessage: (message: Heard) => void, onEnd: () => void): void
   end(): void
 }

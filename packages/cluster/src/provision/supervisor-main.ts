@@ -1,4 +1,4 @@
-// The process that has a provisioned cluster, from its first `apply` until it is destroyed.
+// Entry point of the supervisor process of a provisioned cluster.
 
 import { openCompileCache } from '@klamm/base/compile-cache'
 

@@ -1,5 +1,5 @@
-// Which Klamm runs a cluster. Brokers of one version have the same code, from the same place, on
-// the same Node: whatever of that changes, they have to restart to be of it.
+// Identifies the Klamm version that runs a cluster. A version covers the code, its install path and
+// the Node version: a change to any of them requires restarting the brokers.
 
 import { createHash } from 'node:crypto'
 import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs'
@@ -11,11 +11,11 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>
 }
 
-/** What is there now, as `0.1.0+3f2a9c1b`: the release, and what stands for all the rest. */
+/** The installed version, such as `0.1.0+3f2a9c1b`: the release plus a hash of all the rest. */
 export function versionHere(): string {
   const root = packageOf(fileURLToPath(import.meta.url))
   const { version, dependencies = {} } = manifestIn(root)
-  // A release has all of them in one.
+  // A release bundles all workspace packages into one, so this list is empty there.
   const others = Object.keys(dependencies).filter(name => name.startsWith('@klamm/'))
   const hash = createHash('sha256').update(`${process.version} ${root}`)
   for (const place of [root, ...others.map(name => join(root, 'node_modules', name))]) {
@@ -33,12 +33,12 @@ function manifestIn(root: string): Manifest {
   return JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest
 }
 
-/** The code, and which libraries it wants. */
+/** The files to hash: production code and package.json, which lists the dependencies. */
 function filesOf(root: string): readonly string[] {
   const paths = globSync(['package.json', '*.js', 'src/**/*.{js,ts}'], { cwd: root })
-  const isProof = (path: string) => /\.(?:test|fuzz|bench)\.|\btesting\b/.test(path)
+  const isTest = (path: string) => /\.(?:test|fuzz|bench)\.|\btesting\b/.test(path)
   return paths
-    .filter(path => !isProof(path))
+    .filter(path => !isTest(path))
     .sort()
     .map(path => join(root, path))
 }

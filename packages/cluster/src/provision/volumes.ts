@@ -1,4 +1,4 @@
-// Looks how full the volumes of the brokers are, and has them grow by the rule of the cluster.
+// Monitors the utilization of the brokers' volumes and expands them according to `autoExpand`.
 
 import type { Clock } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
@@ -19,7 +19,7 @@ export class Volumes {
     this.#clock = clock
   }
 
-  /** Does nothing when it is not time yet. */
+  /** Does nothing until `checkEvery` has passed since the last check. */
   async look(): Promise<void> {
     const { spec, grownMs } = this.#journal.facts
     if (spec === undefined) return
@@ -28,7 +28,7 @@ export class Volumes {
     if (rule === undefined || nowMs - this.#lookedMs < rule.checkEvery) return
     this.#lookedMs = nowMs
     const { [volumeConfig]: volume } = await liveConfigs(this.#admin)
-    // As large as the disk: there is nothing to raise.
+    // Without a volume limit there is nothing to expand.
     if (volume === undefined) return
     const bytes = grownVolume(rule, {
       volumeBytes: Number(volume),
@@ -38,7 +38,7 @@ export class Volumes {
     if (bytes !== undefined) await this.#grow(bytes)
   }
 
-  /** On the fullest of them; one that cannot be asked now is asked the next time. */
+  /** The bytes used on the fullest volume. Brokers that do not respond are skipped this time. */
   async #usedBytes(): Promise<number> {
     const answers = await this.#admin.describeLogDirs({ partitions: [] }, { failures: 'return' })
     const volumes = answers.flatMap(({ value }) => value?.logDirs ?? [])

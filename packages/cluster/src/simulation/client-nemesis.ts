@@ -1,5 +1,5 @@
-// Does harm to one client at a time, as it was planned: it loses connections, does not reach
-// brokers, stands still. Brokers have a nemesis of their own.
+// Injects the planned faults into individual clients: lost connections, unreachable brokers and
+// pauses. Broker faults are in nemesis.ts.
 
 import type { SimWorld } from '@klamm/sim'
 import type { ClientFault } from './faults.ts'
@@ -7,9 +7,9 @@ import type { ClientFault } from './faults.ts'
 /** A machine that programs run on. */
 export interface ClientMachine {
   readonly name: string
-  /** Nothing moves on it for a while. */
+  /** Pauses the machine for this long. */
   freeze(durationMs: number): void
-  /** It moves again, if it did not. */
+  /** Resumes the machine if it is paused. */
   wake(): void
 }
 
@@ -37,7 +37,7 @@ export class ClientNemesis {
     }
   }
 
-  /** No more faults; links that are blocked are for whoever heals the network. */
+  /** Stops injecting faults. Blocked links stay blocked until the caller heals the network. */
   stop(): void {
     this.#isStopped = true
     for (const client of this.#options.clients) client.wake()

@@ -1,5 +1,5 @@
-// What is done to a cluster and to its clients, and when: drawn before a run begins, so that a run
-// can be repeated with any of it left out.
+// The fault schedule for a cluster and its clients. It is generated before a run starts, so that
+// the run can be repeated with any fault removed.
 
 import type { Random } from '@klamm/base'
 
@@ -25,7 +25,7 @@ export const faultKinds = [
 
 export type FaultKind = (typeof faultKinds)[number]
 
-/** Times are in ms, from the moment at which harm begins. */
+/** Times are in ms from the start of fault injection. */
 export interface Fault {
   readonly atMs: number
   readonly kind: FaultKind
@@ -33,34 +33,36 @@ export interface Fault {
   readonly victim: number
   readonly other: number
   readonly durationMs: number
-  /** How long whoever was killed is gone. */
+  /** How long a killed broker stays down. */
   readonly absenceMs: number
-  /** In [0, 1): how much, whatever that means for the kind. */
+  /** The intensity, in [0, 1). Its meaning depends on the kind. */
   readonly share: number
 }
 
 /**
- * `ack`: a client was told that records are safe; `deletion`: that they are gone. `election`: a
- * broker has begun to lead a partition, and may have written what nobody else has. `join`: a leader
- * has proposed that a broker is in sync from now on.
+ * `ack`: records were acknowledged to a client. `deletion`: a deletion was acknowledged.
+ * `election`: a broker became a partition's leader and may have unreplicated records. `join`: a
+ * leader proposed adding a broker to the ISR.
  */
 export type Moment = 'ack' | 'deletion' | 'election' | 'join'
 
-/** A power cut at the worst moment. */
+/** A power cut timed just after a critical event. */
 export interface Cut {
   readonly after: Moment
-  /** How many times that has happened. */
+  /** The occurrence of the event that triggers the cut. */
   readonly count: number
   readonly delayMs: number
-  /** Undefined: all brokers. Whoever was elected or is to join, if somebody was, else this one. */
+  /**
+   * Undefined: all brokers. Otherwise the elected or joining broker if there is one, else this one.
+   */
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * Of a join: for how long the leader is cut off. What it has proposed arrives when the broker
-   * may be back, as another one than it has seen (KAFKA-14617).
+   * For `join`: how long the leader is isolated. Its proposal then arrives after the broker may
+   * have restarted, with a different broker epoch than the leader saw (KAFKA-14617).
    */
   readonly leaderAwayMs?: number
-  /** Of a join: nobody loses power, so the proposal is good but for what has overtaken it. */
+  /** For `join`: no broker loses power, so the proposal is only delayed past later changes. */
   readonly isSpared?: boolean
 }
 
@@ -68,7 +70,7 @@ export const clientFaultKinds = ['cut', 'block', 'isolate', 'clog', 'freeze'] as
 
 export type ClientFaultKind = (typeof clientFaultKinds)[number]
 
-/** Harm to one client alone. */
+/** A fault that affects a single client. */
 export interface ClientFault {
   readonly atMs: number
   readonly kind: ClientFaultKind
@@ -83,24 +85,24 @@ export interface Harm {
   readonly clientFaults: readonly ClientFault[]
 }
 
-/** How often what happens, and how bad it is. */
+/** The frequency and severity of faults. */
 export interface HarmSettings {
   /** Mean time between two faults, in ms. */
   readonly meanFaultMs: number
-  /** The longest a partition, a freeze or an absence lasts, in ms. */
+  /** The maximum duration of a network partition, a freeze or a downtime, in ms. */
   readonly maxFaultMs: number
-  /** Mean time between two faults that meet one client alone, in ms. */
+  /** Mean time between two client faults, in ms. */
   readonly meanClientFaultMs: number
-  /** What that may be: anything when left out. */
+  /** The kinds of client faults. Default: all. */
   readonly clientFaults?: readonly ClientFaultKind[]
   readonly weights: { readonly [K in FaultKind]: number }
-  /** Of a power cut just after, of all brokers or of one. */
+  /** The probability of a power cut, of one broker or all, just after each kind of event. */
   readonly cutProbabilities: Readonly<Record<Moment, number>>
 }
 
 /**
- * Bits flip. Nobody may know for long that a copy is damaged, and until then it is the last one
- * when the others have lost something themselves: so nobody does.
+ * Enables bit flips and disables all faults that lose data. Corruption can stay undetected for
+ * long, and the corrupt replica could become the only one if other replicas lost data meanwhile.
  */
 export function withFlips<T extends HarmSettings>(settings: T): T {
   const harmless = { killProcess: 0, cutPower: 0, killAll: 0, failFlush: 0, replaceDisk: 0 }
@@ -111,15 +113,15 @@ export function withFlips<T extends HarmSettings>(settings: T): T {
   }
 }
 
-/** What is never quite right, as long as harm is done. */
+/** Background degradation that lasts as long as faults are injected. */
 export interface Conditions {
-  /** Of what is sent: it comes later, as TCP sends it again. */
+  /** The probability of packet loss, which delays data as a TCP retransmission does. */
   readonly lossProbability: number
-  /** By broker: the mean of what a flush takes beyond its least, in ms. */
+  /** Per broker: the mean flush latency above the minimum, in ms. */
   readonly meanExtraFlushMs: readonly number[]
 }
 
-/** More than any run has. */
+/** Upper bounds on the number of events in a run. */
 const maxCounts: Record<Moment, number> = {
   ack: 100_000,
   deletion: 1_000,
@@ -127,7 +129,7 @@ const maxCounts: Record<Moment, number> = {
   join: 1_000,
 }
 const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 300, join: 5 }
-/** Less than the session of a leader, else another one is elected. */
+/** Shorter than the leader's session timeout, or a new leader would be elected. */
 const maxLeaderAwayMs = 2_500
 
 export interface HarmOptions {
@@ -178,7 +180,7 @@ function cutsOf(after: Moment, random: Random, { settings, brokerIds }: HarmOpti
       absenceMs: spanMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
-    // Back at once: who is away for long is seen to be away.
+    // Restart immediately: a longer downtime would be detected.
     else {
       const leaderAwayMs = random.float() * maxLeaderAwayMs
       const isSpared = cut.victim === undefined
@@ -210,7 +212,7 @@ function timesOf(random: Random, meanMs: number, endMs: number): number[] {
   }
 }
 
-/** Mostly short. */
+/** A random duration, biased towards short ones. */
 function spanMs(random: Random, maxMs: number): number {
   return 100 + random.float() ** 2 * maxMs
 }

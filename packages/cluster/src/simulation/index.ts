@@ -1,5 +1,5 @@
-// @klamm/cluster/simulation: programs, clients and real brokers in virtual time, where a seed
-// decides what goes wrong.
+// @klamm/cluster/simulation: deterministic simulation of programs, clients and real brokers in
+// virtual time. A seed determines the faults.
 
 export type { FaultKind } from './faults.ts'
 export type { ProgramProcess, StartProgram } from './program-machine.ts'

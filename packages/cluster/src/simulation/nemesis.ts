@@ -1,21 +1,21 @@
-// Does harm to brokers, as it was planned, until it is told to stop; then everything is as it was.
+// Injects the planned faults into brokers until `heal`, which undoes them all.
 
 import type { Conditions, Cut, Fault, Harm, Moment } from './faults.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
-/** How far a wall clock is put off at most, in ms. */
+/** The maximum wall clock skew, in ms. */
 const maxSkewMs = 50 * 60_000
-/** What others leave of a disk that they fill, at most: some of what a broker is content with. */
+/** The most free space that a `fillDisk` fault leaves, in bytes. */
 const maxFreeBytes = 80_000_000
-/** A broker that stops cleanly waits so long for others to take over. */
+/** How long a graceful shutdown waits for leadership transfers, in ms. */
 const handOverMs = 5_000
-/** In one broker at a time. */
+/** The maximum bit flips per fault. */
 const maxFlips = 3
-/** Of clean stops that wait for nobody. */
+/** The fraction of graceful shutdowns that do not wait for leadership transfers. */
 const hurriedShare = 0.3
-/** Flushes of a disk to which nothing is done, in ms. */
+/** The flush latency of a healthy disk. */
 const quickFlush = { meanExtraFlushMs: 0.5 }
-/** Others have replaced whoever is not heard of for so long. */
+/** A broker that is unreachable for this many ms has lost its leaderships. */
 const replacedAfterMs = 4_000
 
 export class Nemesis {
@@ -24,7 +24,7 @@ export class Nemesis {
   readonly #harm: Harm
   readonly #counts: Record<Moment, number> = { ack: 0, deletion: 0, election: 0, join: 0 }
   #isStopped = true
-  /** Whose disk has lost bits. */
+  /** The only broker whose disk gets bit flips. */
   #rotten: number | undefined
 
   constructor(cluster: SimCluster, conditions: Conditions, harm: Harm) {
@@ -44,7 +44,7 @@ export class Nemesis {
     for (const fault of this.#harm.faults) this.#later(fault.atMs, () => this.#doHarm(fault))
   }
 
-  /** No more faults; network, disks and clocks are whole; every broker that is down starts. */
+  /** Stops injecting faults, restores network, disks and clocks, and starts all stopped brokers. */
   heal(): void {
     this.#isStopped = true
     const { world, brokerIds } = this.#cluster
@@ -61,7 +61,9 @@ export class Nemesis {
     }
   }
 
-  /** A moment has come at which a power cut hurts; `broker`: who was elected, or is to join. */
+  /**
+   * Reports a critical event, which may trigger a power cut. `broker` was elected or is joining.
+   */
   reached(moment: Moment, broker?: number, leader?: number): void {
     if (this.#isStopped) return
     this.#counts[moment] += 1
@@ -73,7 +75,7 @@ export class Nemesis {
     }
   }
 
-  /** What it was saying is lost, what it says now takes so long; and so does what it hears. */
+  /** Drops the broker's in-flight peer traffic and delays new traffic in both directions. */
   #holdUp(brokerId: number, durationMs: number): void {
     const { network } = this.#cluster.world
     const name = `broker-${brokerId}`
@@ -116,7 +118,7 @@ export class Nemesis {
         this.#partition([[a], this.#others(victim)], durationMs)
         break
       case 'lagBehind':
-        // Who comes back tells that it is there before it has written down who has replaced it.
+        // The broker reconnects before it has persisted the metadata that names the new leaders.
         this.#partition([[a], this.#others(victim)], replacedAfterMs)
         this.#later(replacedAfterMs, () => node.disk.stall(durationMs / 4))
         break
@@ -169,8 +171,8 @@ export class Nemesis {
   }
 
   /**
-   * Only one copy may be damaged: nobody knows until it is read. What a broker has in memory is not
-   * read, so it starts anew.
+   * Only one replica may be corrupted, because corruption is detected only on a read. The broker is
+   * restarted, since it would otherwise serve the data from memory.
    */
   #flipBits(victim: number, count: number, absenceMs: number): void {
     if (!this.#cluster.isRedundant()) return
@@ -189,12 +191,12 @@ export class Nemesis {
     this.#later(absenceMs, () => this.#startIfDown(brokerId))
   }
 
-  /** As an operator does it. */
+  /** A graceful shutdown followed by a start. */
   #restart(brokerId: number, waitMs: number, absenceMs: number, whenStopped?: () => void): void {
     void this.#cluster.stop(brokerId, waitMs).then(hasStopped => {
       if (!hasStopped) return
       whenStopped?.()
-      // Also when all has healed meanwhile: a clean stop may end after that.
+      // A graceful shutdown may finish after `heal`; the broker must still be started.
       if (this.#isStopped) this.#startIfDown(brokerId)
       else this.#later(absenceMs, () => this.#startIfDown(brokerId))
     })

@@ -1,5 +1,5 @@
-// A machine with a program of the user: it ends at any time, in the middle of whatever it does, and
-// is started again, until all is well.
+// A simulated machine that runs a user's program. Until `heal`, the program is killed at random
+// moments and restarted.
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
@@ -9,19 +9,19 @@ import type { ClientMachine } from './client-nemesis.ts'
 
 /** One process of a program, from its start until it is killed. */
 export interface ProgramProcess {
-  /** 1 for the first one. */
+  /** Counts the starts of the program, from 1. */
   readonly incarnation: number
-  /** Virtual. Timers of Node stand still meanwhile, compared with it. */
+  /** The virtual clock. Node's own timers do not advance with it. */
   readonly clock: Clock
-  /** A client of the cluster on this machine. */
+  /** Creates a client that runs on this machine. */
   client(options?: ClientOptions): Kafka
-  /** Waits for something real, such as a database: time stands still meanwhile. */
+  /** Awaits real I/O, such as a database call. Virtual time is paused meanwhile. */
   real<T>(work: Promise<T>): Promise<T>
 }
 
 export type ClientOptions = Omit<KafkaOptions, 'brokers' | 'env'>
 
-/** Begins the program. What it rejects with fails the simulation. */
+/** Starts the program. A rejection fails the simulation. */
 export type StartProgram = (process: ProgramProcess) => Promise<void>
 
 export interface ProgramMachineOptions {
@@ -29,12 +29,12 @@ export interface ProgramMachineOptions {
   readonly name: string
   readonly brokers: readonly string[]
   readonly start: StartProgram
-  /** Of a process, on average, in ms; left out: nobody kills it. */
+  /** The mean lifetime of a process, in ms; undefined if it is never killed. */
   readonly meanLifeMs: number | undefined
   readonly onFailure: (error: unknown) => void
 }
 
-/** How long a machine is down, at most, in ms. */
+/** The maximum downtime of the machine, in ms. */
 const maxAbsenceMs = 5_000
 
 export class ProgramMachine implements ClientMachine {
@@ -54,7 +54,7 @@ export class ProgramMachine implements ClientMachine {
     this.#begin()
   }
 
-  /** From now on nobody kills it. */
+  /** Stops killing the program, and starts or resumes it if needed. */
   heal(): void {
     this.#isSafe = true
     this.wake()
@@ -79,7 +79,7 @@ export class ProgramMachine implements ClientMachine {
       client: (options = {}) => new Kafka({ clientId: this.name, ...options, brokers, env }),
       real: work => world.scheduler.outside(work),
     }).catch(error => {
-      // What somebody throws who is dead is nobody's.
+      // Ignore errors from a process that was already killed.
       if (this.#node.isUp && this.#node.incarnation === incarnation) onFailure(error)
     })
     this.#dieLater()

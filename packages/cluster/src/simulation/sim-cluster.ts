@@ -1,4 +1,4 @@
-// Real brokers on simulated machines: what of them is up, and ways to stop them.
+// Real brokers on simulated machines: tracks which are running, and starts, stops and crashes them.
 
 import { assert, present, uuidFromBytes, uuidToBytes } from '@klamm/base'
 import { type Address, StorageError } from '@klamm/base/env'
@@ -9,15 +9,15 @@ export interface SimClusterOptions {
   readonly world: SimWorld
   readonly brokerIds: readonly number[]
   readonly config: ReadonlyMap<string, string>
-  /** Who can log in, on a listener for that; left out: there is none. */
+  /** The users of an additional SASL listener. If omitted, there is no such listener. */
   readonly users?: readonly UserCredential[]
 }
 
 const clientPort = 9092
 const loginPort = 9093
-/** What a broker may end by: its disk fails, or is full to the last byte. */
+/** The storage errors that may legitimately stop a broker: an I/O error or a full disk. */
 const diskErrors: ReadonlySet<string> = new Set(['io', 'full'])
-/** When a broker that ended because its disk failed is started again, in ms. */
+/** The delay before restarting a broker that stopped on a disk error, in ms. */
 const restartMs = 1_000
 
 export class SimCluster {
@@ -29,14 +29,14 @@ export class SimCluster {
   #running: readonly Broker[] | undefined
   readonly #clusterId: string
   readonly #directoryIds: ReadonlyMap<number, string>
-  /** Brokers that had another disk once. */
+  /** Brokers whose disk has been replaced. */
   readonly #replaced = new Set<number>()
-  /** Brokers whose last process stopped by itself and proved that it lost nothing. */
+  /** Brokers whose last process shut down cleanly and recorded that it lost no data. */
   readonly #stoppedCleanly = new Set<number>()
   /** The last incarnation of each broker that was started after a clean stop. */
   readonly #lastCleanStart = new Map<number, number>()
   readonly #stopping = new WeakSet<Broker>()
-  /** Failures that brokers reported of themselves, but for those of a disk: each one is a bug. */
+  /** Fatal errors that brokers reported, except disk errors. Each one is a bug. */
   readonly failures: { readonly brokerId: number; readonly error: unknown }[] = []
 
   constructor(options: SimClusterOptions) {
@@ -57,7 +57,7 @@ export class SimCluster {
     return this.#brokers.get(brokerId)
   }
 
-  /** Another array whenever a broker came or went. */
+  /** The running brokers. A new array whenever a broker starts or stops. */
   get running(): readonly Broker[] {
     this.#running ??= [...this.#brokers.values()]
     return this.#running
@@ -67,15 +67,15 @@ export class SimCluster {
     return { kind: 'tcp', host: nodeName(brokerId), port: clientPort }
   }
 
-  /** Where clients have to log in. */
+  /** The address of the SASL listener. */
   loginAddress(brokerId: number): Address {
     return { kind: 'tcp', host: nodeName(brokerId), port: loginPort }
   }
 
-  /** Begins to start a broker; it is there when its node is up and `broker(id)` has it. */
+  /** Starts a broker asynchronously. It is running once `broker(id)` returns it. */
   start(brokerId: number): void {
     const node = this.node(brokerId)
-    assert(!node.isUp, 'a broker is started on a machine that is down')
+    assert(!node.isUp, 'the machine must be down before its broker starts')
     const { incarnation } = node
     const env = node.start()
     if (this.#stoppedCleanly.delete(brokerId)) this.#lastCleanStart.set(brokerId, incarnation + 1)
@@ -117,13 +117,13 @@ export class SimCluster {
     return [open, { name: protocol, protocol, listen: this.loginAddress(brokerId), advertised }]
   }
 
-  /** The process or the machine dies in this instant. */
+  /** Kills the process or the machine immediately. */
   crash(brokerId: number, kind: CrashKind): void {
     const node = this.node(brokerId)
     const broker = this.#brokers.get(brokerId)
     this.#runs(brokerId, undefined)
-    // Who dies while it opens its stores may have the proof of its last clean stop still; who dies
-    // while it closes them, that of this one already.
+    // A broker that dies while opening its stores may still have the previous clean shutdown
+    // marker. One that dies while closing them may already have written the new one.
     const mayHaveProof =
       broker === undefined
         ? this.#lastCleanStart.get(brokerId) === node.incarnation
@@ -133,7 +133,7 @@ export class SimCluster {
     node.crash(kind)
   }
 
-  /** The machine dies, and gets an empty disk in place of the one that it had. */
+  /** Cuts the machine's power and replaces its disk with an empty one. */
   replaceDisk(brokerId: number): void {
     this.crash(brokerId, 'power')
     this.#stoppedCleanly.delete(brokerId)
@@ -142,8 +142,8 @@ export class SimCluster {
   }
 
   /**
-   * Resolves with true when the broker has stopped by itself, with false when its disk failed in
-   * the end, never when it died before.
+   * Shuts a broker down gracefully. Resolves with true on success, and with false if it failed or
+   * was not running. Never settles if the broker is killed meanwhile.
    */
   async stop(brokerId: number, handOverMs: number): Promise<boolean> {
     const broker = this.#brokers.get(brokerId)
@@ -167,24 +167,24 @@ export class SimCluster {
   }
 
   /**
-   * Whether the present process of the broker, or the one before it whose registration may be on
-   * its way still, was started after a clean stop.
+   * Whether the broker's current process, or the previous one whose registration may still be in
+   * flight, was started after a clean shutdown.
    */
   mayHaveComeBackCleanly(brokerId: number): boolean {
     const lastCleanStart = this.#lastCleanStart.get(brokerId) ?? 0
     return lastCleanStart >= this.node(brokerId).incarnation - 1
   }
 
-  /** Whether all brokers run and are let serve. */
+  /** Whether all brokers are running and unfenced. */
   isReady(): boolean {
     return this.brokerIds.every(id => this.#brokers.get(id)?.isServing === true)
   }
 
-  /** Whether the others have all that any one broker has, votes included. */
+  /** Whether any single broker could be lost without losing data or the quorum. */
   isRedundant(): boolean {
     if (this.brokerIds.length < 3 || !this.isReady()) return false
     const [controller, other] = this.running.filter(({ quorum }) => quorum.controller.isActive)
-    // One of them has a successor that it does not know.
+    // With two active controllers, one is stale.
     if (controller === undefined || other !== undefined) return false
     const { image, status } = controller.quorum
     const votes = new Set(status.configuration.voters.map(({ directoryId }) => directoryId))
@@ -200,7 +200,7 @@ export class SimCluster {
 
   #failed(brokerId: number, incarnation: number, error: unknown): void {
     const node = this.node(brokerId)
-    // What a dead incarnation still throws is nobody's.
+    // Ignore errors from an incarnation that was already killed.
     if (!node.isUp || node.incarnation !== incarnation) return
     const isOfDisk = error instanceof StorageError && diskErrors.has(error.code)
     if (!isOfDisk) this.failures.push({ brokerId, error })
@@ -217,7 +217,7 @@ function nodeName(brokerId: number): string {
   return `broker-${brokerId}`
 }
 
-/** A uuid that says what it is of. */
+/** A UUID whose text form contains `name`. */
 function idOf(name: string): string {
   return uuidFromBytes(uuidToBytes(`sim-${name}`.padEnd(21, '-').slice(0, 21).concat('A')))
 }

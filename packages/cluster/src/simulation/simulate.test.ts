@@ -70,9 +70,9 @@ test('what can never be comes to an end', async () => {
   const waiting = simulate({ seeds: 1, faults: [], limit: '10m' }, world => {
     return world.until(() => false, '1m')
   })
-  await expect(waiting).rejects.toThrow('not within 1m')
+  await expect(waiting).rejects.toThrow('not met within 1m')
   const forever = simulate({ seeds: 1, limit: '5s' }, () => new Promise(() => {}))
-  await expect(forever).rejects.toThrow('not at its end after 5000 ms')
+  await expect(forever).rejects.toThrow('did not finish within 5000 ms')
 })
 
 test('what happens is what was asked for', async () => {
@@ -105,8 +105,10 @@ test('time stands still while somebody waits for the real world', async () => {
 test('options that make no sense are told', async () => {
   const run = async (): Promise<void> => {}
   await expect(simulate({ faults: ['fire' as 'freeze'] }, run)).rejects.toThrow("no 'fire'")
-  await expect(simulate({ seed: Number.NaN }, run)).rejects.toThrow('seed: a whole number')
-  await expect(simulate({ seeds: 0 }, run)).rejects.toThrow('seeds: a whole number')
-  await expect(simulate({ limit: 'soon' }, run)).rejects.toThrow('soon is no length of time')
+  await expect(simulate({ seed: Number.NaN }, run)).rejects.toThrow(
+    'seed must be a positive integer',
+  )
+  await expect(simulate({ seeds: 0 }, run)).rejects.toThrow('seeds must be a positive integer')
+  await expect(simulate({ limit: 'soon' }, run)).rejects.toThrow('7d, got soon')
   await expect(simulate({ config: { 'log.rol.ms': 1 } }, run)).rejects.toThrow("'log.roll.ms'")
 })

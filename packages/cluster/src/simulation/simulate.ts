@@ -1,4 +1,4 @@
-// Many runs of one program, each with a seed of its own.
+// Runs one program many times, each with a different seed.
 
 import { ConfigError } from '@klamm/base/env'
 import { checkedConfig, unknownName } from '../config-names.ts'
@@ -7,27 +7,27 @@ import { type FaultKind, faultKinds } from './faults.ts'
 import { Simulation } from './simulation.ts'
 
 export interface SimulationOptions {
-  /** How many runs: with the seeds from 1 on. 10 when left out. */
+  /** The number of runs, with seeds counting from 1. Default: 10. */
   readonly seeds?: number
-  /** Only the run with this seed, again. */
+  /** Runs only this seed, to reproduce a failure. */
   readonly seed?: number
-  /** 3 when left out. */
+  /** Default: 3. */
   readonly brokers?: number
   /** Broker configs by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
   /**
-   * What may go wrong, with brokers and with programs: everything when left out, in other mixtures
-   * with each seed; nothing with an empty list.
+   * The fault kinds to inject into brokers and programs. Default: all, in a different mix for each
+   * seed. An empty list disables faults.
    */
   readonly faults?: readonly FaultKind[]
-  /** Simulated time of one run, at most: ms, or as `10m`, which it is when left out. */
+  /** The maximum simulated time of one run, in ms or as a duration. Default: `10m`. */
   readonly limit?: number | string
 }
 
 /**
- * Runs `body` once for each seed, in a world of its own where time passes at once. The same seed
- * gives the same run, as long as `body` asks nothing but the world it is given for time and chance.
- * Rejects at the first run that fails, with its seed in the message and the error as its cause.
+ * Runs `body` once per seed, each in its own simulated world with virtual time. The same seed gives
+ * the same run, provided that `body` takes time and randomness only from the simulation. Rejects at
+ * the first failing run, with its seed in the message and the error as the cause.
  */
 export async function simulate(
   options: SimulationOptions,
@@ -36,7 +36,7 @@ export async function simulate(
   const { seeds = 10, seed, brokers = 3, config = {}, faults, limit = '10m' } = options
   for (const [name, value] of Object.entries({ seeds, seed: seed ?? 1, brokers })) {
     if (!(Number.isSafeInteger(value) && value >= 1)) {
-      throw new ConfigError(`${name}: a whole number from 1 on, not ${value}`)
+      throw new ConfigError(`${name} must be a positive integer, got ${value}`)
     }
   }
   for (const kind of faults ?? []) {

@@ -1,4 +1,4 @@
-// One run: a cluster of real brokers, the programs of the user, and what goes wrong.
+// One simulation run: a cluster of real brokers, the user's programs, and the injected faults.
 
 import type { Random } from '@klamm/base'
 import { addressText, type Clock, ConfigError, type Env } from '@klamm/base/env'
@@ -23,21 +23,21 @@ export interface RunOptions {
   readonly seed: number
   readonly brokerCount: number
   readonly config: ReadonlyMap<string, string>
-  /** Undefined: anything. */
+  /** Undefined: all kinds. */
   readonly faults: readonly FaultKind[] | undefined
-  /** Simulated time until the program must have come to its end, in ms. */
+  /** The simulated time within which the run must finish, in ms. */
   readonly limitMs: number
 }
 
-/** The machine of whoever watches: nothing happens to it. */
+/** The machine that runs the test body. It gets no faults. */
 const observer = 'observer'
 const diskBytes = 10_000_000_000
-/** Of a process of a program, in ms. */
+/** The mean lifetime of a program's process, in ms. */
 const meanLifeMs = 10_000
-/** So often it is looked whether something has come about, in ms. */
-const lookMs = 10
+/** The polling interval of `until`, in ms. */
+const pollMs = 10
 
-/** What meets programs, when it is among what may meet brokers. */
+/** The client fault that is enabled together with each broker fault. */
 const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
   cutConnection: 'cut',
   blockOneWay: 'block',
@@ -47,8 +47,8 @@ const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
 }
 
 /**
- * A fault every few seconds. Where nobody says which ones, most seeds leave some kinds out, so that
- * others come together.
+ * Injects a fault every few seconds. Unless the kinds are given, most seeds disable some kinds, so
+ * that the others coincide more often.
  */
 function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): HarmSettings {
   const faults = asked ?? faultKinds
@@ -66,7 +66,7 @@ function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): Ha
     weights: weights as HarmSettings['weights'],
     cutProbabilities: { ack: 0, deletion: 0, election: 0, join: 0 },
   }
-  // Bits and brokers do not get lost in one run, see `withFlips`.
+  // Bit flips and faults that lose data never occur in the same run, see `withFlips`.
   const isOnlyFlip = faults.every(kind => kind === 'flipBit')
   const bitsFlip = faults.includes('flipBit') && (isOnlyFlip || random.chance(0.2))
   if (bitsFlip) return withFlips(settings)
@@ -74,7 +74,7 @@ function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): Ha
 }
 
 export class Simulation {
-  /** What else decides how this run goes: give it to `random` of your own where you have one. */
+  /** The seed of this run. Use it to seed your own random number generators. */
   readonly seed: number
   readonly #options: RunOptions
   readonly #world: SimWorld
@@ -110,25 +110,24 @@ export class Simulation {
     this.#nemesis = new Nemesis(this.#cluster, conditions, harm)
   }
 
-  /** Virtual time, on a machine that nothing happens to. */
+  /** The virtual clock of a machine that gets no faults. */
   get clock(): Clock {
     return this.#env.clock
   }
 
-  /** A client of the cluster on that machine. */
+  /** Creates a client on the machine that gets no faults. */
   client(options: ClientOptions = {}): Kafka {
     return new Kafka({ ...options, brokers: this.#brokers, env: this.#env })
   }
 
-  /** Waits for something real, such as a file: time stands still meanwhile. */
+  /** Awaits real I/O, such as a file read. Virtual time is paused meanwhile. */
   real<T>(work: Promise<T>): Promise<T> {
     return this.#world.scheduler.outside(work)
   }
 
   /**
-   * Has a program run on a machine of its own. Until `heal` it is killed at any time and started
-   * again, loses its connections, stands still. What it keeps outside of `start` outlives it, as a
-   * database does.
+   * Runs a program on its own machine. Until `heal`, it is killed and restarted at random, loses
+   * connections and is paused. State outside of `start` survives restarts, like a database.
    */
   program(name: string, start: StartProgram): void {
     if (
@@ -136,7 +135,7 @@ export class Simulation {
       name.startsWith('broker-') ||
       this.#programs.some(p => p.name === name)
     ) {
-      throw new ConfigError(`program: there is a machine called ${name}`)
+      throw new ConfigError(`program: the name ${name} is reserved or already in use`)
     }
     const world = this.#world
     const program = new ProgramMachine({
@@ -166,7 +165,7 @@ export class Simulation {
     nemesis.start()
   }
 
-  /** Nothing goes wrong any more. Resolves when all brokers serve; programs run from then on. */
+  /** Ends all faults. Resolves when all brokers are ready; programs are no longer killed. */
   async heal(): Promise<void> {
     this.#isHealed = true
     for (const nemesis of this.#clientNemeses) nemesis.stop()
@@ -175,19 +174,20 @@ export class Simulation {
     await this.until(() => this.#cluster.isReady())
   }
 
-  /** Resolves when it holds; rejects when it does not within that time, `2m` when left out. */
+  /** Resolves once `holds` returns true. Rejects after `timeout`, by default `2m`. */
   async until(
     holds: () => boolean | Promise<boolean>,
     timeout: number | string = '2m',
   ): Promise<void> {
     const endMs = this.clock.monotonicMs() + lengthMs(timeout)
     while (!(await holds())) {
-      if (this.clock.monotonicMs() >= endMs) throw new Error(`not within ${timeout}: ${holds}`)
-      await this.clock.sleep(lookMs)
+      if (this.clock.monotonicMs() >= endMs)
+        throw new Error(`condition not met within ${timeout}: ${holds}`)
+      await this.clock.sleep(pollMs)
     }
   }
 
-  /** Runs it to its end. Rejects with what went wrong first, there, in a program or in a broker. */
+  /** Runs `body` to completion. Rejects with the first failure of it, a program or a broker. */
   async run(body: (simulation: Simulation) => Promise<void>): Promise<void> {
     const { scheduler } = this.#world
     for (const id of this.#cluster.brokerIds) this.#cluster.start(id)
@@ -203,7 +203,7 @@ export class Simulation {
     const failure = this.#failure
     for (const node of this.#world.nodes) node.crash()
     if (failure !== undefined) throw failure.error
-    if (!isOver) throw new Error(`not at its end after ${limitMs} ms of simulated time`)
+    if (!isOver) throw new Error(`the run did not finish within ${limitMs} ms of simulated time`)
     await running
   }
 

@@ -1,23 +1,23 @@
-// Whether and when a broker that broke is started again. Pure.
+// Decides whether and when a crashed broker is restarted. Pure.
 
 import { Backoff, type Random } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
 
-/** Most run again at once; one that breaks each time must not use up the machine. */
+/** Restart quickly at first, but back off so that a crash loop does not exhaust the machine. */
 const waits = { initialMs: 500, maxMs: 30_000 }
 
-/** Who has run for so long, in ms, breaks for a new reason. */
+/** A broker that ran for this many ms before it crashed has its backoff reset. */
 export const steadyMs = 60_000
 
 /**
- * What an operator has to mend may still pass by itself, as a port that somebody uses for a moment
- * does. After so many starts in a row that were refused it does not.
+ * A ConfigError can be temporary, for example a port that is briefly in use. After this many in a
+ * row, it is treated as permanent.
  */
 export const maxRefusals = 5
 
 export class RestartPolicy {
   readonly #backoff: Backoff
-  /** Undefined while it does not run. */
+  /** Undefined while the broker is not running. */
   #startedMs: number | undefined
   #refusals = 0
 
@@ -30,7 +30,7 @@ export class RestartPolicy {
     this.#refusals = 0
   }
 
-  /** How long to wait before the next start, in ms; undefined: another start makes no sense. */
+  /** Records a crash. Returns the delay before the restart in ms, or undefined to give up. */
   broke(error: Error, nowMs: number): number | undefined {
     const hasRunMs = this.#startedMs === undefined ? 0 : nowMs - this.#startedMs
     this.#startedMs = undefined

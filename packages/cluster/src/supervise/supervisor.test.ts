@@ -35,13 +35,13 @@ function supervised(...brokerIds: number[]) {
   return { supervisor, log, outcomes, clock, passes }
 }
 
-const told = 'the broker ended by itself and is started again'
-const givenUp = 'the broker stays down until somebody mends this and starts it'
+const told = 'the broker crashed and will be restarted'
+const givenUp = 'the broker will not be restarted: fix the error and start it manually'
 
 test('a broker that broke is started again, and meanwhile it is said why', async () => {
   const { supervisor, log, passes } = supervised(1, 2)
   supervisor.broke(2, crash)
-  expect(supervisor.troubleOf(2)).toBe('it broke and is started again: the process ended (SIGKILL)')
+  expect(supervisor.troubleOf(2)).toBe('it crashed and is restarting: the process ended (SIGKILL)')
   expect(supervisor.troubleOf(1)).toBeUndefined()
   const next = supervisor.nextStart(2)
   await passes(1_000)
@@ -96,7 +96,9 @@ test('what only an operator can mend is given up, and the last one is the end of
     for (let i = 0; i < 5; i++) await passes(30_000)
     await next
     expect(clock.pendingTimers).toBe(0)
-    expect(supervisor.troubleOf(brokerId)).toBe('it broke and stays down: the directory is in use')
+    expect(supervisor.troubleOf(brokerId)).toBe(
+      'it crashed and will not be restarted: the directory is in use',
+    )
     expect(log.slice(-2).includes(givenUp)).toBe(true)
   }
   expect(log.filter(entry => entry instanceof Error)).toEqual([refusal])

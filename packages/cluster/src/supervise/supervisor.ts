@@ -1,5 +1,5 @@
-// Starts brokers again that broke, until somebody stops them on purpose. Whether and when is
-// decided in restart-policy.ts; how a broker starts is the cluster's business.
+// Restarts crashed brokers until they are stopped deliberately. restart-policy.ts decides whether
+// and when; the cluster provides the function that starts a broker.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -11,112 +11,112 @@ export interface SupervisorOptions {
   readonly log: Logger
   /** Resolves when the broker runs again. */
   readonly start: (brokerId: number) => Promise<void>
-  /** No broker runs any more, and to start them once more makes no sense. */
+  /** Called when all brokers are down and none will be restarted. */
   readonly onAllLost: (error: Error) => void
 }
 
-/** A broker that is to run. */
-interface Ward {
+/** A supervised broker. */
+interface Supervised {
   readonly policy: RestartPolicy
-  /** Why it does not run; undefined while it does. */
+  /** Why the broker is down; undefined while it runs. */
   error: Error | undefined
-  /** Times that it ended by itself. */
+  /** The number of crashes. */
   breaks: number
-  /** It is not started again: that makes no sense, or somebody wants to stop it. */
-  isLeft: boolean
+  /** The broker will not be restarted: the policy gave up, or it is being stopped. */
+  isAbandoned: boolean
   timer: Timer | undefined
   /** Never rejects. */
   starting: Promise<void> | undefined
-  /** Settled when it runs again, or never will. */
+  /** Resolves when the broker runs again; rejects if it will not be restarted. */
   next: PromiseWithResolvers<void>
 }
 
 export class Supervisor {
   readonly #options: SupervisorOptions
-  readonly #wards = new Map<number, Ward>()
+  readonly #brokers = new Map<number, Supervised>()
   #isClosed = false
 
   constructor(options: SupervisorOptions) {
     this.#options = options
   }
 
-  /** From now on the broker is to run. */
+  /** Records that the broker has started, and supervises it from now on. */
   started(brokerId: number): void {
     if (this.#isClosed) return
-    const ward = this.#wards.get(brokerId) ?? this.#newWard(brokerId)
-    ward.policy.started(this.#options.clock.monotonicMs())
-    ward.error = undefined
-    ward.next.resolve()
-    ward.next = newNext()
+    const entry = this.#brokers.get(brokerId) ?? this.#newEntry(brokerId)
+    entry.policy.started(this.#options.clock.monotonicMs())
+    entry.error = undefined
+    entry.next.resolve()
+    entry.next = newNext()
   }
 
-  /** The broker ended by itself. */
+  /** Records a crash and schedules a restart. */
   broke(brokerId: number, error: Error): void {
-    const ward = this.#wards.get(brokerId)
-    if (ward === undefined || ward.isLeft) return
+    const entry = this.#brokers.get(brokerId)
+    if (entry === undefined || entry.isAbandoned) return
     const { clock, log, onAllLost } = this.#options
-    if (ward.error === undefined) ward.breaks += 1
-    ward.error = error
-    const waitMs = ward.policy.broke(error, clock.monotonicMs())
+    if (entry.error === undefined) entry.breaks += 1
+    entry.error = error
+    const waitMs = entry.policy.broke(error, clock.monotonicMs())
     const fields = { broker: brokerId, error }
     if (waitMs === undefined) {
-      ward.isLeft = true
-      ward.next.reject(error)
-      log.error('the broker stays down until somebody mends this and starts it', fields)
-      if ([...this.#wards.values()].every(({ isLeft }) => isLeft)) onAllLost(error)
+      entry.isAbandoned = true
+      entry.next.reject(error)
+      log.error('the broker will not be restarted: fix the error and start it manually', fields)
+      if ([...this.#brokers.values()].every(({ isAbandoned }) => isAbandoned)) onAllLost(error)
       return
     }
-    log.error('the broker ended by itself and is started again', {
+    log.error('the broker crashed and will be restarted', {
       ...fields,
       waitMs: Math.round(waitMs),
     })
-    // It may be told by the broker and by whoever was starting it.
-    ward.timer?.cancel()
-    ward.timer = clock.setTimer(waitMs, () => {
-      ward.starting = this.#start(brokerId)
+    // Both the broker and its launcher may report the same failure.
+    entry.timer?.cancel()
+    entry.timer = clock.setTimer(waitMs, () => {
+      entry.starting = this.#start(brokerId)
     })
   }
 
   /**
-   * The broker is not started again by itself. Resolves, when no start is under way any more, with
-   * whether it was broken.
+   * Stops supervising a broker. Waits for a restart in progress, then resolves with whether the
+   * broker was down after a crash.
    */
   async release(brokerId: number): Promise<boolean> {
-    const ward = this.#wards.get(brokerId)
-    if (ward === undefined) return false
-    const wasBroken = ward.error !== undefined
-    ward.isLeft = true
-    ward.timer?.cancel()
-    await ward.starting
-    ward.next.reject(stopped(brokerId))
-    this.#wards.delete(brokerId)
+    const entry = this.#brokers.get(brokerId)
+    if (entry === undefined) return false
+    const wasBroken = entry.error !== undefined
+    entry.isAbandoned = true
+    entry.timer?.cancel()
+    await entry.starting
+    entry.next.reject(stopped(brokerId))
+    this.#brokers.delete(brokerId)
     return wasBroken
   }
 
-  /** What is the matter with a broker that broke, for a list of reasons. */
+  /** Describes why a crashed broker is down, for health reports. */
   troubleOf(brokerId: number): string | undefined {
-    const ward = this.#wards.get(brokerId)
-    if (ward?.error === undefined) return undefined
-    const future = ward.isLeft ? 'stays down' : 'is started again'
-    return `it broke and ${future}: ${ward.error.message}`
+    const entry = this.#brokers.get(brokerId)
+    if (entry?.error === undefined) return undefined
+    const future = entry.isAbandoned ? 'will not be restarted' : 'is restarting'
+    return `it crashed and ${future}: ${entry.error.message}`
   }
 
-  /** How often a broker ended by itself since somebody started it. */
+  /** The number of crashes since the broker was last started deliberately. */
   breaksOf(brokerId: number): number {
-    return this.#wards.get(brokerId)?.breaks ?? 0
+    return this.#brokers.get(brokerId)?.breaks ?? 0
   }
 
-  /** Resolves when a broker that broke runs again; rejects when it will not. */
+  /** Resolves when a crashed broker runs again; rejects if it will not be restarted. */
   async nextStart(brokerId: number): Promise<void> {
-    const ward = this.#wards.get(brokerId)
-    if (ward === undefined) throw stopped(brokerId)
-    await ward.next.promise
+    const entry = this.#brokers.get(brokerId)
+    if (entry === undefined) throw stopped(brokerId)
+    await entry.next.promise
   }
 
-  /** Nothing is started any more. */
+  /** Stops all restarts. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all([...this.#wards.keys()].map(brokerId => this.release(brokerId)))
+    await Promise.all([...this.#brokers.keys()].map(brokerId => this.release(brokerId)))
   }
 
   async #start(brokerId: number): Promise<void> {
@@ -127,18 +127,18 @@ export class Supervisor {
     }
   }
 
-  #newWard(brokerId: number): Ward {
-    const ward: Ward = {
+  #newEntry(brokerId: number): Supervised {
+    const entry: Supervised = {
       policy: new RestartPolicy(this.#options.random.fork(`broker ${brokerId}`)),
       error: undefined,
       breaks: 0,
-      isLeft: false,
+      isAbandoned: false,
       timer: undefined,
       starting: undefined,
       next: newNext(),
     }
-    this.#wards.set(brokerId, ward)
-    return ward
+    this.#brokers.set(brokerId, entry)
+    return entry
   }
 }
 
@@ -148,7 +148,7 @@ function stopped(brokerId: number): Error {
 
 function newNext(): PromiseWithResolvers<void> {
   const next = Promise.withResolvers<void>()
-  // Mostly nobody waits for it.
+  // Usually nothing awaits it, so prevent an unhandled rejection.
   next.promise.catch(() => undefined)
   return next
 }
