@@ -1,5 +1,5 @@
-// The partitions that are this consumer's: how they come, are waited for when they are to be given
-// up, and go. One whose handler went on when it went is not handed out again before that has ended.
+// The partitions assigned to this consumer: adding, revoking and losing them. If a handler outlives
+// its partition and the partition is reassigned, delivery waits until that handler returns.
 
 import type { TaskScope } from '@klamm/base/env'
 import { listOf, type Partitions, type TopicPartition } from '../assignors/partitions.ts'
@@ -23,18 +23,21 @@ interface AssignmentOptions<K, V> {
   readonly delivery: Delivery<K, V>
   readonly driver: FetchDriver
   readonly wishes: Wishes
-  /** Commits what was done; bounded by whoever waits. Never rejects. */
+  /** Commits processed offsets. The caller bounds the wait. Never rejects. */
   readonly flush: (partitions: readonly OwnedPartition<K, V>[]) => Promise<void>
-  /** After these have gone. */
+  /** Called after partitions are removed. */
   readonly onGone: (partitions: readonly OwnedPartition<K, V>[]) => void
 }
 
-/** Of the rebalance timeout: what is left is for committing and for joining in time. */
+/**
+ * The fraction of the rebalance timeout given to handlers. The rest is for committing and
+ * rejoining.
+ */
 const handlerShare = 0.9
 
 export class Assignment<K, V> {
   readonly owned = new Map<string, OwnedPartition<K, V>>()
-  /** Told of partitions as they come. */
+  /** Called for each newly assigned partition. */
   onOwned: ((partition: OwnedPartition<K, V>) => void) | undefined
   readonly #options: AssignmentOptions<K, V>
   readonly #stragglers = new Stragglers()
@@ -53,7 +56,7 @@ export class Assignment<K, V> {
     return this.get(topic, partition)?.fetch ?? this.#bookmarks.get(`${topic}-${partition}`)
   }
 
-  /** Whether one of these topics has another id than the partitions that are read from it. */
+  /** Whether any of these topics has a different id than its assigned partitions. */
   isAnyRecreated(topics: readonly TopicInfo[]): boolean {
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
     return [...this.owned.values()].some(({ topic, fetch: { topicId } }) => {
@@ -61,7 +64,7 @@ export class Assignment<K, V> {
     })
   }
 
-  /** After a rebalance: other members continue the partitions that exist and did not return. */
+  /** After a rebalance, drops the bookmarks of existing partitions that went to other members. */
   forgetReassigned(): void {
     const { metadata } = this.#options.core
     this.#bookmarks.retain(({ topic, key }) => {
@@ -91,8 +94,8 @@ export class Assignment<K, V> {
   }
 
   /**
-   * Hands out nothing more of these, waits for their handlers, commits what they did, and gives
-   * them up; in bounded time. Resolves with those that were still there to be given up.
+   * Stops delivery, waits for running handlers, commits their offsets and removes the partitions,
+   * all in bounded time. Resolves with the partitions that were not lost meanwhile.
    */
   async revoke(partitions: Partitions, { signal }: TaskScope): Promise<OwnedPartition<K, V>[]> {
     const { core, rebalanceTimeoutMs, flush } = this.#options
@@ -108,13 +111,13 @@ export class Assignment<K, V> {
     const flushMs = Math.max(1_000, rebalanceTimeoutMs - handlersMs)
     await this.#isWithin(flush(revoked), flushMs, signal)
     if (signal.aborted) return []
-    // Some may have been lost while handlers were being waited for.
+    // Some partitions may have been lost during the wait.
     const given = revoked.filter(({ state }) => state === 'revoking')
     this.#remove(given)
     return given
   }
 
-  /** They are somebody else's already. */
+  /** Removes partitions without committing: they may already belong to another member. */
   lose(partitions: Partitions): OwnedPartition<K, V>[] {
     const lost = this.#pick(partitions)
     for (const partition of lost) {
@@ -124,7 +127,7 @@ export class Assignment<K, V> {
     return lost
   }
 
-  /** After `Wishes` have changed. */
+  /** Applies the current pause settings to the assigned partitions. */
   applyPauses(): void {
     const { driver, delivery, wishes } = this.#options
     for (const partition of this.owned.values()) {

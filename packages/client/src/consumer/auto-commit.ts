@@ -1,11 +1,10 @@
-// What was done is committed without being asked for: every so often, and before partitions are
-// given up.
+// Commits processed offsets automatically: periodically, and before partitions are revoked.
 
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
 import type { CommitOwner, Commits } from './commits.ts'
 
-/** A partition and how far it is. */
+/** A partition and its position. */
 export interface Progress extends CommitOwner {
   readonly isCommitDue: boolean
   readonly fetch: CommitOwner['fetch'] & {
@@ -17,7 +16,7 @@ export interface Progress extends CommitOwner {
 interface AutoCommitOptions {
   readonly clock: Clock
   readonly log: Logger
-  /** Undefined: only what is asked for is committed. */
+  /** Undefined if auto-commit is disabled. */
   readonly intervalMs: number | undefined
   readonly partitions: () => Iterable<Progress>
 }
@@ -36,7 +35,7 @@ export class AutoCommit {
     const { clock, intervalMs, partitions } = this.#options
     if (intervalMs === undefined) return
     this.#timer = clock.setTimer(intervalMs, () => {
-      // Whoever wants to know listens to `commit`.
+      // Failures are reported through the `commit` event.
       this.commitDone(partitions()).catch(() => {})
       this.start()
     })
@@ -47,7 +46,7 @@ export class AutoCommit {
     this.#timer = undefined
   }
 
-  /** Commits everything that was done and is not committed. Rejects as `Commits.commit`. */
+  /** Commits all positions that are not yet committed. Rejects like `Commits.commit`. */
   async commitDone(partitions: Iterable<Progress>): Promise<void> {
     const due = new Map(
       [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
@@ -62,8 +61,8 @@ export class AutoCommit {
   }
 
   /**
-   * Before partitions are given up: commits what was done, and waits for commits that are under
-   * way, for as long as the coordinator may come back. Never rejects.
+   * Before partitions are revoked: commits processed offsets and waits for in-flight commits.
+   * Retries for as long as the error is retriable. Never rejects.
    */
   async flush(partitions: readonly Progress[]): Promise<void> {
     for (;;) {
@@ -73,7 +72,7 @@ export class AutoCommit {
         return
       } catch (error) {
         if (!KafkaError.is(error)) throw error
-        // A topic that was deleted has been waited for by then.
+        // `Commits` has already retried an unknown topic long enough to treat it as deleted.
         if (error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') continue
         const message = 'what was done could not be committed: it will come again'
         this.#options.log.warn(message, { error })

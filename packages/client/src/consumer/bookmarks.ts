@@ -10,7 +10,7 @@ export interface Bookmark {
   /** `topic-partition`. */
   readonly key: string
   readonly topicId: Uuid
-  /** -1 when it was not known. */
+  /** -1 if the position was unknown. */
   readonly position: number
   /** See `FetchPartition`. */
   readonly isRecreated: boolean

@@ -1,12 +1,12 @@
-// Lets the event loop run now and then while there is always more to do: otherwise heartbeats,
-// answers and timers would wait until the buffers are empty.
+// Yields to the event loop periodically while records keep coming. Otherwise heartbeats, responses
+// and timers would be starved until the buffers are empty.
 
 import type { Clock } from '@klamm/base/env'
 
-/** How long to go on without letting others run, in ms. */
+/** How long to run without yielding, in ms. */
 const sliceMs = 15
 
-/** Looks at the clock at most every so many steps. */
+/** The maximum number of steps between clock reads. */
 const maxStride = 256
 
 export class Breather {
@@ -27,13 +27,13 @@ export class Breather {
     return this.#steps === 0
   }
 
-  /** Counts a step. Whether it is time to await `breathe`. */
+  /** Counts a step and returns whether it is time to yield. */
   isDue(): boolean {
     this.#steps += 1
     if (this.#steps < this.#stride) return false
     this.#steps = 0
     const nowMs = this.#clock.monotonicMs()
-    // Steps may be long or short: about every millisecond is often enough.
+    // Steps vary in length: adapt the stride to read the clock about once per millisecond.
     const tookMs = nowMs - this.#lookedAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
     else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)
@@ -46,7 +46,7 @@ export class Breather {
     this.rested()
   }
 
-  /** Others have run. */
+  /** Starts a new time slice after the event loop has run. */
   rested(): void {
     this.#startedAtMs = this.#clock.monotonicMs()
     this.#lookedAtMs = this.#startedAtMs

@@ -1,5 +1,5 @@
-// Waiting until a consumer has dealt with everything there was: where its partitions end is asked
-// once, and then it has to come there.
+// Waits until a consumer has caught up: looks up the end offsets of its partitions once, then waits
+// for its positions to reach them.
 
 import { type FoundOffset, listOffsets } from '../admin/topic-offsets.ts'
 import { isOtherTopic } from '../metadata/topic-info.ts'
@@ -8,8 +8,8 @@ import { unlessAborted } from '../network/within.ts'
 import type { Engine } from './engine.ts'
 
 /**
- * Resolves when everything is done that the partitions had when it was called; one that is taken
- * away is somebody else's concern. Rejects with why the consumer ended.
+ * Resolves when all records that existed at the time of the call are processed. Partitions revoked
+ * meanwhile are ignored. Rejects if the consumer stops or fails first.
  */
 export async function caughtUp<K, V>(
   engine: Engine<K, V>,

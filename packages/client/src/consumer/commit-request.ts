@@ -1,4 +1,4 @@
-// OffsetCommit: one request to the coordinator of a group, and what it says of each partition.
+// Sends OffsetCommit to the group coordinator and collects the result for each partition.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import {
@@ -12,11 +12,11 @@ import type { TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import type { MemberIdentity } from '../membership/effects.ts'
 
-/** What a program commits: `offset` is the next one to read. */
+/** An offset to commit. `offset` is the next offset to read: the last processed offset plus one. */
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number
   readonly leaderEpoch?: number | undefined
-  /** Text that is kept with it, up to 4 KiB. */
+  /** A string stored with the offset, up to 4 KiB. */
   readonly metadata?: string | undefined
 }
 
@@ -36,8 +36,8 @@ const lastVersionByName = 9
 type CommittedTopic = ItemOf<OffsetCommitRequest['topics']>
 
 /**
- * Answers by `topic-partition`; a topic id that no longer exists is UNKNOWN_TOPIC_OR_PARTITION.
- * Rejects with KafkaError when there is no answer.
+ * Resolves with the error names by `topic-partition`. A topic id that no longer exists is reported
+ * as UNKNOWN_TOPIC_OR_PARTITION. Rejects with a KafkaError if there is no response.
  */
 export async function requestCommit(
   core: ClientCore,
@@ -46,7 +46,7 @@ export async function requestCommit(
   offsets: readonly TopicOffset[],
 ): Promise<ReadonlyMap<string, ErrorName>> {
   const answers = new Map<string, ErrorName>()
-  // One request names either all its topics by id or none.
+  // A request identifies its topics either all by id or all by name.
   for (const part of Map.groupBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
     await send(core, committer, identity, part, answers)
   }
@@ -64,7 +64,7 @@ async function send(
   const brokerId = await core.coordinators.find('group', groupId, { signal })
   const names = new Map(offsets.map(({ topic, topicId }) => [topicId, topic]))
   const body = (version: number) => {
-    // By name the coordinator cannot tell the topics apart, so the client's metadata has to.
+    // Given only names, the coordinator cannot detect a re-created topic, so check metadata here.
     const sent = offsets.filter(({ topic, topicId, partition }) => {
       const isChecked = version > lastVersionByName || topicId === zeroUuid
       if (isChecked || core.metadata.nameOf(topicId) === topic) return true

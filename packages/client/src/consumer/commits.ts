@@ -1,5 +1,5 @@
-// Offsets on their way to the coordinator: one request at a time, so that none overtakes another;
-// always in the generation in which the partitions are owned; never while that is about to change.
+// The queue of offset commits. One request is in flight at a time, so commits are not reordered.
+// Each is sent in the generation that owns its partitions, and never while that is about to change.
 
 import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -14,29 +14,29 @@ import { isOtherTopic } from '../metadata/topic-info.ts'
 import { requestCommit, type TopicOffset } from './commit-request.ts'
 import type { EventHub } from './events.ts'
 
-/** How long a commit is tried, in ms: the coordinator may be moving, or the group rebalance. */
+/** How long a commit is retried, in ms: the coordinator may be moving or the group rebalancing. */
 const commitTimeoutMs = 60_000
 
-/** The partition that an offset is of, while it is this consumer's. */
+/** The assigned partition that a committed offset belongs to. */
 export interface CommitOwner extends TopicPartition {
   /** `topic-partition`. */
   readonly key: string
   readonly state: 'active' | 'revoking' | 'gone'
   readonly fetch: { readonly course: number; readonly topicId: Uuid }
-  /** The next offset to read as the coordinator has it; -1 when it has none. */
+  /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
-  /** Of the fetch when that was committed. */
+  /** The value of `fetch.course` for that commit. */
   committedCourse: number
 }
 
-/** An offset of one partition that was asked for, and those who wait for it. */
+/** A requested commit for one partition, and the promise that its callers await. */
 interface Pending {
-  /** What was asked for last. */
+  /** The most recently requested offset. */
   at: TopicOffset
   readonly owner: CommitOwner | undefined
   course: number
   readonly askedAtMs: number
-  /** What it was refused with last. */
+  /** The error of the last attempt. */
   error: unknown
   readonly done: PromiseWithResolvers<void>
 }
@@ -46,7 +46,7 @@ interface CommitsOptions {
   readonly events: EventHub
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** In whose name; undefined: wait until `kick`. */
+  /** The member id and generation to commit with. If undefined, commits wait for `kick`. */
   readonly identity: () => MemberIdentity | undefined
   readonly onRefused: (identity: MemberIdentity, error: GroupError) => void
 }
@@ -54,7 +54,7 @@ interface CommitsOptions {
 export class Commits {
   readonly #options: CommitsOptions
   #waiting = new Map<string, Pending>()
-  /** What the request under way commits. */
+  /** The commits in the in-flight request. */
   #sending: ReadonlyMap<string, Pending> | undefined
   #failures = 0
   #retryAtMs = 0
@@ -67,8 +67,8 @@ export class Commits {
   }
 
   /**
-   * Resolves when the coordinator has them all. Rejects with the first error that does not pass
-   * within a minute; with ILLEGAL_GENERATION for a partition that was taken away meanwhile. An
+   * Resolves when all offsets are committed. Rejects with the first error that retries do not
+   * resolve within a minute, or with ILLEGAL_GENERATION if a partition is revoked meanwhile. An
    * offset of a topic that has been re-created is discarded, and counts as committed.
    */
   async commit(
@@ -83,8 +83,8 @@ export class Commits {
   }
 
   /**
-   * Everything of the partition before `offset` is done. Takes back nothing that was asked for on
-   * the same course. Many calls wait for the same promise.
+   * Commits `offset`, unless an equal or higher offset was requested since the last seek. Calls
+   * covered by the same commit share one promise.
    */
   commitUpTo(owner: CommitOwner, offset: number, leaderEpoch: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(closedError())
@@ -102,7 +102,7 @@ export class Commits {
     return this.#ask({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
   }
 
-  /** Sends what waits, if that is possible now. */
+  /** Sends the queued commits, if possible now. */
   kick(): void {
     this.#timer?.cancel()
     this.#timer = undefined
@@ -126,7 +126,7 @@ export class Commits {
     this.#timer = clock.setTimer(atMs - nowMs, () => this.kick())
   }
 
-  /** Resolves when nothing waits to be committed. */
+  /** Resolves when no commit is queued or in flight. */
   async whenIdle(): Promise<void> {
     while (!this.#isClosed && (this.#sending !== undefined || this.#waiting.size > 0)) {
       this.#idle ??= Promise.withResolvers()
@@ -134,7 +134,7 @@ export class Commits {
     }
   }
 
-  /** These partitions are not ours any more: what was not committed will not be. */
+  /** Rejects the queued commits of partitions that are no longer assigned. */
   drop(partitions: Iterable<CommitOwner>): void {
     for (const { key } of partitions) {
       const pending = this.#waiting.get(key)
@@ -169,11 +169,11 @@ export class Commits {
     }
     const askedAtMs = this.#nowMs
     const done = Promise.withResolvers<void>()
-    // Nobody has to wait for it.
+    // Awaiting the commit is optional, so avoid an unhandled rejection.
     done.promise.catch(() => {})
     const pending = { at, owner, course, askedAtMs, error: undefined, done }
     this.#waiting.set(key, pending)
-    // What is asked for in the same turn travels together.
+    // Commits requested synchronously are sent in one request.
     if (this.#waiting.size === 1) void Promise.resolve().then(() => this.kick())
     return pending
   }
@@ -251,7 +251,7 @@ export class Commits {
     onRefused(identity, firstError)
   }
 
-  /** Coordinators learn of new topics within moments; of one that was deleted they never will. */
+  /** Whether the topic counts as deleted. A coordinator would learn of a new topic quickly. */
   #isGone(error: ErrorName, { askedAtMs }: Pending): boolean {
     return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - askedAtMs >= unknownTopicMs
   }
@@ -269,7 +269,7 @@ export class Commits {
     this.#backOff()
   }
 
-  /** Waits again, unless it is too late. What was asked for since says more. */
+  /** Requeues a commit if it can still succeed. A newer commit for the partition supersedes it. */
   #again(key: string, pending: Pending): void {
     const newer = this.#waiting.get(key)
     if (this.#isClosed) pending.done.reject(pending.error)
@@ -298,9 +298,9 @@ export class Commits {
 }
 
 /**
- * The next generation may have begun while the commit was on its way: then it is sent in that, if
- * the partition stays. If it is the member that was left behind, it loses the partition, and what
- * waits for that is dropped.
+ * Whether to retry a failed commit. If a new generation started while it was in flight, it is
+ * resent in that generation as long as the partition stays assigned. If the member was removed from
+ * the group instead, it loses the partition, and the queued commit is dropped.
  */
 function mayComeAgain(action: GroupAction, { owner }: Pending): boolean {
   if (action === 'resetGeneration') return owner !== undefined

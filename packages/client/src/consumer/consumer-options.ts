@@ -1,4 +1,4 @@
-// What a consumer is made with, and what is true when something is left out.
+// The consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
 import type { TopicPartition } from '../assignors/partitions.ts'
@@ -18,75 +18,86 @@ type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErro
 type FromBeginning = boolean | 'none'
 
 export interface ConsumerOptions<K = Buffer, V = Buffer> {
-  /** The group whose members share the topics. Needed unless `partitions` are given. */
+  /** The consumer group to join. Required unless `partitions` is set. */
   readonly groupId?: string | undefined
-  /** Names, or patterns that are matched against all topics, those of later included. */
+  /** The topics to subscribe to, as names or patterns. Patterns also match topics created later. */
   readonly topics?: readonly (string | RegExp)[] | undefined
   /**
-   * Reads just these partitions, or `all` of the topics, those of later included, without being a
-   * member of a group. With a `groupId` offsets are kept under it all the same.
+   * Assigns partitions manually instead of joining a group: either a list, or `all` for every
+   * partition of `topics`, including those added later. If `groupId` is set, offsets are still
+   * committed under it.
    */
   readonly partitions?: readonly TopicPartition[] | 'all' | undefined
   /**
-   * Where to begin without a committed offset, and when the offset is not in the log any more:
-   * true at the beginning, false at the end, `none`: fail with ERR_NO_OFFSET or
-   * OFFSET_OUT_OF_RANGE. False when left out, as in KafkaJS. A function is asked for each topic.
+   * Where to start when there is no committed offset or the offset is out of range, like Kafka's
+   * `auto.offset.reset`: `true` for earliest, `false` for latest, or `none` to fail with
+   * ERR_NO_OFFSET or OFFSET_OUT_OF_RANGE. A function chooses per topic. Default: `false`, as in
+   * KafkaJS.
    */
   readonly fromBeginning?: FromBeginning | ((topic: string) => FromBeginning) | undefined
   /**
-   * Makes it a static member (KIP-345): its partitions stay its own when it goes away, until its
-   * session ends. No two members may have the same one.
+   * Enables static membership (KIP-345): the member keeps its partitions while it is offline, until
+   * its session times out. Must be unique within the group.
    */
   readonly groupInstanceId?: string | undefined
   /**
-   * In order of preference; all members need one in common. `['cooperative-sticky']` when left out.
-   * To move a group from one to another, first let all members have both, then only the new one;
-   * for a group of KafkaJS the old one is `RoundRobinAssigner`.
+   * Partition assignors in order of preference. All members must have one in common. To migrate a
+   * group, first deploy all members with both assignors, then with only the new one. For a KafkaJS
+   * group the old one is `RoundRobinAssigner`. Default: `['cooperative-sticky']`.
    */
   readonly assignors?: readonly (AssignorName | PatientAssignor)[] | undefined
-  /** Its partitions are given to others after this long without a heartbeat; 45 s. */
+  /** The member's partitions are reassigned after this long without a heartbeat. Default: 45 s. */
   readonly sessionTimeoutMs?: number | undefined
-  /** 3 s. Heartbeats go on while handlers work, as long as those let the event loop run. */
+  /**
+   * Time between heartbeats. They continue while handlers run, unless a handler blocks the event
+   * loop. Default: 3 s.
+   */
   readonly heartbeatIntervalMs?: number | undefined
   /**
-   * How long a rebalance waits for handlers at work on partitions that are to be given up; 60 s.
-   * Then it goes on without them: what they still do may be done twice, and their commits are
-   * refused.
+   * How long a rebalance waits for handlers running on revoked partitions. It then continues
+   * without them: their messages may be processed twice, and their commits are rejected. Default:
+   * 60 s.
    */
   readonly rebalanceTimeoutMs?: number | undefined
-  /** Commits what was done, every `autoCommitIntervalMs`, on revoke and on close; true. */
+  /**
+   * Whether to commit processed offsets every `autoCommitIntervalMs`, when partitions are revoked,
+   * and on close. Default: `true`.
+   */
   readonly autoCommit?: boolean | undefined
-  /** 5 s. */
+  /** Time between automatic commits. Default: 5 s. */
   readonly autoCommitIntervalMs?: number | undefined
-  /** Bytes that are fetched ahead, for all partitions together; 32 MiB. */
+  /** Memory limit for prefetched records across all partitions, in bytes. Default: 32 MiB. */
   readonly maxBufferedBytes?: number | undefined
-  /** Bytes that are fetched at a time of one partition; up to twice that are buffered; 1 MiB. */
+  /** Bytes requested per partition per fetch. Up to twice as many are buffered. Default: 1 MiB. */
   readonly maxBytesPerPartition?: number | undefined
-  /** What a broker waits for before it answers, for at most `maxWaitMs`; 1 byte. */
+  /** The broker waits up to `maxWaitMs` for this many bytes before it responds. Default: 1. */
   readonly minBytes?: number | undefined
-  /** 500 ms. */
+  /** How long the broker may wait for `minBytes` before it responds to a fetch. Default: 500 ms. */
   readonly maxWaitMs?: number | undefined
-  /** `read_committed` sees nothing of open and aborted transactions; `read_uncommitted`. */
+  /**
+   * `read_committed` hides records of open and aborted transactions. Default: `read_uncommitted`.
+   */
   readonly isolationLevel?: 'read_uncommitted' | 'read_committed' | undefined
-  /** Where this consumer is: a leader may name a replica in the same place to read from. */
+  /** The consumer's rack. Enables follower fetching from a replica in the same rack (KIP-392). */
   readonly rackId?: string | undefined
-  /** Buffers when left out. */
+  /** Deserializers for keys and values. Default: none, so both are Buffers. */
   readonly key?: Deserializer<K> | undefined
   readonly value?: Deserializer<V> | undefined
-  /** What to do about a record or batch that cannot be read; `fail`. */
+  /** How to handle a corrupt batch or a record that cannot be deserialized. Default: `fail`. */
   readonly onRecordError?: RecordErrorAction | Decide | undefined
-  /** Where `deadLetter` sends such records, with what was wrong in headers. */
+  /** The topic that the `deadLetter` action sends records to. Headers give the origin and error. */
   readonly deadLetterTopic?: string | undefined
   /**
-   * How often handlers may throw within the window before `run` rejects; each time the message is
-   * handed out again after a wait. 5 within 60 s. A KafkaError that is `fatal` is enough by itself.
+   * Retry limit for handlers that throw. The message is redelivered after a backoff; `run` rejects
+   * after more than `maxRestarts` failures within `windowMs`, or immediately on a KafkaError that
+   * is `fatal`. Default: 5 within 60 s.
    */
   readonly restart?: { readonly maxRestarts?: number; readonly windowMs?: number } | undefined
-  /** Whether the broker may create topics that are subscribed to by name; false. */
+  /** Whether the broker may auto-create topics that are subscribed to by name. Default: `false`. */
   readonly allowAutoTopicCreation?: boolean | undefined
 }
 
-/** The same with nothing left out and everything checked. */
+/** Validated options with the defaults applied. */
 export interface ResolvedConsumerOptions<K, V> {
   readonly groupId: string | undefined
   readonly topics: readonly (string | RegExp)[]

@@ -1,4 +1,4 @@
-// The public class: a member of a consumer group, or a reader of given partitions.
+// The public consumer: a member of a consumer group, or a reader of manually assigned partitions.
 
 import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
@@ -37,21 +37,22 @@ export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** How long `close` takes at most when it is not told, in ms. */
+/** The default timeout of `stop` and `close`, in ms. */
 const closeTimeoutMs = 10_000
 
-/** Names a method for this package only. */
+/** The key of a method that is internal to this package. */
 export const closeWithoutCaller = Symbol('closeWithoutCaller')
 
 /**
- * Consumes by `run`, or by iteration over `messages`, `batches` or `partitions`; one of them at a
- * time. It connects and joins its group when the first of them is called. What was done is
- * committed, in the background, on revoke and on close: every message is seen at least once.
+ * Consumes messages with `run`, or by iterating over `messages`, `batches` or `partitions`. Only
+ * one of these can be active at a time. The first call connects and joins the group. By default,
+ * processed offsets are committed periodically, on revocation and on close, which gives
+ * at-least-once delivery.
  *
- * A handler that never returns holds up its partition, and one of the `concurrency` of `run`. A
- * rebalance that takes the partition away waits for it for nearly `rebalanceTimeoutMs`, then goes
- * on; what the handler commits later is refused, and whoever has the partition then sees the
- * message again.
+ * A handler that never returns blocks its partition and one of the `concurrency` slots of `run`. A
+ * rebalance that revokes the partition waits almost `rebalanceTimeoutMs` for the handler, then
+ * continues. Later commits from that handler are rejected, and the partition's next owner receives
+ * the message again.
  */
 export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #core: ClientCore
@@ -61,14 +62,14 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #wishes: Wishes = { pauses: new Pauses(), seeks: new Map() }
   #topics: readonly (string | RegExp)[]
   #engine: Engine<K, V> | undefined
-  /** Of a stop, of which there is one at a time. */
+  /** The deadlines of the current stop. Only one stop runs at a time. */
   #patience = new Patience()
   #stopped: Promise<void> | undefined
   #failure: KafkaError | undefined
   #isClosed = false
   #isConsuming = false
 
-  /** The consumer owns the core from then on. Throws ERR_INVALID_ARGUMENT. */
+  /** Takes ownership of `core`. Throws ERR_INVALID_ARGUMENT for invalid options. */
   constructor(core: ClientCore, options: ConsumerOptions<K, V>) {
     this.#core = core
     this.#options = resolveConsumerOptions(options)
@@ -84,15 +85,15 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return this.#options.groupId
   }
 
-  /** Connects to the cluster, which happens by itself otherwise. */
+  /** Connects to the cluster. Optional: the consumer connects automatically on first use. */
   async connect(options: SignalOptions = {}): Promise<void> {
     this.#demandOpen()
     await this.#core.metadata.refresh(options.signal)
   }
 
   /**
-   * Replaces the topics. While the consumer runs this makes the group rebalance; resolves when the
-   * new topics are known, not when they are assigned.
+   * Replaces the subscription. On a running consumer this triggers a rebalance. Resolves when the
+   * new topics' metadata is loaded, without waiting for their assignment.
    */
   async subscribe(subscription: { readonly topics: readonly (string | RegExp)[] }): Promise<void> {
     this.#demandOpen()
@@ -103,8 +104,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Hands messages to the handler until it is stopped, then resolves; rejects only by an error
-   * after which it cannot go on. Being joined is not waited for: see `joined`.
+   * Passes messages to the handler until the consumer is stopped, then resolves. Rejects only on a
+   * fatal error. To wait until the consumer has joined its group, use `joined`.
    */
   async run(options: RunOptions<K, V>): Promise<void> {
     if (this.#engine?.handlers.hasCalledStop === true && !this.#isClosed) {
@@ -128,7 +129,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       engine.stopping.signal.addEventListener('abort', onAbort)
       signal?.addEventListener('abort', onAbort)
       if (signal?.aborted === true) onAbort()
-      // A handler that never returns does not hold it up for longer than `close`.
+      // A handler that never returns does not keep `run` pending after `close` has finished.
       await Promise.race([loop.go(), engine.over])
     } catch (error) {
       const fatal = KafkaError.is(error) ? error : handlerError(error)
@@ -146,22 +147,23 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * The messages of all partitions, one after the other. Asking for the next one says that the one
-   * before is done; leaving the loop does not: then it comes again, unless it was committed.
+   * Iterates over the messages of all assigned partitions. Requesting the next message marks the
+   * previous one as processed. Leaving the loop does not, so that message is redelivered unless it
+   * was committed.
    */
   messages(options: SignalOptions = {}): AsyncIterableIterator<Message<K, V>, undefined> {
     return this.#stream(engine => messageSource(engine.delivery), options)
   }
 
-  /** What was fetched of one partition at a time; done as `messages`. */
+  /** Like `messages`, but yields batches, each with fetched messages of one partition. */
   batches(options: SignalOptions = {}): AsyncIterableIterator<Batch<K, V>, undefined> {
     const { maxBytesPerPartition } = this.#options
     return this.#stream(engine => batchSource(engine.delivery, maxBytesPerPartition), options)
   }
 
   /**
-   * Each partition as it is assigned, as an iterable of its messages that ends when the partition
-   * is taken away. One whose loop was left comes again.
+   * Yields each partition as it is assigned, as an iterable of its messages that ends when the
+   * partition is revoked. If you leave a partition's loop early, the partition is yielded again.
    */
   partitions(options: SignalOptions = {}): AsyncIterableIterator<PartitionStream<K, V>, undefined> {
     return this.#stream(engine => {
@@ -171,8 +173,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Commits offsets, each the next one to read; everything that was done when left out. Resolves
-   * when the coordinator has them; tries for a minute.
+   * Commits the given offsets (each the next offset to read), or all processed offsets by default.
+   * Resolves when the coordinator has stored them. Retries for up to a minute.
    */
   async commit(offsets?: readonly OffsetToCommit[], { signal }: SignalOptions = {}): Promise<void> {
     for (const { offset } of offsets ?? []) checkTarget({ offset })
@@ -180,8 +182,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Goes on somewhere else; what was read ahead is dropped. For a partition that is not assigned
-   * yet: begins there when it is.
+   * Moves a partition's position and discards its prefetched records. If the partition is not
+   * assigned yet, the seek takes effect when it is.
    */
   seek(target: TopicPartition & SeekTarget): void {
     this.#demandOpen()
@@ -190,17 +192,17 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     else this.#wishes.seeks.set(`${target.topic}-${target.partition}`, target)
   }
 
-  /** Hands out nothing more of these, also when they are assigned later; what is at work ends. */
+  /** Pauses delivery from these partitions, even if assigned later. Running handlers finish. */
   pause(topicPartitions: readonly TopicPartitions[]): void {
     this.#setPaused(topicPartitions, true)
   }
 
-  /** Of a topic that is paused, some partitions can be resumed alone. */
+  /** Resumes delivery. Individual partitions of a paused topic can be resumed. */
   resume(topicPartitions: readonly TopicPartitions[]): void {
     this.#setPaused(topicPartitions, false)
   }
 
-  /** Partitions that are assigned and paused. */
+  /** Returns the assigned partitions that are paused. */
   paused(): TopicPartition[] {
     return this.#list(({ fetch }) => fetch.isPaused)
   }
@@ -210,29 +212,29 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Joins, if it has not yet; resolves when there is an assignment, perhaps an empty one, and it is
-   * known where each partition begins: what is produced from then on will be seen. Rejects with
-   * what the consumer failed with, or ERR_ABORTED.
+   * Joins the group if necessary. Resolves when the consumer has an assignment (possibly empty) and
+   * knows each partition's start offset, so it will receive every message produced afterwards.
+   * Rejects with the consumer's fatal error, or with ERR_ABORTED.
    */
   async joined({ signal }: SignalOptions = {}): Promise<void> {
     await this.#start().joined(signal)
   }
 
   /**
-   * Resolves when everything is done that its partitions had when it was called: by `run` or an
-   * iteration, which it does not begin. Rejects as `joined` does.
+   * Resolves when all messages that were in the assigned partitions at the time of the call have
+   * been processed. Does not start consuming: use `run` or an iterator. Rejects like `joined`.
    */
   async caughtUp({ signal }: SignalOptions = {}): Promise<void> {
     await caughtUp(this.#start(), signal)
   }
 
-  /** How it is, for a health check: see `ConsumerHealth`. */
+  /** Returns the consumer's current state for health checks. See `ConsumerHealth`. */
   health(): ConsumerHealth {
     const state = this.#isClosed ? 'closed' : this.#failure === undefined ? undefined : 'failed'
     return healthOf(this.#engine, state, this.#options.isReadCommitted)
   }
 
-  /** Messages between where it is and the end of each partition, as of the last fetch. */
+  /** Returns the consumer lag of each assigned partition, in messages, as of the last fetch. */
   lag(): PartitionLag[] {
     return partitionLag(this.#engine, this.#options.isReadCommitted)
   }
@@ -248,19 +250,20 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Ends `run` and iterations once handlers at work have ended, commits what they did, and leaves
-   * the group. It may be run again afterwards.
+   * Stops gracefully: waits for running handlers, commits their offsets, ends `run` and iterators,
+   * and leaves the group. The consumer can be run again afterwards.
    *
-   * Awaited by a handler, it resolves once the other handlers have ended and their work is
-   * committed. The rest follows when that handler ends: its message is committed unless it throws.
+   * If a handler awaits `stop`, it resolves once the other handlers have returned and their offsets
+   * are committed. The stop completes when that handler returns; its message is committed unless it
+   * throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     await this.#stopFor(timeoutMs, {})
   }
 
   /**
-   * As `stop`, and closes its connections. May be called again and again; after `timeoutMs` it does
-   * not wait any more, neither for handlers nor for brokers.
+   * Stops the consumer like `stop`, then closes its connections. Safe to call more than once. Waits
+   * at most `timeoutMs` (default: 10 s) for handlers and brokers.
    */
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#isClosed = true
@@ -268,8 +271,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * As `close`, but complete when it resolves even if a handler calls it. That handler's message is
-   * not committed.
+   * Like `close`, but complete when it resolves even if a handler calls it. That handler's message
+   * is not committed.
    */
   async [closeWithoutCaller](timeoutMs: number): Promise<void> {
     this.#isClosed = true
@@ -291,7 +294,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     void this.stop({ timeoutMs: 0 })
   }
 
-  /** Resolves when the consumer has stopped, or earlier for a handler that it has to wait for. */
+  /** Resolves when the consumer has stopped, or earlier if the stop must wait for its caller. */
   async #stopFor(
     timeoutMs: number,
     how: { readonly afterwards?: () => Promise<void>; readonly abandonsCaller?: boolean },
@@ -313,7 +316,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   async #stopWithin(timeoutMs: number): Promise<void> {
     const engine = this.#engine
     if (engine === undefined) return
-    // Of several callers, the one with the least time decides.
+    // With several callers, the earliest deadline applies.
     using _limit = this.#patience.limit(this.#core.env.clock, timeoutMs)
     if (this.#stopped === undefined) {
       // Set first: stopping aborts the handlers' signals, whose listeners may call `stop` again.
@@ -324,7 +327,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     await this.#stopped
   }
 
-  /** A handler could not await the whole stop, so `run` or its loop does. */
+  /** A handler cannot await the whole stop, so `run` or the iterator does. */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()
   }
@@ -357,7 +360,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#failure = undefined
     const engine = new Engine(this.#core, this.#options, this.#topics, this.#events, this.#wishes)
     this.#engine = engine
-    // Whoever cannot go on must not keep partitions from others.
+    // A failed consumer must release its partitions to the other members.
     engine.onFailed = () => {
       this.#failure = engine.failure
       void this.stop()

@@ -1,13 +1,13 @@
-// Which partition hands something out next: those that have something stand in a queue, each once,
-// and go to its end when somebody was served from them. A partition serves one at a time, so that
-// its order is kept.
+// Round-robin scheduling of partitions for delivery. Each ready partition is queued at most once
+// and goes to the back after it is released. A partition has one reader at a time, to preserve its
+// order.
 
 import type { Clock } from '@klamm/base/env'
 import type { OwnedPartition } from './owned-partition.ts'
 
 export class Delivery<K, V> {
   readonly #clock: Clock
-  /** Where partitions stand that are ready; some are not any more when their turn comes. */
+  /** Ready partitions. Some may no longer be ready when they reach the front. */
   #queue: OwnedPartition<K, V>[] = []
   #head = 0
   readonly #waiting: (() => void)[] = []
@@ -17,12 +17,12 @@ export class Delivery<K, V> {
     this.#clock = clock
   }
 
-  /** Nothing is handed out while it is. */
+  /** Whether delivery is suspended for all partitions. */
   get isSuspended(): boolean {
     return this.#isSuspended
   }
 
-  /** Who waits goes on waiting: nobody stands in the queue until `resume`. */
+  /** Empties the queue until `resume`. Waiting readers keep waiting. */
   suspend(): void {
     this.#isSuspended = true
     for (const partition of this.#queue.slice(this.#head)) partition.isQueued = false
@@ -35,7 +35,7 @@ export class Delivery<K, V> {
     for (const partition of partitions) this.ready(partition)
   }
 
-  /** The partition may have something to hand out. */
+  /** Queues the partition, or wakes its dedicated reader, if it has records to deliver. */
   ready(partition: OwnedPartition<K, V>): void {
     if (!partition.isReady || this.#isSuspended) return
     if (partition.onReady !== undefined) {
@@ -49,8 +49,8 @@ export class Delivery<K, V> {
   }
 
   /**
-   * A partition to be served from, which is busy until it is given to `release`; undefined when
-   * none has anything.
+   * Returns the next ready partition, which stays busy until it is passed to `release`, or
+   * undefined if there is none.
    */
   claim(): OwnedPartition<K, V> | undefined {
     if (this.#isSuspended) return undefined
@@ -79,7 +79,7 @@ export class Delivery<K, V> {
     this.ready(partition)
   }
 
-  /** Resolves when `claim` may have something, or the signal aborts. */
+  /** Resolves when `claim` may return a partition, or when the signal aborts. */
   whenReady(signal: AbortSignal): Promise<void> {
     if (this.#head < this.#queue.length || signal.aborted) return Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()

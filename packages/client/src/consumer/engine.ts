@@ -1,5 +1,5 @@
-// A consumer while it runs: joins the group or takes the partitions it was given, has them fetched,
-// commits what is done, and gives everything back in the end.
+// One run of a consumer, from start to stop: joins the group or assigns partitions manually,
+// fetches them, commits processed offsets, and releases everything on stop.
 
 import { zeroUuid } from '@klamm/base'
 import { TaskScope } from '@klamm/base/env'
@@ -33,10 +33,10 @@ import { applySeek, type SeekTarget, StartOffsets } from './start-offsets.ts'
 import { TopicSubscription } from './subscription.ts'
 import type { Wishes } from './wishes.ts'
 
-/** How often a handler that has called `stop` is checked for awaiting that call, in ms. */
+/** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
 const callerCheckMs = 100
 
-/** After this time it is assumed to be waiting for that call in an untraceable way, in ms. */
+/** After this many ms, the handler is assumed to be awaiting the call in an untraceable way. */
 const callerLimitMs = 2_000
 
 export class Engine<K, V> implements GroupHost, Owner<K, V> {
@@ -50,7 +50,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly stopping = new AbortController()
   readonly handlers = new RunningHandlers()
   readonly milestones = new Milestones()
-  /** Told when it cannot go on. */
+  /** Called on a fatal error. */
   onFailed: (() => void) | undefined
   failure: KafkaError | undefined
   rebalances = 0
@@ -65,7 +65,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   readonly #autoCommit: AutoCommit | undefined
   readonly #startCommits: StartCommits | undefined
   readonly #over = Promise.withResolvers<void>()
-  /** Without a group, once it is known what there is. */
+  /** True for a consumer with manual assignment once its initial metadata is loaded. */
   #isReading = false
 
   constructor(
@@ -122,7 +122,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     this.#autoCommit?.start()
   }
 
-  /** Partitions that are this consumer's now, by `topic-partition`. */
+  /** The currently assigned partitions, by `topic-partition`. */
   get owned(): ReadonlyMap<string, OwnedPartition<K, V>> {
     return this.assignment.owned
   }
@@ -131,17 +131,17 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     return this.#subscription.newPartitions
   }
 
-  /** Resolves when nothing of it is left; rejects when it cannot go on. */
+  /** Resolves when the engine has fully stopped; rejects on a fatal error. */
   get over(): Promise<void> {
     return this.#over.promise
   }
 
-  /** Resolves when there is an assignment and it is known where each partition begins. */
+  /** Resolves when there is an assignment and every start offset is known. */
   joined(signal: AbortSignal | undefined): Promise<void> {
     return this.milestones.reached(() => this.#isJoined, signal)
   }
 
-  /** Why nothing more will come of it. */
+  /** The error for operations that are pending when the engine stops. */
   get endReason(): KafkaError {
     return this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer was closed')
   }
@@ -152,7 +152,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     if (this.#isReading) this.#read()
   }
 
-  /** `undefined`: everything that was done. */
+  /** Commits `offsets`, or all processed offsets if undefined. */
   async commit(offsets: readonly OffsetToCommit[] | undefined): Promise<void> {
     if (this.#commits === undefined) throw noGroup()
     if (offsets === undefined) return this.#autoCommit?.commitDone(this.owned.values())
@@ -182,8 +182,8 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   }
 
   /**
-   * Ends: handlers are waited for, what they did is committed, the group is left; all that for as
-   * long as there is patience. Then nothing is left running.
+   * Waits for handlers, commits their offsets and leaves the group, within the given deadlines.
+   * Afterwards no background task is left running.
    */
   async stop(patience: Patience): Promise<void> {
     const { work: signal } = patience
@@ -196,7 +196,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     signal.addEventListener('abort', onAbort, { once: true })
     if (signal.aborted) onAbort()
     const idle = Promise.all(partitions.map(each => this.handlers.whenDone(each)))
-    // What is done already is committed even if a handler takes all the time there is.
+    // Commit the offsets processed so far, in case a handler uses up the whole timeout.
     const early = this.#mayCommit ? this.#autoCommit?.flush(partitions) : undefined
     await Promise.race([Promise.all([idle, early]), aborted.promise])
     if (this.#mayCommit) {
@@ -242,7 +242,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     } while (!signal.aborted && clock.monotonicMs() < deadlineMs)
   }
 
-  // What the group says.
+  // Callbacks from the group (`GroupHost`).
 
   async revoke(partitions: Partitions): Promise<void> {
     const given = await this.assignment.revoke(partitions, this.#scope)
@@ -302,7 +302,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     this.onFailed?.()
   }
 
-  // What partitions say.
+  // Callbacks from partitions (`Owner`).
 
   commitMessage(owner: OwnedPartition<K, V>, offset: number, leaderEpoch: number): Promise<void> {
     if (this.#commits === undefined) return Promise.reject(noGroup())
@@ -393,7 +393,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     this.milestones.check()
   }
 
-  /** Without a group: takes the partitions there are by now, and leaves those that are gone. */
+  /** With manual assignment: adds new partitions and removes deleted ones. */
   #read(): void {
     const { partitions = [] } = this.options
     const { topics } = this.#subscription
@@ -437,7 +437,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     await this.#autoCommit?.flush(starting.filter(({ state }) => state !== 'gone'))
   }
 
-  /** Also after a handler or a record failed; but who has failed as a member cannot. */
+  /** Commits are allowed after a handler or record failure, but not after a membership failure. */
   get #mayCommit(): boolean {
     return this.failure === undefined || this.#commitIdentity() !== undefined
   }

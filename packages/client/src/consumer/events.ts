@@ -1,11 +1,11 @@
-// What a consumer tells those who listen. A listener that throws is logged and does no harm.
+// The events that a consumer emits. An error thrown by a listener is logged and otherwise ignored.
 
 import type { Logger } from '@klamm/base/env'
 import type { TopicPartition } from '../assignors/partitions.ts'
 import type { RecordErrorAction, RecordFailure } from './record-failure.ts'
 
 export interface ConsumerEvents {
-  /** The group was joined and the assignment is known. */
+  /** The consumer joined the group and received its assignment. */
   join: {
     readonly memberId: string
     readonly generationId: number
@@ -15,33 +15,33 @@ export interface ConsumerEvents {
     readonly protocolName: string
     readonly assignment: readonly TopicPartition[]
     /**
-     * Topics that the leader assigned though this member does not subscribe to them; it leaves them
-     * alone. Leaders of KafkaJS do so when members subscribe to different topics.
+     * Topics that the leader assigned although this member does not subscribe to them; they are
+     * ignored. KafkaJS leaders do this when members subscribe to different topics.
      */
     readonly unsubscribed: readonly string[]
-    /** How long it took, giving up partitions before included. */
+    /** How long the join took, including the revocation of partitions before it. */
     readonly durationMs: number
   }
-  /** The group rebalances: this member has to join again, and gives up partitions for that. */
+  /** A rebalance started: this member must rejoin, and may have partitions revoked. */
   rebalancing: { readonly memberId: string }
-  /** Partitions came or went. `lost` ones are somebody else's already: nothing was committed. */
+  /** The assignment changed. `lost` partitions were removed without committing their offsets. */
   rebalance: {
     readonly assigned: readonly TopicPartition[]
     readonly revoked: readonly TopicPartition[]
     readonly lost: readonly TopicPartition[]
   }
-  /** Offsets, each the next one to read, were committed; or were not, with the error. */
+  /** A commit succeeded, or failed with `error`. Each offset is the next one to read. */
   commit: {
     readonly offsets: readonly (TopicPartition & { readonly offset: number })[]
     readonly error: unknown
   }
   heartbeat: { readonly generationId: number }
   /**
-   * Heartbeats have not got through for long: the coordinator cannot be reached, or a handler does
-   * not let the event loop run. Partitions will be lost when the session ends.
+   * Heartbeats are overdue: the coordinator is unreachable, or a handler is blocking the event
+   * loop. The partitions will be lost if the session times out.
    */
   'heartbeat.stalled': { readonly lateMs: number }
-  /** A handler threw; it is called again unless `isFatal`. */
+  /** A handler threw. It is retried unless `isFatal` is true. */
   crash: {
     readonly error: unknown
     readonly topic: string
@@ -51,7 +51,7 @@ export interface ConsumerEvents {
   }
   /** A record or batch could not be read. */
   recordError: RecordFailure & { readonly action: RecordErrorAction }
-  /** Nothing more is consumed: stopped, closed, or failed with the error. */
+  /** The consumer was stopped or closed, or failed with `error`. */
   stop: { readonly error: unknown }
 }
 

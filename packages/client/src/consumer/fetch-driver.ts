@@ -1,5 +1,5 @@
-// Sends what the fetching machine asks for, and feeds it the answers. Holds no rule of its own: one
-// `pump` looks at everything there is to do, and is called whenever something may have changed.
+// Sends the requests of the fetch state machine and feeds it the responses. It makes no decisions
+// of its own: `pump` does all pending work, and is called whenever the state may have changed.
 
 import { zeroUuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -20,15 +20,15 @@ import type { TopicInfo } from '../metadata/metadata.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import { askOffsets, mayPass } from './offset-questions.ts'
 
-/** The last version that names topics; later ones need topic ids. */
+/** The last Fetch version that identifies topics by name; later ones use topic ids. */
 const lastVersionByName = 12
 
 interface FetchDriverOptions {
   readonly core: ClientCore
   readonly options: ResolvedConsumerOptions<unknown, unknown>
-  /** Asks for committed offsets of partitions, or decides without. */
+  /** Determines the start offsets of partitions, fetching committed offsets if needed. */
   readonly position: (partitions: readonly FetchPartition[]) => void
-  /** The partition has something new, or its position became known. */
+  /** Called when a partition may have new records or a newly known position. */
   readonly onProgress: (partition: FetchPartition) => void
   readonly onFailed: (error: KafkaError) => void
 }
@@ -58,17 +58,17 @@ export class FetchDriver {
     )
   }
 
-  /** Wall time of the last answer to a fetch. */
+  /** Wall-clock time of the last Fetch response. */
   get lastFetchAtMs(): number | undefined {
     return this.#lastFetchAtMs
   }
 
-  /** What metadata says of a topic; undefined when it is gone. */
+  /** Applies a topic's metadata; `topic` is undefined if it was deleted. */
   topicKnown(name: string, topic: TopicInfo | undefined): void {
     this.fetching.topicKnown(name, topic)
   }
 
-  /** Sends everything that there is to send now. */
+  /** Sends all requests that are due. */
   pump(): void {
     if (this.#isStopped) return
     const { fetching } = this
@@ -106,7 +106,7 @@ export class FetchDriver {
     try {
       const response = await core.brokers.request(plan.brokerId, Fetch, this.#request(plan), {
         signal,
-        // What is expected to be answered at once does not wait behind what is parked.
+        // An express fetch must not queue behind the long-polling session fetch.
         lane: plan.isExpress ? 'main' : 'fetch',
         timeoutMs: core.options.requestTimeoutMs + maxWaitMs,
         maxVersion: plan.request.usesTopicIds ? undefined : lastVersionByName,
@@ -248,7 +248,7 @@ function topicsOf(asks: readonly PartitionAsk[]): AskedTopic[] {
 function forgottenOf(asks: readonly PartitionAsk[]): FetchRequest['forgottenTopicsData'] {
   const byTopic = new Map<string, { ask: PartitionAsk; partitions: number[] }>()
   for (const ask of asks) {
-    // By id: a topic that was made anew has two.
+    // Group by id as well: a re-created topic has two ids under one name.
     const key = `${ask.topicId} ${ask.topic}`
     const known = byTopic.get(key) ?? { ask, partitions: [] }
     byTopic.set(key, known)

@@ -1,5 +1,5 @@
-// The requests of a group member to its coordinator, wherever that is; what comes back is an answer
-// or one of the errors that a membership knows.
+// Sends a group member's requests to its coordinator, finding the coordinator first if needed. Each
+// returns a response or a `GroupError` that `Membership` can handle.
 
 import {
   DescribeGroups,
@@ -19,13 +19,15 @@ import type { JoinAnswer, MemberAssignment, MemberIdentity } from '../membership
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
 
-/** Beyond the rebalance timeout, for the answer to come, in ms. */
+/** Time allowed for a response beyond the rebalance timeout, in ms. */
 const graceMs = 5_000
 
-/** How long a coordinator is looked for to leave the group, in ms: the session ends anyway. */
+/**
+ * Timeout for finding the coordinator when leaving, in ms. Short, as the session expires anyway.
+ */
 const leaveTimeoutMs = 1_000
 
-/** When a request left: the coordinator counts from then on, or later. */
+/** When a request was sent. The coordinator's session timer restarts no earlier than this. */
 interface Sent {
   readonly sentAtMs: number
 }
@@ -47,12 +49,14 @@ export class GroupRequests {
     this.#options = options
   }
 
-  /** Why the last request failed that no error of the group tells. */
+  /** The last underlying error that no `GroupError` describes. */
   get cause(): unknown {
     return this.#cause
   }
 
-  /** `protocols` is asked when the request leaves. Parked until all members have joined. */
+  /**
+   * Calls `protocols` when the request is sent. The response comes once all members have joined.
+   */
   async join(
     memberId: string,
     reason: string,
@@ -83,7 +87,7 @@ export class GroupRequests {
     return { ...(typeof answer === 'string' ? { ...noAnswer, error: answer } : answer), sentAtMs }
   }
 
-  /** Parked until the leader has made the assignment. */
+  /** The response comes once the leader has sent the assignment. */
   async sync(
     identity: MemberIdentity,
     protocolName: string,
@@ -128,7 +132,7 @@ export class GroupRequests {
     return this.#ask(signal, request, leaveTimeoutMs)
   }
 
-  /** What all members have together; undefined when the coordinator does not tell. */
+  /** Returns the partitions assigned across all members; undefined if DescribeGroups fails. */
   async assigned(signal: AbortSignal): Promise<Partitions | undefined> {
     const answer = await this.#ask(signal, async brokerId => {
       const body = { groups: [this.#groupId], includeAuthorizedOperations: false }
@@ -147,7 +151,7 @@ export class GroupRequests {
     return this.#core.env.clock.monotonicMs()
   }
 
-  /** Others must not wait behind requests that are answered late. */
+  /** Options for slow requests, which use their own connection so that they do not block others. */
   get #parked() {
     const timeoutMs = this.#options.rebalanceTimeoutMs + graceMs
     return { lane: 'coordinator' as const, timeoutMs }
@@ -158,7 +162,7 @@ export class GroupRequests {
     return { groupId: this.#groupId, ...identity, groupInstanceId }
   }
 
-  /** What came of a request: the answer, an error code, or that there was no answer. */
+  /** Sends a request to the coordinator. Returns its result, an error code, or `LOST`. */
   async #ask<T>(
     signal: AbortSignal,
     request: (brokerId: number) => Promise<T>,
@@ -171,11 +175,11 @@ export class GroupRequests {
     } catch (error) {
       if (signal.aborted) throw error
       if (!KafkaError.is(error)) throw error
-      // An error of FindCoordinator is one of the group's.
+      // Treat a FindCoordinator error as a group error.
       if (error.errno !== undefined) return error.code as GroupError
       if (error.retriable) return 'LOST'
       this.#cause = error
-      // Bytes may have been damaged under way; nothing else gets better.
+      // A malformed response may have been corrupted in transit; other errors are permanent.
       return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
     }
   }

@@ -1,5 +1,5 @@
-// Drives one membership: sends its requests to the coordinator, runs the assignor when it leads,
-// and has the consumer give up and take over partitions, in the order that the machine says.
+// Drives the `Membership` state machine: sends its requests to the coordinator, runs the assignor
+// when this member is the leader, and has the consumer revoke and add partitions.
 
 import type { Timer } from '@klamm/base/env'
 import { noPartitions, type Partitions } from '../assignors/partitions.ts'
@@ -17,22 +17,22 @@ import type { NewPartitions } from './new-partitions.ts'
 import { Overseer } from './overseer.ts'
 import { PartitionHistory } from './partition-history.ts'
 
-/** What the consumer does at the group's word. */
+/** The callbacks through which the group controls the consumer. */
 export interface GroupHost {
   readonly newPartitions: NewPartitions
-  /** A member that was in the group has to join again. */
+  /** An existing member has to rejoin. */
   rebalancing(): void
-  /** Stops these, waits for their handlers, commits; resolves in any case, in bounded time. */
+  /** Stops delivery, waits for handlers and commits. Always resolves, in bounded time. */
   revoke(partitions: Partitions): Promise<void>
-  /** These are somebody else's already. */
+  /** Drops partitions that may already belong to another member. */
   lose(partitions: Partitions): void
-  /** The join took so long, giving up partitions included. */
+  /** Applies a new assignment. `durationMs` is the time the join took, including revocation. */
   own(owning: Owning, durationMs: number): void
   suspend(): void
   resume(): void
   alive(generationId: number): void
   stalled(lateMs: number): void
-  /** Commits that wait may be possible now. */
+  /** Queued commits may be sent now. */
   settled(): void
   failed(error: KafkaError): void
 }
@@ -51,7 +51,7 @@ export class Group {
   readonly #overseer: Overseer
   readonly #history: PartitionHistory
   #timer: Timer | undefined
-  /** Monotonic; undefined while it has nothing to join for. */
+  /** Monotonic time at which the current join started; undefined if none is in progress. */
   #joiningSinceMs: number | undefined
   #cause: unknown
   #left: PromiseWithResolvers<void> | undefined
@@ -90,14 +90,14 @@ export class Group {
     this.#input(nowMs => this.membership.start(topics, nowMs))
   }
 
-  /** What to subscribe to by now. */
+  /** Updates the subscribed topics. */
   subscribe(topics: ReadonlySet<string>): void {
     if (isSameSet(topics, this.#topics)) return
     this.#topics = topics
     this.#input(nowMs => this.membership.subscribe(topics, nowMs))
   }
 
-  /** The new topic may have other partitions; a leader that reads none of them cannot notice. */
+  /** Rejoins: the partitions may have changed, and a leader that reads none cannot notice. */
   topicRecreated(): void {
     if (this.membership.isLeader) return
     this.#input(nowMs => this.membership.requestRejoin('a topic was re-created', nowMs))
@@ -111,8 +111,8 @@ export class Group {
   }
 
   /**
-   * Leaves the group, if that is how this member ends. Resolves when the coordinator knows, or when
-   * the signal aborts. Everything was given up before.
+   * Leaves the group, if this member is configured to. Resolves when the coordinator has responded
+   * or the signal aborts. The caller must have stopped all partitions first.
    */
   async leave(signal: AbortSignal): Promise<void> {
     this.#left ??= Promise.withResolvers()
@@ -143,7 +143,7 @@ export class Group {
   }
 
   #drive(): void {
-    // A host that calls back in here is served by the loop that is running.
+    // If the host calls back in, the loop that is already running performs the new effects.
     if (this.#isDriving) return
     this.#isDriving = true
     const { membership } = this
@@ -283,7 +283,7 @@ export class Group {
     }
   }
 
-  /** The assignment stands that this member, or who was this instance before, has made. */
+  /** Monitors an existing assignment, made by this member or its previous static instance. */
   async #oversee({ members }: Effect<'oversee'>, signal: AbortSignal): Promise<void> {
     const counts = await countTopics(this.#core, members, signal)
     this.#overseer.oversee(counts)
@@ -296,9 +296,10 @@ export class Group {
   }
 
   /**
-   * Of a rebalance in two halves the second begins when members have given up what they are to. One
-   * that dies in between, and comes back as the same static member, has nothing to give up, and
-   * what it had would be nobody's for ever (KIP-345 and KIP-429 do not say who is to see that).
+   * Forces the second round of a cooperative rebalance if it never comes. It normally starts when
+   * members have revoked their partitions. A static member that crashes in between and returns has
+   * nothing to revoke, so its old partitions would stay unassigned forever (KIP-345 and KIP-429 do
+   * not cover this case).
    */
   async #expectAnother(signal: AbortSignal, isWhole = async () => false): Promise<void> {
     const { generationId } = this.membership
@@ -333,7 +334,7 @@ export class Group {
   }
 
   #failure({ error, during }: Effect<'failed'>): KafkaError {
-    // Of an error that speaks for itself, whatever went wrong before is not the cause.
+    // Attach an earlier error as the cause only if the error code is a generic one.
     const isUnexplained = error === 'UNKNOWN_SERVER_ERROR' || error === 'UNSUPPORTED_VERSION'
     const cause = isUnexplained ? (this.#cause ?? this.#requests.cause) : undefined
     if (KafkaError.is(cause)) return cause

@@ -1,12 +1,16 @@
-// How a consumer is, in numbers that a health check can act on.
+// A consumer's state and figures for health checks.
 
 import type { TopicPartition } from '../assignors/partitions.ts'
 import type { Engine } from './engine.ts'
 
 /**
- * `idle`: not running. `joining`: without an assignment yet. `running`. `rebalancing`: an
- * assignment is being changed. `suspended`: the coordinator has not been heard of for as long as
- * the session lasts; nothing is handed out. `failed`, `closed`.
+ * - `idle`: not running.
+ * - `joining`: waiting for the first assignment.
+ * - `running`: has an assignment.
+ * - `rebalancing`: the assignment is changing.
+ * - `suspended`: no response from the coordinator for a whole session timeout; delivery is paused.
+ * - `failed`: stopped by a fatal error.
+ * - `closed`: closed permanently.
  */
 export type ConsumerState =
   | 'idle'
@@ -19,16 +23,18 @@ export type ConsumerState =
 
 export interface ConsumerHealth {
   readonly state: ConsumerState
-  /** Wall time in ms of the last heartbeat that was answered; undefined before. */
+  /**
+   * Time of the last successful heartbeat, in ms since the Unix epoch; undefined before the first.
+   */
   readonly lastHeartbeatAt: number | undefined
   readonly lastFetchAt: number | undefined
-  /** When something fetched was last dealt with. */
+  /** Time at which a fetched batch was last fully processed. */
   readonly lastProgressAt: number | undefined
-  /** Messages behind, over all partitions; undefined while that of one is not known. */
+  /** Total consumer lag in messages; undefined while the lag of any partition is unknown. */
   readonly lag: number | undefined
-  /** Paused partitions. */
+  /** The number of paused partitions. */
   readonly paused: number
-  /** Assignments so far. */
+  /** The number of assignments received so far. */
   readonly rebalances: number
 }
 

@@ -1,5 +1,5 @@
-// What the leader of a group does: reads what the members subscribe to, looks up what there is, and
-// runs the assignor that the group agreed on.
+// The group leader's work: decodes the members' subscriptions, loads the topics' metadata, and runs
+// the assignor that the group selected.
 
 import {
   DecodeError,
@@ -28,22 +28,22 @@ import { KafkaError } from '../errors.ts'
 import type { JoinedMember, MemberAssignment } from '../membership/effects.ts'
 import type { TopicInfo } from '../metadata/topic-info.ts'
 
-/** An assignor that may take its time: it has to ask somebody, or was written so. */
+/** An assignor whose `assign` may be asynchronous. */
 export interface PatientAssignor extends Omit<Assignor, 'assign'> {
   assign(input: AssignorInput): GroupAssignment | Promise<GroupAssignment>
 }
 
 export interface Assigned {
   readonly assignments: readonly MemberAssignment[]
-  /** By which they were made: see `countTopics`. */
+  /** The partition counts that the assignment is based on; see `countTopics`. */
   readonly partitionCounts: ReadonlyMap<string, number>
-  /** Some are nobody's until the member that has them gives them up and joins again (KIP-429). */
+  /** Some partitions stay unassigned until their owners revoke them and rejoin (KIP-429). */
   readonly isHalfway: boolean
 }
 
 /**
- * Metadata is asked for anew: a topic that was created since, or grew, is taken into account. With
- * no broker to ask, what is known has to do.
+ * Computes the group's assignment. Refreshes metadata first, to include new topics and partitions,
+ * and falls back to cached metadata if no broker is reachable.
  */
 export async function assignGroup(
   core: ClientCore,
@@ -70,7 +70,9 @@ export async function assignGroup(
   return { assignments, partitionCounts, isHalfway: assignor.isCooperative && isHalfway }
 }
 
-/** Every topic that somebody subscribes to → its number of partitions; 0: it does not exist. */
+/**
+ * Returns the partition count of every topic that a member subscribes to; 0 if it does not exist.
+ */
 export function countTopics(
   core: ClientCore,
   joined: readonly JoinedMember[],
@@ -101,7 +103,7 @@ async function countPartitions(
   return counts
 }
 
-/** Topic → by partition, in which racks its replicas are, as far as metadata says. */
+/** Returns the known racks of each partition's replicas, by topic. */
 function racksOf({ metadata }: ClientCore, topics: Iterable<string>) {
   const rackOf = (id: number): string[] => {
     const rack = metadata.brokers.get(id)?.rack
@@ -115,7 +117,7 @@ function racksOf({ metadata }: ClientCore, topics: Iterable<string>) {
   )
 }
 
-/** A member whose subscription cannot be read gets nothing; it speaks another protocol. */
+/** A member whose subscription cannot be decoded uses another protocol and gets no partitions. */
 function memberOf(core: ClientCore, { memberId, groupInstanceId, metadata }: JoinedMember) {
   try {
     const subscription = subscriptionOf(metadata)
@@ -138,7 +140,7 @@ function memberOf(core: ClientCore, { memberId, groupInstanceId, metadata }: Joi
   }
 }
 
-/** KafkaJS writes the version of the assigner in front of what is always the first layout. */
+/** KafkaJS writes its assigner's version in the version field, but always uses the v0 layout. */
 function subscriptionOf(metadata: Uint8Array): Subscription {
   try {
     return decodeSubscription(metadata)
@@ -150,15 +152,15 @@ function subscriptionOf(metadata: Uint8Array): Subscription {
   }
 }
 
-/** What a member owns, and since which generation. */
+/** The partitions that a member owns, and the generation in which they were assigned. */
 export interface Ownership {
   readonly owned: Partitions
   readonly generationId: number
 }
 
 /**
- * What a member says when it joins, for one of its assignors. `now` is what it owns still; `last`
- * what it owned last, which is what an eager assignor that is sticky wants to know.
+ * Encodes a member's JoinGroup subscription for one assignor. `now` holds the partitions it still
+ * owns. `last` is its last assignment, which an eager sticky assignor needs.
  */
 export function subscriptionFor(
   assignor: PatientAssignor,
@@ -186,7 +188,7 @@ export interface OwnAssignment {
 export const noAssignment: OwnAssignment = { partitions: noPartitions, userData: null }
 
 /**
- * What the leader assigned. Nothing at all, from some leaders, when that is what there is. Throws
+ * Decodes this member's assignment. Some leaders send zero bytes for an empty one. Throws
  * ERR_PROTOCOL.
  */
 export function readAssignment(bytes: Uint8Array): OwnAssignment {

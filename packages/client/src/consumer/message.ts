@@ -1,15 +1,15 @@
-// What a program gets: messages one by one, or the messages of a batch.
+// The messages and batches that a consumer delivers to the application.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
 
-/** Whom a message goes back to when it is committed. */
+/** The partition through which a message is committed. */
 export interface MessageOwner {
   readonly topic: string
   readonly partition: number
   /** Commits `offset`, the next one to read; see `Message.commit`. */
   commitMessage(offset: number, leaderEpoch: number, course: number): Promise<void>
-  /** Bytes were given back: there may be room to fetch more. */
+  /** Called when buffered bytes are released, so that more can be fetched. */
   released(): void
 }
 
@@ -29,13 +29,15 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
     return this.#list.some(({ key }) => key === name)
   }
 
-  /** The last one of that name, as Java's `lastHeader`; undefined when there is none. */
+  /**
+   * Returns the last header with this name, like Java's `lastHeader`; undefined if there is none.
+   */
   get(name: string): Buffer | null | undefined {
     const found = this.#list.findLast(({ key }) => key === name)
     return found === undefined ? undefined : bufferOf(found.value)
   }
 
-  /** All of that name. */
+  /** Returns the values of all headers with this name. */
   getAll(name: string): (Buffer | null)[] {
     return this.#list.filter(({ key }) => key === name).map(({ value }) => bufferOf(value))
   }
@@ -45,7 +47,7 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
   }
 }
 
-/** Shared by all messages without headers, which are most. */
+/** Shared by all messages without headers, the common case. */
 export const noHeaders = new Headers([])
 
 function bufferOf(value: Uint8Array | null): Buffer | null {
@@ -53,23 +55,24 @@ function bufferOf(value: Uint8Array | null): Buffer | null {
 }
 
 /**
- * One message. Offset and timestamp are numbers, exact up to 2^53. Without deserializers key and
- * value are Buffers that are views of what the broker sent: keeping one keeps all of that.
+ * A consumed message. Its offset and timestamp are numbers, exact up to 2^53. Without
+ * deserializers, key and value are Buffers that share memory with the fetched data, so retaining
+ * one retains all of it.
  */
 export class Message<K = Buffer, V = Buffer> {
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** In ms since 1970; -1 for none. */
+  /** Milliseconds since the Unix epoch; -1 if the message has no timestamp. */
   readonly timestamp: number
   readonly key: K | null
   /** Null is a tombstone: the key was deleted. */
   readonly value: V | null
   readonly headers: Headers
-  /** Of the leader that appended it; -1 from brokers that do not say. */
+  /** The epoch of the leader that appended the message; -1 if the broker does not provide it. */
   readonly leaderEpoch: number
   readonly #owner: MessageOwner
-  /** Of the partition when it was read: see `FetchPartition`. */
+  /** The value of `FetchPartition.course` when the message was read. */
   readonly #course: number
 
   constructor(
@@ -95,25 +98,27 @@ export class Message<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Commits that everything of the partition up to and including this message is done: the offset
-   * after it. Resolves when the coordinator has it; commits that are asked for together travel
-   * together. Rejects with ILLEGAL_GENERATION when the partition is not this consumer's any more.
-   * Never takes a commit back: of an older message, or one from before a seek, it does nothing. It
-   * need not be awaited.
+   * Commits the offset after this message, which marks it and all earlier messages of the partition
+   * as processed. Resolves when the coordinator has stored the offset; awaiting it is optional.
+   * Concurrent commits share a request. Rejects with ILLEGAL_GENERATION if the partition is no
+   * longer assigned to this consumer.
+   *
+   * Never moves the committed offset back: it does nothing for a message older than the last
+   * commit, or one that was read before a seek.
    */
   commit(): Promise<void> {
     return this.#owner.commitMessage(this.offset + 1, this.leaderEpoch, this.#course)
   }
 }
 
-/** Messages of one partition, in order, at least one. */
+/** One or more messages of a single partition, in offset order. */
 export class Batch<K = Buffer, V = Buffer> implements Iterable<Message<K, V>> {
   readonly topic: string
   readonly partition: number
   readonly messages: readonly Message<K, V>[]
-  /** The end of the partition (exclusive), as it was when the batch was fetched. */
+  /** The partition's high watermark (its exclusive end offset) when the batch was fetched. */
   readonly highWatermark: number
-  /** The offset after it; passes over what there is nothing to see of. */
+  /** The offset after the batch, past any trailing transaction markers or removed records. */
   readonly nextOffset: number
 
   constructor(
@@ -137,7 +142,7 @@ export class Batch<K = Buffer, V = Buffer> implements Iterable<Message<K, V>> {
     return this.messages[0]?.offset ?? this.nextOffset
   }
 
-  /** Inclusive. */
+  /** The offset of the last message. */
   get lastOffset(): number {
     return this.messages.at(-1)?.offset ?? this.nextOffset - 1
   }
@@ -146,7 +151,7 @@ export class Batch<K = Buffer, V = Buffer> implements Iterable<Message<K, V>> {
     return this.messages[Symbol.iterator]()
   }
 
-  /** As `commit` of the last message. */
+  /** Commits the batch, like calling `commit` on its last message. */
   commit(): Promise<void> {
     return this.messages.at(-1)?.commit() ?? Promise.resolve()
   }

@@ -1,4 +1,4 @@
-// Who waits for a consumer to have come so far: to have joined, to have caught up.
+// Lets callers wait for a condition on the consumer, such as having joined or caught up.
 
 import type { KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/within.ts'
@@ -12,7 +12,7 @@ export class Milestones {
   readonly #waiters = new Set<Waiter>()
   #failure: KafkaError | undefined
 
-  /** Resolves when it is so, or is so already. Rejects with what `fail` is told, or ERR_ABORTED. */
+  /** Resolves once `isReached` is true. Rejects with the error passed to `fail`, or ERR_ABORTED. */
   async reached(isReached: () => boolean, signal?: AbortSignal): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
     if (isReached()) return
@@ -25,7 +25,7 @@ export class Milestones {
     }
   }
 
-  /** Something has changed that may be waited for. */
+  /** Re-evaluates the waiters' conditions after a state change. */
   check(): void {
     for (const waiter of this.#waiters) {
       if (!waiter.isReached()) continue
@@ -34,7 +34,7 @@ export class Milestones {
     }
   }
 
-  /** Nothing more will be reached. */
+  /** Rejects all current and future waiters. */
   fail(error: KafkaError): void {
     this.#failure ??= error
     for (const { promise } of this.#waiters) promise.reject(error)

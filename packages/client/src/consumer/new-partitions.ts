@@ -36,10 +36,10 @@ export class NewPartitions {
   }
 
   /**
-   * Takes into account what the group has committed for each partition of the topic. A consumer
-   * that commits automatically commits all its partitions, so those after the last committed one
-   * were added later. Offsets without a leader epoch prove nothing: they come from administrators
-   * or from clients that commit only the partitions with new records.
+   * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
+   * all its partitions, so those after the last committed one were added later. Offsets without a
+   * leader epoch prove nothing: they come from administrators or from clients that commit only the
+   * partitions with new records.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1
@@ -62,7 +62,7 @@ export class NewPartitions {
     return firsts.size === 0 ? null : encodeStickyUserData(firsts, -1)
   }
 
-  /** The user data of this member's assignment. Other clients' data names no topic id. */
+  /** Applies the user data of this member's assignment. Other clients' data has no topic ids. */
   adopt(userData: Uint8Array | null): void {
     const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned
     if (firsts === undefined) return

@@ -1,5 +1,5 @@
-// Questions about offsets: by time (ListOffsets), where an epoch ended (OffsetForLeaderEpoch), what
-// was committed (OffsetFetch).
+// Offset requests: lookup by timestamp (ListOffsets), the end offset of an epoch
+// (OffsetForLeaderEpoch), and committed offsets (OffsetFetch).
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import {
@@ -24,7 +24,7 @@ interface AskOptions {
   readonly signal: AbortSignal
 }
 
-/** Asks one leader and tells the positions. Rejects with what will not pass. */
+/** Sends a request to one leader and passes the results to `positions`. Rejects on fatal errors. */
 export async function askOffsets(
   core: ClientCore,
   question: OffsetQuestion,
@@ -51,7 +51,9 @@ export async function askOffsets(
   }
 }
 
-/** Whether to ask again after so many failures in a row: bytes may be damaged under way, once. */
+/**
+ * Whether to retry after `failures` consecutive failures. Malformed responses get a few retries.
+ */
 export function mayPass({ retriable, code }: KafkaError, failures: number): boolean {
   return retriable || (code === 'ERR_PROTOCOL' && failures < maxGarbageAnswers)
 }
@@ -140,7 +142,7 @@ function left(
 
 export interface CommittedOffset {
   readonly error: ErrorName
-  /** The next one to read; -1 when nothing was committed. */
+  /** The next offset to read; -1 if nothing was committed. */
   readonly offset: number
   readonly leaderEpoch: number
 }
@@ -148,7 +150,7 @@ export interface CommittedOffset {
 export interface CommittedOffsets {
   /** By `topic-partition`. */
   readonly offsets: ReadonlyMap<string, CommittedOffset>
-  /** False: an offset may have been committed for an earlier topic of the same name. */
+  /** If false, an offset may have been committed for an earlier topic of the same name. */
   readonly isByTopicId: boolean
 }
 
@@ -156,8 +158,9 @@ export interface CommittedOffsets {
 const lastVersionByName = 9
 
 /**
- * What a group committed for these partitions. Rejects with KafkaError: with the error of the whole
- * answer when there is one, after which the coordinator is another or not.
+ * Fetches a group's committed offsets for these partitions. Rejects with a KafkaError if the
+ * request fails or has a top-level error, and invalidates the cached coordinator if it may have
+ * moved.
  */
 export async function committedOffsets(
   core: ClientCore,
@@ -174,7 +177,7 @@ export async function committedOffsets(
   const body = (version: number) => {
     isByTopicId = version > lastVersionByName
     const groups = [{ groupId, memberId: null, memberEpoch: -1, topics }]
-    // An open transaction may yet commit an offset of the group, whoever reads what (KIP-447).
+    // An open transaction may still commit offsets, whatever our isolation level is (KIP-447).
     return { groupId, topics, groups, requireStable: true }
   }
   const brokerId = await core.coordinators.find('group', groupId, { signal })

@@ -1,5 +1,5 @@
-// What the leader of a group has to see: whether the topics it has assigned are still what they
-// were, those included that only others subscribe to.
+// Lets the group leader watch the partition counts of all topics it has assigned, including topics
+// that only other members subscribe to.
 
 import type { ClientCore } from '../core.ts'
 import type { MetadataChange, Watch } from '../metadata/watch.ts'
@@ -8,10 +8,10 @@ export class Overseer implements Disposable {
   readonly #metadata: ClientCore['metadata']
   readonly #watch: Watch
   readonly #onChanged: (topic: string) => void
-  /** By topic, as it was assigned; 0: it did not exist. Undefined while nothing is overseen. */
+  /** Counts at assignment time, 0 for a nonexistent topic. Undefined while not watching. */
   #partitionCounts: ReadonlyMap<string, number> | undefined
 
-  /** `onChanged` is told of a topic that has to be assigned anew. */
+  /** `onChanged` is called with a topic that must be reassigned. */
   constructor(core: ClientCore, onChanged: (topic: string) => void) {
     this.#onChanged = onChanged
     this.#metadata = core.metadata
@@ -22,12 +22,12 @@ export class Overseer implements Disposable {
   oversee(partitionCounts: ReadonlyMap<string, number>): void {
     this.#partitionCounts = partitionCounts
     this.#watch.update(partitionCounts.keys())
-    // What was learned while the assignor worked is not told again.
+    // The watch does not report changes that arrived while the assignor ran, so check now.
     const known = [...partitionCounts.keys()].flatMap(name => this.#metadata.cached(name) ?? [])
     this.#learn({ changed: known, gone: [] })
   }
 
-  /** An assignment is being made, or somebody else makes it: what was assigned before is over. */
+  /** Stops watching: a new assignment is being computed, or another member is the leader. */
   rest(): void {
     this.#partitionCounts = undefined
     this.#watch.update([])

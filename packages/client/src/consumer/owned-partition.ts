@@ -1,5 +1,5 @@
-// One partition for as long as it is this consumer's: how far it has been consumed and committed,
-// whether somebody is at work on it, whether it is being taken away.
+// The state of one assigned partition: its position and committed offset, whether a handler is
+// running on it, and whether it is being revoked.
 
 import type { KafkaError } from '../errors.ts'
 import type { FetchPartition } from '../fetching/fetch-partition.ts'
@@ -7,15 +7,15 @@ import type { CommitOwner } from './commits.ts'
 import type { MessageOwner } from './message.ts'
 import { type Deserializers, PartitionReader } from './partition-reader.ts'
 
-/** `revoking`: nothing more is handed out, what was done is still committed. */
+/** `revoking`: delivery has stopped, but processed offsets are still committed. */
 export type OwnedState = 'active' | 'revoking' | 'gone'
 
-/** Whose it is. */
+/** The callbacks from a partition to its consumer. */
 export interface Owner<K, V> {
   commitMessage(partition: OwnedPartition<K, V>, offset: number, leaderEpoch: number): Promise<void>
-  /** Something of it was dealt with; there may be room to fetch more. */
+  /** A batch was processed, which may free buffer space for another fetch. */
   released(partition: OwnedPartition<K, V>): void
-  /** What was fetched of it was dropped. */
+  /** The partition's buffered batches were dropped. */
   dropped(partition: OwnedPartition<K, V>): void
 }
 
@@ -26,18 +26,18 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   readonly fetch: FetchPartition
   readonly reader: PartitionReader<K, V>
   state: OwnedState = 'active'
-  /** The next offset to read as the coordinator has it; -1 when it has none. */
+  /** The offset committed at the coordinator; -1 if there is none. */
   committed = -1
   committedCourse = -1
   /** The position when this consumer last had the partition; -1 when there is none. */
   earlierPosition = -1
-  /** In the queue of partitions that have something to hand out. */
+  /** Whether the partition is in the `Delivery` queue. */
   isQueued = false
-  /** Not before this time, after its handler threw; monotonic ms. */
+  /** After a handler throws, delivery is blocked until this monotonic time, in ms. */
   blockedUntilMs = 0
-  /** Aborts when the partition goes away. */
+  /** Aborts when the partition is revoked or lost, or the consumer stops. */
   readonly abort = new AbortController()
-  /** Who waits for something to be handed out of this partition alone. */
+  /** Wakes the partition's dedicated reader, if it has one. */
   onReady: (() => void) | undefined
   readonly #owner: Owner<K, V>
   #isBusy = false
@@ -52,17 +52,17 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
     this.#owner = owner
   }
 
-  /** Somebody deals with what it handed out. */
+  /** Whether a handler is processing the partition's records. */
   get isBusy(): boolean {
     return this.#isBusy
   }
 
-  /** Whether something can be handed out now. */
+  /** Whether a record can be delivered now. */
   get isReady(): boolean {
     return this.state === 'active' && !this.#isBusy && !this.fetch.isPaused && this.reader.hasMore
   }
 
-  /** Whether what was done is more, or by a seek less, than what is committed. */
+  /** Whether the position differs from the committed offset. After a seek it may be lower. */
   get isCommitDue(): boolean {
     return this.fetch.position >= 0 && this.fetch.position !== this.committed
   }
@@ -77,20 +77,20 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
     this.#whenIdle = undefined
   }
 
-  /** Resolves when nobody is at work on it. */
+  /** Resolves when no handler is running on the partition. */
   whenIdle(): Promise<void> {
     if (!this.#isBusy) return Promise.resolve()
     this.#whenIdle ??= Promise.withResolvers()
     return this.#whenIdle.promise
   }
 
-  /** Hands out nothing more; whoever is at work on it hears of it. */
+  /** Stops delivery and aborts the running handler's signal. */
   stop(reason: KafkaError): void {
     if (this.state === 'active') this.state = 'revoking'
     this.abort.abort(reason)
   }
 
-  /** Hands out again what was handed out and is not done. */
+  /** Redelivers the records that were delivered but not processed. */
   rewind(): void {
     this.fetch.rewind()
     this.#owner.dropped(this)
@@ -102,14 +102,14 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
 
   commitMessage(offset: number, leaderEpoch: number, course: number): Promise<void> {
     if (this.state !== 'gone') {
-      // After a seek, what was read before says nothing of where to go on.
+      // A message read before a seek must not move the position.
       if (course !== this.fetch.course) return Promise.resolve()
       const { version } = this.fetch
       this.fetch.done(offset, leaderEpoch)
       if (version !== this.fetch.version) this.#owner.dropped(this)
     }
     const committed = this.#owner.commitMessage(this, offset, leaderEpoch)
-    // Nobody has to wait for it.
+    // Awaiting the commit is optional, so avoid an unhandled rejection.
     committed.catch(() => {})
     return committed
   }

@@ -1,5 +1,5 @@
-// Finds the partitions that were added while no consumer of a group ran, or before one noticed, by
-// comparing a topic with the group's committed offsets.
+// Finds partitions that were added while no consumer of the group was running, or before one
+// noticed, by comparing a topic with the group's committed offsets.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
@@ -28,7 +28,7 @@ export class PartitionHistory {
     this.#newPartitions = newPartitions
   }
 
-  /** Adds what it finds to `NewPartitions`. Logs a failure instead of rejecting. */
+  /** Records the result in `NewPartitions`. Logs a failure instead of rejecting. */
   async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
     const { groupId, autoCommit, resetPolicy } = this.#options
     if (groupId === undefined || !autoCommit) return

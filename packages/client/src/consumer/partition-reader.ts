@@ -1,6 +1,5 @@
-// Makes messages of the batches that were fetched for one partition, when they are asked for and
-// not before: checks the checksum, decompresses, walks over the records. The hot path of a
-// consumer.
+// Lazily decodes the fetched batches of one partition into messages: verifies the checksum,
+// decompresses, and iterates over the records. This is the consumer's hot path.
 
 import { Buffer } from 'node:buffer'
 import { openRecords, type RecordCursor, RecordsError, verifyCrc } from '@klamm/protocol'
@@ -17,8 +16,8 @@ export interface Deserializers<K, V> {
 }
 
 /**
- * Reads on from the partition's position; after a seek, from there. What was read counts as done
- * when whoever reads says so; the bytes of a batch are given back when all of it is.
+ * Reads from the partition's position, following seeks. The caller marks messages as processed. A
+ * batch's bytes are released when all its messages are processed.
  */
 export class PartitionReader<K, V> {
   readonly #owner: MessageOwner
@@ -33,9 +32,9 @@ export class PartitionReader<K, V> {
   #leaderEpoch = -1
   /** The offset after the batch that is being read. */
   #batchEnd = 0
-  /** What comes next: records before it are passed over. */
+  /** The next offset to deliver. Records before it are skipped. */
   #nextOffset = -1
-  /** Found behind messages that are handed out first. */
+  /** A failure that is thrown after the messages before it have been delivered. */
   #failing: RecordFailed | undefined
 
   constructor(owner: MessageOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
@@ -53,7 +52,7 @@ export class PartitionReader<K, V> {
     return isReading && this.#fetch.version === this.#version
   }
 
-  /** The offset after everything that was handed out, gaps included. */
+  /** The offset after all delivered records, including gaps. */
   get readOffset(): number {
     return this.#failing?.failure.offset ?? this.#nextOffset
   }
@@ -63,8 +62,8 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * The next message; undefined when there is none now. Whoever calls has dealt with the one
-   * before. Throws RecordFailed, and goes on behind it when called again.
+   * Returns the next message, or undefined if none is buffered. The caller must have processed the
+   * previous one. Throws RecordFailed for an unreadable record; the next call continues after it.
    */
   next(): Message<K, V> | undefined {
     this.#catchUp()
@@ -80,9 +79,9 @@ export class PartitionReader<K, V> {
   }
 
   /**
-   * The messages of the next batches, until `maxBytes` have been taken: at least one batch. They
-   * are done when `batchDone` is called. Undefined when there is nothing now. What cannot be read
-   * is told after the messages before it.
+   * Returns the messages of at least one batch, stopping once `maxBytes` are taken, or undefined if
+   * none is buffered. `batchDone` marks them as processed. A failure is thrown only after the
+   * messages before it have been returned.
    */
   nextBatch(maxBytes: number): Message<K, V>[] | undefined {
     this.#catchUp()
@@ -106,7 +105,7 @@ export class PartitionReader<K, V> {
     return undefined
   }
 
-  /** What `nextBatch` handed out is done. */
+  /** Marks the messages returned by `nextBatch` as processed. */
   batchDone(): void {
     if (this.#fetch.version === this.#version) this.#batchDone()
   }
@@ -133,7 +132,7 @@ export class PartitionReader<K, V> {
     throw failing
   }
 
-  /** Begins the next batch with records. Returns false when there is none. */
+  /** Opens the next batch that has records. Returns false if there is none. */
   #open(): boolean {
     for (;;) {
       const fetched = this.#fetch.take()
@@ -221,7 +220,7 @@ export class PartitionReader<K, V> {
     })
   }
 
-  /** The batch, or what is left of it, cannot be read. */
+  /** Skips the rest of an unreadable batch and throws RecordFailed. */
   #failBatch(cause: unknown): never {
     if (!(cause instanceof RecordsError)) throw cause
     const { topic, partition } = this.#owner

@@ -1,4 +1,4 @@
-// Consumption partition by partition: each that is assigned is handed out as a stream of its own.
+// Per-partition consumption: yields a separate stream for each assigned partition.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
@@ -42,7 +42,7 @@ export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
         clock: this.#clock,
         recordErrors: this.#recordErrors,
         handlers: this.#engine.handlers,
-        // It is taken away, or everything ends.
+        // Aborts when the partition is revoked or the consumer stops.
         stopSignal: partition.abort.signal,
         failure: () => this.#engine.failure,
         signal: this.#signal,
@@ -56,11 +56,11 @@ export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
 
   finish(): void {}
 
-  /** Iteration over partitions has ended, and with it that over their messages. */
+  /** Ends all message streams when the iteration over partitions ends. */
   abandon(): void {
     this.#isOver = true
     this.#engine.assignment.onOwned = undefined
-    // When the consumer stops, what is at work is waited for.
+    // A stopping consumer waits for the messages being processed.
     if (this.#engine.stopping.signal.aborted) return
     for (const stream of [...this.#open.values()]) stream.end()
   }
@@ -79,7 +79,7 @@ export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
   }
 
   #offer(partition: OwnedPartition<K, V>): void {
-    // Its messages are for its own stream.
+    // Keep the partition out of the shared queue: its messages go to its own stream.
     partition.onReady = () => {}
     this.#waiting.push(partition)
     this.#wake?.()

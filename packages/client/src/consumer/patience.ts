@@ -1,27 +1,27 @@
-// How long a consumer that stops waits. Most of the time is for handlers and commits; the rest is
-// for leaving the group, or else a handler that hangs would keep its partitions from everybody
-// until the session ends.
+// The deadlines of a stopping consumer. Most of the timeout is for handlers and commits. The rest
+// is reserved for leaving the group, or else a hung handler would block the reassignment of its
+// partitions until the session times out.
 
 import type { Clock } from '@klamm/base/env'
 
-/** Of the time there is, for what is at work. */
+/** The fraction of the timeout given to handlers and commits. */
 const workShare = 0.9
 
 export class Patience {
   readonly #work = new AbortController()
   readonly #all = new AbortController()
 
-  /** Aborts when handlers and commits are not waited for any more. */
+  /** Aborts at the deadline for handlers and commits. */
   get work(): AbortSignal {
     return this.#work.signal
   }
 
-  /** Aborts when nothing is. */
+  /** Aborts at the final deadline. */
   get all(): AbortSignal {
     return this.#all.signal
   }
 
-  /** It ends after `timeoutMs`, unless it does before or what this returns is disposed of. */
+  /** Adds a deadline in `timeoutMs`; the earliest one applies. Disposing the result cancels it. */
   limit(clock: Clock, timeoutMs: number): Disposable {
     if (timeoutMs <= 0) {
       this.#work.abort()

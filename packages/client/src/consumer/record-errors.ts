@@ -1,5 +1,4 @@
-// What happens to records that cannot be read: the program's choice, and the topic for dead
-// letters.
+// Handles unreadable records: applies `onRecordError` and writes to the dead-letter topic.
 
 import {
   BatchBuilder,
@@ -16,7 +15,7 @@ import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import type { EventHub } from './events.ts'
 import { isRecordErrorAction, type RecordFailure } from './record-failure.ts'
 
-/** Produce versions below name topics. */
+/** The last Produce version that identifies topics by name. */
 const lastVersionByName = 12
 
 const produceTimeoutMs = 30_000
@@ -39,7 +38,7 @@ export class RecordErrors {
     this.#events = events
   }
 
-  /** Resolves when the failure may be passed over; rejects with the error that ends it. */
+  /** Resolves when the record may be skipped. Rejects if the failure is fatal. */
   async handle(failure: RecordFailure, signal: AbortSignal): Promise<void> {
     const { onRecordError } = this.#options
     const decided =
@@ -63,7 +62,7 @@ export class RecordErrors {
     if (action === 'deadLetter') await this.#bury(failure, signal)
   }
 
-  /** Stored by all in-sync replicas before it counts as passed over. */
+  /** Writes the dead letter with `acks=all`, so it is replicated before the record is skipped. */
   async #bury(failure: RecordFailure, signal: AbortSignal): Promise<void> {
     const { deadLetterTopic } = this.#options
     if (deadLetterTopic === undefined) {
@@ -73,7 +72,7 @@ export class RecordErrors {
     const deadlineMs = env.clock.monotonicMs() + produceTimeoutMs
     await retrying(env, { retry: options.retry, deadlineMs, signal }, async () => {
       const topic = await metadata.topic(deadLetterTopic, { signal })
-      // The same partition for the same one, as far as there are so many: order is kept.
+      // Each source partition maps to one dead-letter partition, which preserves order.
       const index = failure.partition % topic.partitions.length
       const leaderId = topic.partitions[index]?.leaderId ?? -1
       if (leaderId < 0) throw notLed(deadLetterTopic)
@@ -96,7 +95,7 @@ export class RecordErrors {
   }
 }
 
-/** Key, value and headers as they were, and where they come from. */
+/** Builds a batch with the original key, value and headers, plus headers for origin and error. */
 function letterOf(failure: RecordFailure, wallMs: number): Uint8Array {
   const { topic, partition, offset, error, key, value, headers, timestamp } = failure
   const text = new TextEncoder()

@@ -1,11 +1,11 @@
-// A record, or a whole batch, that cannot be handed to the program: damaged bytes, or a key or
-// value that its deserializer does not take.
+// A record or batch that cannot be delivered, because it is corrupt or its key or value cannot be
+// deserialized.
 
 import type { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
 import type { KafkaError } from '../errors.ts'
 
-/** What is done about it. `fail` ends the consumption with the error. */
+/** How to handle an unreadable record. `fail` stops the consumer with the error. */
 export type RecordErrorAction = 'fail' | 'skip' | 'deadLetter'
 
 const actions: ReadonlySet<unknown> = new Set<RecordErrorAction>(['fail', 'skip', 'deadLetter'])
@@ -17,22 +17,22 @@ export function isRecordErrorAction(value: unknown): value is RecordErrorAction 
 export interface RecordFailure {
   readonly topic: string
   readonly partition: number
-  /** Of the record; of the first one that cannot be read when it is a batch. */
+  /** The record's offset; for a batch, the first offset that cannot be read. */
   readonly offset: number
-  /** Where it goes on when this is passed over. */
+  /** The offset at which consumption continues if the record or batch is skipped. */
   readonly nextOffset: number
-  /** CORRUPT_MESSAGE and the like for a batch, ERR_SERIALIZATION for a key or value. */
+  /** ERR_SERIALIZATION for a key or value; CORRUPT_MESSAGE or a similar code for a batch. */
   readonly error: KafkaError
-  /** Of the record, as it is in the log; null for a batch. */
+  /** The record's raw key; null for a batch. */
   readonly key: Buffer | null
-  /** Of the record; for a batch, all of its bytes. */
+  /** The record's raw value; for a batch, the bytes of the whole batch. */
   readonly value: Buffer | null
   readonly headers: readonly RecordHeader[]
-  /** In ms; -1 for none, and for a batch. */
+  /** Milliseconds since the Unix epoch; -1 for a batch or a record without a timestamp. */
   readonly timestamp: number
 }
 
-/** How a reader says so to whoever reads. */
+/** Thrown by `PartitionReader` to report a `RecordFailure` to its caller. */
 export class RecordFailed extends Error {
   override readonly name = 'RecordFailed'
   readonly failure: RecordFailure

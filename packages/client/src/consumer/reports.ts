@@ -1,4 +1,4 @@
-// What happens to a consumer, told three ways: to its log, its listeners, and diagnostics channels.
+// Reports consumer events to the logger, event listeners and diagnostics channels.
 
 import { listOf, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'

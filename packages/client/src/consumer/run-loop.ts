@@ -1,5 +1,5 @@
-// `run`: hands messages or batches to the program's handler, one at a time per partition, several
-// partitions at once. Ends when it is stopped, or by an error that is fatal.
+// Implements `run`: passes messages or batches to the application's handler, sequentially within a
+// partition and concurrently across partitions, until it is stopped or fails.
 
 import { backoffMs } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
@@ -16,31 +16,36 @@ import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed } from './record-failure.ts'
 import type { RunningHandlers } from './running-handlers.ts'
 
-/** What a handler gets besides its message. */
+/** The second argument of a handler. */
 export interface HandlerContext {
-  /** Aborts when the partition is taken away, or the consumer stops. */
+  /** Aborts when the partition is revoked or lost, or the consumer stops. */
   readonly signal: AbortSignal
 }
 
 export interface BatchContext extends HandlerContext {
-  /** Everything up to and including `offset` is done, also when the handler throws later. */
+  /**
+   * Marks all messages up to and including `offset` as processed, even if the handler throws later.
+   */
   resolveOffset(offset: number): void
 }
 
 export interface RunOptions<K, V> {
-  /** Called for each message. It is done when this returns, or what it returns resolves. */
+  /** Called for each message, which counts as processed when the handler returns or resolves. */
   readonly eachMessage?: ((message: Message<K, V>, context: HandlerContext) => unknown) | undefined
-  /** Called for the messages of one partition that came together. */
+  /** Called for each batch of messages fetched from one partition. */
   readonly eachBatch?: ((batch: Batch<K, V>, context: BatchContext) => unknown) | undefined
-  /** Whether a batch is done when its handler is; otherwise what it did not resolve comes again. */
+  /**
+   * Whether the whole batch counts as processed when its handler returns. If false, messages not
+   * marked with `resolveOffset` are redelivered. Default: `true`.
+   */
   readonly eachBatchAutoResolve?: boolean | undefined
-  /** Partitions that are worked on at the same time; 1 when left out. */
+  /** The number of partitions processed concurrently. Default: 1. */
   readonly concurrency?: number | undefined
-  /** Stops it. */
+  /** Stops the consumer when aborted. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Messages of one partition in a row, while others wait. */
+/** The maximum number of consecutive messages from one partition before switching to another. */
 const maxTurn = 1_000
 
 interface RunLoopDependencies<K, V> {
@@ -63,7 +68,7 @@ export class RunLoop<K, V> {
   readonly #run: RunOptions<K, V>
   readonly #signal: AbortSignal
   readonly #breather: Breather
-  /** When handlers threw, monotonic ms. */
+  /** The monotonic times of recent handler failures, in ms. */
   #crashes: number[] = []
 
   /** Throws ERR_INVALID_ARGUMENT. */
@@ -81,7 +86,9 @@ export class RunLoop<K, V> {
     this.#breather = new Breather(deps.core.env.clock)
   }
 
-  /** Resolves when the signal has aborted and handlers have ended; rejects by a fatal error. */
+  /**
+   * Resolves when the signal has aborted and all handlers have returned. Rejects on a fatal error.
+   */
   async go(): Promise<void> {
     const { concurrency = 1 } = this.#run
     await Promise.all(Array.from({ length: concurrency }, () => this.#work()))
@@ -124,7 +131,7 @@ export class RunLoop<K, V> {
     }
   }
 
-  /** The hot path: nothing is awaited that is not a promise, nothing made per message. */
+  /** The hot path: awaits only real promises and avoids allocations per message. */
   async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
     const breather = this.#breather
@@ -148,8 +155,8 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (breather.isDue()) await breather.breathe()
-      // A timer that a finished handler has left behind must not pass for the next handler. Doing
-      // this for each message would cost throughput.
+      // A timer left by a finished handler must not be mistaken for the next handler. Doing this
+      // for each message would cost throughput.
       if (breather.hasReadClock) task.enter()
     }
   }
@@ -186,7 +193,7 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) this.#batchHandled(partition, batch)
       if (this.#breather.isDue()) await this.#breather.breathe()
-      // Now the others have their turn: this one may never run dry.
+      // Switch to another partition, since this one may never run out of records.
       return
     }
   }
@@ -207,7 +214,7 @@ export class RunLoop<K, V> {
       signal: owned.abort.signal,
       resolveOffset(offset) {
         if (fetch.version !== version) return
-        // Behind its last message a batch may go on with what nobody gets to see.
+        // A batch may end with offsets that are not delivered, such as transaction markers.
         const nextOffset = offset === batch.lastOffset ? batch.nextOffset : offset + 1
         fetch.done(nextOffset, owned.reader.leaderEpoch)
       },
@@ -234,7 +241,7 @@ export class RunLoop<K, V> {
     return partition.state === 'active' && !partition.fetch.isPaused
   }
 
-  /** Passes over it, or rejects. */
+  /** Skips an unreadable record, or rejects if the failure is fatal. */
   async #unreadable(partition: OwnedPartition<K, V>, error: unknown): Promise<void> {
     if (!(error instanceof RecordFailed)) throw error
     const { fetch, reader } = partition
@@ -243,17 +250,17 @@ export class RunLoop<K, V> {
       await this.#deps.recordErrors.handle(error.failure, this.#signal)
     } catch (fatal) {
       partition.rewind()
-      // Stopped while a dead letter was on its way: it comes again.
+      // Stopped while writing a dead letter: the record will be read again.
       if (this.#signal.aborted) return
       throw fatal
     }
     if (fetch.version === version) fetch.done(error.failure.nextOffset, reader.leaderEpoch)
   }
 
-  /** The message comes again after a while. Throws when that has happened too often. */
+  /** Schedules redelivery after a backoff. Throws if the restart limit is exceeded. */
   #crashed(partition: OwnedPartition<K, V>, error: unknown): void {
     partition.rewind()
-    // A handler that ends by its signal has not failed.
+    // A handler that throws after its signal aborted does not count as failed.
     if (partition.abort.signal.aborted || this.#signal.aborted) return
     const { core, options, events } = this.#deps
     const { clock, random, log } = core.env
@@ -278,7 +285,7 @@ export class RunLoop<K, V> {
     partition.blockedUntilMs = nowMs + waitMs
     core.scope.spawn('handler retry', async signal => {
       await clock.sleep(waitMs, signal)
-      // Timers may fire a moment early, and nobody else calls it ready.
+      // Timers may fire slightly early, and nothing else would requeue the partition.
       partition.blockedUntilMs = 0
       this.#deps.delivery.ready(partition)
     })

@@ -1,9 +1,9 @@
-// The handlers and loop bodies that a consumer is running, so that `stop` can tell when one of them
-// is its caller: waiting for that handler would be a deadlock.
+// Tracks the running handlers and loop bodies, so that `stop` can detect when one of them is its
+// caller: waiting for that handler would deadlock.
 
 import { type TrackedTask, trackedTask } from '../default-env.ts'
 
-/** A partition as far as waiting for its handler is concerned. */
+/** The part of a partition needed to wait for its handler. */
 export interface HandledPartition {
   readonly key: string
   readonly isBusy: boolean
@@ -16,7 +16,7 @@ export interface Handler {
   partition(): HandledPartition | undefined
   /** False for an iterator that is driven by hand: its last item may never be finished. */
   willReturn(): boolean
-  /** False for a loop body, which runs in a function of the program that we cannot identify. */
+  /** False for a loop body, which runs in an application function that we cannot identify. */
   readonly isTraceable: boolean
 }
 
@@ -35,7 +35,7 @@ class Wait {
 
 export class RunningHandlers {
   readonly #handlers = new Map<TrackedTask, Handler>()
-  /** By key, because a handler also holds up its partition when that is lost and reassigned. */
+  /** By key, because a handler also blocks its partition after that is lost and reassigned. */
   readonly #waits = new Map<string, Wait>()
   #hasCalledStop = false
 
@@ -69,7 +69,7 @@ export class RunningHandlers {
     return callers
   }
 
-  /** The consumer stops without this handler; its message is not committed. */
+  /** Lets the consumer stop without waiting for this handler. Its message is not committed. */
   abandon(partition: HandledPartition): void {
     this.#waitFor(partition).abandoned.resolve()
   }

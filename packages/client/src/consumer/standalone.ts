@@ -1,5 +1,5 @@
-// What a consumer reads that is no member of a group: the partitions it was given, or all that its
-// topics have by now.
+// The assignment of a consumer that is not a group member: the partitions it was given, or all
+// current partitions of its topics.
 
 import {
   difference,
@@ -15,7 +15,7 @@ interface Change {
   readonly gone: Partitions
 }
 
-/** What to take and what to leave, with these partitions at hand. */
+/** Returns the partitions to add and remove, given those currently `owned`. */
 export function standaloneChange(
   given: readonly TopicPartition[] | 'all',
   topics: ReadonlySet<string>,

@@ -1,5 +1,5 @@
-// Where a partition is begun that was just assigned: where a seek said, where the group was, at
-// its beginning when it is new, or where the policy says.
+// Determines the start offset of a newly assigned partition. In order of precedence: a pending
+// seek, the committed offset, the log start if the partition is new, and the reset policy.
 
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
@@ -19,12 +19,12 @@ import { type CommittedOffset, committedOffsets, mayPass } from './offset-questi
 import type { OwnedPartition } from './owned-partition.ts'
 import type { PendingSeek } from './wishes.ts'
 
-/** A place in a partition: an offset, a time in ms since 1970, or one of its ends. */
+/** Where to seek: an offset, the beginning or end, or a timestamp in ms since the Unix epoch. */
 export type SeekTarget =
   | { readonly offset: number | 'beginning' | 'end' }
   | { readonly timestamp: number }
 
-/** What `StartOffsets` needs of an assigned partition. */
+/** The fields of an assigned partition that `StartOffsets` uses. */
 type Starting = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> & Progress
 
 interface StartOffsetsOptions {
@@ -32,7 +32,7 @@ interface StartOffsetsOptions {
   readonly groupId: string | undefined
   readonly isMember: boolean
   readonly resetPolicy: (topic: string) => ResetPolicy
-  /** By `topic-partition`: each is taken once. */
+  /** Pending seeks by `topic-partition`. Each is applied once. */
   readonly seeks: Map<string, PendingSeek>
   readonly fetching: Fetching
   readonly newPartitions: NewPartitions
@@ -52,7 +52,7 @@ export class StartOffsets {
     this.#options = options
   }
 
-  /** Finds out; asks the coordinator in the background where that is needed. */
+  /** Sets the start offsets, fetching committed offsets in the background where needed. */
   position(partitions: readonly FetchPartition[]): void {
     const { groupId, isMember, seeks, core, onProgress } = this.#options
     const open: FetchPartition[] = []
@@ -130,7 +130,7 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // By name, the offset may be a late commit of this consumer for the deleted topic.
+      // Looked up by name, the offset may be this consumer's late commit for the deleted topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetching.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {
@@ -149,7 +149,10 @@ export class StartOffsets {
   }
 }
 
-/** Not the same as nothing committed: that would begin anew, or pass over everything. */
+/**
+ * The result for a partition missing from the response. It must be retried: treating it as having
+ * no committed offset would reprocess or skip the whole partition.
+ */
 const unanswered: CommittedOffset = {
   error: 'COORDINATOR_NOT_AVAILABLE',
   offset: -1,
@@ -157,12 +160,12 @@ const unanswered: CommittedOffset = {
 }
 
 function isFinal(error: KafkaError, failures: number): boolean {
-  // Of the client itself, or of the coordinator.
+  // Errors raised by the client have no `errno`; the others come from the coordinator.
   if (error.errno === undefined) return !mayPass(error, failures)
   return actionFor('fetchOffsets', error.code as GroupError) === 'fail'
 }
 
-/** Throws ERR_INVALID_ARGUMENT for what is no place. */
+/** Throws ERR_INVALID_ARGUMENT for an invalid offset or timestamp. */
 export function checkTarget(target: SeekTarget): void {
   const place = 'timestamp' in target ? target.timestamp : target.offset
   if (place === 'beginning' || place === 'end') return

@@ -1,7 +1,7 @@
-// Handlers that went on after their partition was taken away. Should it come back meanwhile, it
-// waits for them, so that its order is kept.
+// Handlers that are still running after their partition was revoked or lost. If the partition is
+// reassigned meanwhile, delivery waits for them to preserve order.
 
-/** A partition that somebody may be at work on. */
+/** A partition that may have a running handler. */
 interface Worked {
   readonly key: string
   readonly isBusy: boolean
@@ -11,7 +11,7 @@ interface Worked {
 export class Stragglers {
   readonly #byKey = new Map<string, Promise<void>>()
 
-  /** The partition is gone; somebody may still be at work on it. */
+  /** Tracks the running handler of a removed partition, if there is one. */
   left(partition: Worked): void {
     if (!partition.isBusy) return
     const { key } = partition
@@ -21,7 +21,7 @@ export class Stragglers {
     this.#byKey.set(key, done)
   }
 
-  /** Undefined when nobody is. */
+  /** Resolves when the partition's handler returns; undefined if none is running. */
   whenDone(key: string): Promise<void> | undefined {
     return this.#byKey.get(key)
   }

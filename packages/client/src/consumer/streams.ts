@@ -1,5 +1,5 @@
-// Consumption by pull: async iterators over messages or batches. Asking for the next one says that
-// the one before is done, and is the back-pressure; nothing is read ahead of it but bytes.
+// Pull-based consumption: async iterators over messages or batches. Requesting the next item marks
+// the previous one as processed and provides backpressure. Only undecoded bytes are prefetched.
 
 import type { Clock } from '@klamm/base/env'
 import type { TrackedTask } from '../default-env.ts'
@@ -12,19 +12,19 @@ import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed, type RecordFailure } from './record-failure.ts'
 import type { HandledPartition, RunningHandlers } from './running-handlers.ts'
 
-/** Where a stream takes from. */
+/** Supplies the items of a stream. */
 export interface Source<T> {
   /** The partition of the item that was taken last. */
   readonly partition: HandledPartition | undefined
   /** The next item; undefined when there is none now. May throw RecordFailed. */
   take(): T | undefined
-  /** What was taken last is done. */
+  /** Marks the last item as processed. */
   finish(): void
-  /** What was taken last is not done: it comes again. */
+  /** Leaves the last item unprocessed, so that it is redelivered. */
   abandon(): void
-  /** Goes on behind what cannot be read. */
+  /** Skips an unreadable record or batch. */
   skip(failure: RecordFailure): void
-  /** Resolves when `take` may have something, or the signal aborts. */
+  /** Resolves when `take` may return an item, or when the signal aborts. */
   wait(signal: AbortSignal): Promise<void>
 }
 
@@ -32,12 +32,12 @@ interface StreamOptions {
   readonly clock: Clock
   readonly recordErrors: RecordErrors
   readonly handlers: RunningHandlers
-  /** Ends the stream; `failure` says whether by an error. */
+  /** Ends the stream. `failure` then returns the error, if there was one. */
   readonly stopSignal: AbortSignal
   readonly failure: () => unknown
-  /** The caller's: aborts with ERR_ABORTED. */
+  /** The caller's signal. Aborting it ends the stream with ERR_ABORTED. */
   readonly signal: AbortSignal | undefined
-  /** It ends by an error that is not the caller's doing. */
+  /** Called when the stream fails with an error that the caller did not cause. */
   readonly onFatal: (error: unknown) => void
   readonly onEnd: () => void
   /** The loop over the stream ends only when this has resolved. */
@@ -50,7 +50,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   readonly #breather: Breather
   readonly #abort = new AbortController()
   readonly #task: TrackedTask
-  /** Set while an item is being waited for: what is asked for next waits behind it. */
+  /** Set while a `next` call is pending. Further calls queue behind it. */
   #waiting: Promise<IteratorResult<T, undefined>> | undefined
   #isEnded = false
   #isInLoop = false
@@ -84,7 +84,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
       )
     }
     this.#source.finish()
-    // As in the run loop: timers of a finished loop body must not pass for the next one.
+    // As in the run loop: timers of a finished loop body must not be mistaken for the next one.
     if (this.#breather.hasReadClock) this.#enterAgain()
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#breather.isDue()) {
       try {
@@ -99,7 +99,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     return this.#wait(undefined)
   }
 
-  /** Ends it: the last item counts as not done, unless it was committed. */
+  /** Ends the stream. The last item counts as unprocessed unless it was committed. */
   async return(): Promise<IteratorResult<T, undefined>> {
     if (!this.#isEnded) this.#source.abandon()
     this.#end()
@@ -107,7 +107,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     return { done: true, value: undefined }
   }
 
-  /** As `return`, from outside: whoever waits for an item is told that there is none. */
+  /** Like `return`, but from outside the loop: a pending `next` resolves as done. */
   end(): void {
     this.#onAbort()
     if (this.#waiting === undefined) void this.return()
@@ -168,7 +168,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         this.#breather.rested()
       }
     } catch (fatal) {
-      // What was under way when it was stopped is not why it ends.
+      // Ignore errors of operations that were interrupted by the stop.
       if (!signal.aborted) {
         this.#source.abandon()
         this.#end()
@@ -207,7 +207,9 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     this.#options.onEnd()
   }
 
-  /** Both signals may outlive the stream, and nobody has to ask it for anything again. */
+  /**
+   * Removes the listeners now: both signals may outlive the stream, which may never be used again.
+   */
   readonly #onAbort = (): void => {
     const { stopSignal, signal } = this.#options
     for (const each of [stopSignal, signal]) each?.removeEventListener('abort', this.#onAbort)
@@ -215,10 +217,10 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 }
 
-/** Messages of one partition in a row, while others wait. */
+/** The maximum number of consecutive messages from one partition before switching to another. */
 const maxTurn = 1_000
 
-/** Messages or batches of all partitions, in turns. */
+/** Supplies messages or batches from all partitions, round-robin. */
 export class SharedSource<K, V, T> implements Source<T> {
   readonly #delivery: Delivery<K, V>
   readonly #read: (partition: OwnedPartition<K, V>) => T | undefined
@@ -298,7 +300,7 @@ export class SharedSource<K, V, T> implements Source<T> {
   }
 }
 
-/** Messages of one partition alone. */
+/** Supplies the messages of a single partition. */
 export class PartitionSource<K, V> implements Source<Message<K, V>> {
   readonly #delivery: Delivery<K, V>
   readonly #partition: OwnedPartition<K, V>
@@ -370,7 +372,7 @@ function mayGoOn<K, V>(partition: OwnedPartition<K, V>, delivery: Delivery<K, V>
   return partition.state === 'active' && !partition.fetch.isPaused && !delivery.isSuspended
 }
 
-/** One message after the other. */
+/** Returns a source of single messages. */
 export function messageSource<K, V>(delivery: Delivery<K, V>): Source<Message<K, V>> {
   return new SharedSource<K, V, Message<K, V>>(
     delivery,
@@ -379,7 +381,7 @@ export function messageSource<K, V>(delivery: Delivery<K, V>): Source<Message<K,
   )
 }
 
-/** What came together, partition by partition. */
+/** Returns a source of batches, each from one partition. */
 export function batchSource<K, V>(delivery: Delivery<K, V>, maxBytes: number): Source<Batch<K, V>> {
   return new SharedSource<K, V, Batch<K, V>>(
     delivery,
@@ -393,7 +395,7 @@ export function batchSource<K, V>(delivery: Delivery<K, V>, maxBytes: number): S
   )
 }
 
-/** The messages of one partition, from when it was assigned until it is taken away. */
+/** The messages of one partition, from its assignment until it is revoked or lost. */
 export class PartitionStream<K, V> extends RecordStream<Message<K, V>> {
   readonly topic: string
   readonly partition: number

@@ -1,4 +1,4 @@
-// Which topics a consumer wants, as names and patterns, and what of them exists.
+// A consumer's subscription (topic names and patterns) and the topics that currently match it.
 
 import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
@@ -6,8 +6,8 @@ import type { MetadataChange, Watch } from '../metadata/watch.ts'
 import { NewPartitions } from './new-partitions.ts'
 
 /**
- * How long a deleted topic that matched a pattern is polled for, in ms. Afterwards its successor is
- * found like any new topic, within `metadataMaxAgeMs`.
+ * How long a deleted topic that matched a pattern is polled for, in ms. If it is re-created later,
+ * it is found like any new topic, within `metadataMaxAgeMs`.
  */
 const recreationMs = 60_000
 
@@ -18,7 +18,7 @@ export class TopicSubscription implements Disposable {
   #wanted: readonly (string | RegExp)[]
   /** Topics that match a pattern. */
   #matched = new Set<string>()
-  /** Matching topics that were deleted recently, with the monotonic time of that. */
+  /** Recently deleted matching topics, each with the monotonic time of its deletion. */
   #deleted: (readonly [string, number])[] = []
   readonly #deletedWatch: Watch
   #deletedTimer: Timer | undefined
@@ -39,13 +39,13 @@ export class TopicSubscription implements Disposable {
     })
   }
 
-  /** Names whether they exist or not, and what matches a pattern. */
+  /** The topics subscribed to by name, whether or not they exist, and those matching a pattern. */
   get topics(): ReadonlySet<string> {
     const names = this.#wanted.filter(each => typeof each === 'string')
     return new Set([...names, ...this.#matched])
   }
 
-  /** Learns what there is. Rejects as `Metadata.topics` does. */
+  /** Loads the subscribed topics' metadata. Rejects like `Metadata.topics`. */
   async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
     const { metadata } = this.#core
     const wanted = this.#wanted
@@ -86,11 +86,11 @@ export class TopicSubscription implements Disposable {
   }
 
   #consider(name: string, isInternal: boolean): void {
-    // A pattern that matches everything is not meant to match the offsets of all groups.
+    // Patterns never match internal topics such as `__consumer_offsets`.
     if (isInternal) return
     for (const pattern of this.#wanted) {
       if (typeof pattern === 'string') continue
-      // A pattern with the flag g or y remembers where it was.
+      // A pattern with the g or y flag keeps state between matches.
       pattern.lastIndex = 0
       if (pattern.test(name)) this.#matched.add(name)
     }

@@ -1,11 +1,11 @@
-// What a program wants of partitions whether they are assigned or not. Outlives assignments, and
-// engines: a consumer that stops and runs again keeps it.
+// The pauses and seeks that the application has requested, whether or not the partitions are
+// assigned. They survive rebalances, and also stopping and rerunning the consumer.
 
 import type { Uuid } from '@klamm/base'
 import type { TopicPartition } from '../assignors/partitions.ts'
 import type { SeekTarget } from './start-offsets.ts'
 
-/** Whole topics, or some of their partitions. */
+/** A whole topic or, if `partitions` is set, some of its partitions. */
 export interface TopicPartitions {
   readonly topic: string
   readonly partitions?: readonly number[] | undefined
@@ -13,11 +13,11 @@ export interface TopicPartitions {
 
 interface Wish {
   readonly isPaused: boolean
-  /** Partitions for which the opposite holds. */
+  /** Partitions whose state is the opposite of `isPaused`. */
   readonly others: Set<number>
 }
 
-/** Who hands out nothing: what was said last of a partition, or of all its topic, holds. */
+/** The paused topics and partitions. The latest call for a partition or its whole topic wins. */
 export class Pauses {
   readonly #topics = new Map<string, Wish>()
 
@@ -44,6 +44,6 @@ export type PendingSeek = SeekTarget & { readonly topicId?: Uuid | undefined }
 
 export interface Wishes {
   readonly pauses: Pauses
-  /** By `topic-partition`: where to begin when it is assigned; each is taken once. */
+  /** Seeks to apply when a partition is assigned, by `topic-partition`. Each is applied once. */
   readonly seeks: Map<string, PendingSeek>
 }

@@ -1,27 +1,26 @@
-// What a consumer does about each error of the APIs that tell it records and offsets, as tables.
-// Errors that are in no table are tried again when Kafka calls them retriable, and are the
-// consumer's end otherwise.
+// Tables of how the consumer handles each error of Fetch, ListOffsets and OffsetForLeaderEpoch. An
+// error that is not listed is retried if Kafka marks it retriable, and is fatal otherwise.
 
 import { type ErrorName, isRetriable } from '@klamm/protocol/errors'
 
 export type FetchAction =
   | 'succeed'
-  /** Ask the same again after a while. */
+  /** Retry after a backoff. */
   | 'retry'
-  /** What is known of the leader is wrong: ask for metadata, then again. */
+  /** The cached leader is stale: refresh metadata, then retry. */
   | 'refresh'
-  /** The offset is not in the log: begin where the reset policy says, or ask the leader. */
+  /** The offset is not in the log: apply the reset policy, or fall back to the leader. */
   | 'reset'
-  /** Nobody knows: go on as if the answer were good (a broker too old for the question). */
+  /** The broker does not support the request: continue as if it had succeeded. */
   | 'pass'
   | 'fail'
 
-/** After so many answers in a row that make no sense none is expected to. */
+/** This many consecutive malformed responses are a fatal error. */
 export const maxGarbageAnswers = 5
 
 type Table = ReadonlyMap<ErrorName, FetchAction>
 
-/** Of brokers that do not lead the partition, or not yet, or not in that epoch. */
+/** Errors common to all three APIs, mostly from brokers that are not the current leader. */
 const leadership: readonly (readonly [ErrorName, FetchAction])[] = [
   ['NONE', 'succeed'],
   ['NOT_LEADER_OR_FOLLOWER', 'refresh'],
@@ -30,11 +29,11 @@ const leadership: readonly (readonly [ErrorName, FetchAction])[] = [
   ['KAFKA_STORAGE_ERROR', 'refresh'],
   ['FENCED_LEADER_EPOCH', 'refresh'],
   ['UNKNOWN_TOPIC_OR_PARTITION', 'refresh'],
-  // A new leader that will know soon, or one that is cut off and was replaced.
+  // Either a new leader whose offsets are not available yet, or an isolated, replaced one.
   ['OFFSET_NOT_AVAILABLE', 'refresh'],
-  // The broker has not heard of the epoch yet: it will.
+  // The broker's metadata is behind and will catch up.
   ['UNKNOWN_LEADER_EPOCH', 'retry'],
-  // It may have stumbled over something that passes.
+  // The failure may be transient.
   ['UNKNOWN_SERVER_ERROR', 'retry'],
   ['TOPIC_AUTHORIZATION_FAILED', 'fail'],
 ]

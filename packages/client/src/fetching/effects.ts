@@ -1,4 +1,4 @@
-// What the fetching machine asks of its driver, what it is told, and what it wants to be known.
+// The options, inputs and effects of the fetch state machine.
 
 import type { Uuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -6,24 +6,24 @@ import type { FetchPartition } from './fetch-partition.ts'
 import type { SessionRequest } from './fetch-session.ts'
 import type { AbortedTransaction } from './fetched-batches.ts'
 
-/** Where to begin without a committed offset, and when the offset is not in the log any more. */
+/** Where to start when there is no committed offset or the offset is out of range. */
 export type ResetPolicy = 'earliest' | 'latest' | 'none'
 
 export interface FetchingOptions {
-  /** Bytes buffered and asked for together; one batch that is larger than its share may pass it. */
+  /** Limit on buffered plus requested bytes. A single oversized batch may exceed it. */
   readonly maxBufferedBytes: number
-  /** Bytes asked for at a time of one partition; up to twice that are buffered. */
+  /** Bytes requested per partition per fetch. Up to twice as many are buffered. */
   readonly maxBytesPerPartition: number
   readonly resetPolicy: (topic: string) => ResetPolicy
-  /** Records of open and aborted transactions are not seen (KIP-98). */
+  /** Whether records of open and aborted transactions are hidden (KIP-98). */
   readonly isReadCommitted: boolean
-  /** How long to read from the replica that a leader named (KIP-392), in ms. */
+  /** How long to fetch from a preferred read replica (KIP-392), in ms. */
   readonly readReplicaMs: number
-  /** Waits after failures. */
+  /** Backoff after failures. */
   readonly retry: { readonly initialMs: number; readonly maxMs: number }
 }
 
-/** What was asked of one partition, and of which state of it. */
+/** A partition in a Fetch request, with its version and fetch offset at the time of sending. */
 export interface PlannedPartition {
   readonly partition: FetchPartition
   readonly version: number
@@ -35,19 +35,19 @@ export interface FetchPlan {
   readonly id: number
   readonly brokerId: number
   /**
-   * Sent beside the session fetch, which is parked at the broker and does not know of these
-   * partitions: outside of the session, on another connection, and without waiting.
+   * True for an extra request for partitions that the long-polling session fetch does not include.
+   * It is sent outside the session, on another connection, and returns without waiting for data.
    */
   readonly isExpress: boolean
   readonly request: SessionRequest
   readonly partitions: ReadonlyMap<string, PlannedPartition>
-  /** Whether to say where the consumer is: the leader may name a nearer replica (KIP-392). */
+  /** Whether to send the rack id, which lets the leader name a preferred read replica (KIP-392). */
   readonly mayBeSentAway: boolean
-  /** Of the whole answer. */
+  /** Size limit of the whole response. */
   readonly maxBytes: number
 }
 
-/** What a Fetch response says about one partition. */
+/** One partition of a Fetch response. */
 export interface FetchedPartition {
   readonly errorCode: number
   readonly highWatermark: number
@@ -59,9 +59,9 @@ export interface FetchedPartition {
   readonly records: readonly Uint8Array[] | null
 }
 
-/** A question about offsets to one leader; its entries are answered one by one. */
+/** An offset request to one leader. Each entry gets its own result. */
 export interface OffsetQuestion {
-  /** `listOffsets` → `listed`; `validate`, by OffsetForLeaderEpoch → `validated`. */
+  /** Results go to `Positions.listed`, or for `validate` (OffsetForLeaderEpoch) to `validated`. */
   readonly kind: 'listOffsets' | 'validate'
   readonly brokerId: number
   readonly entries: readonly QuestionEntry[]
@@ -70,11 +70,11 @@ export interface OffsetQuestion {
 export interface QuestionEntry {
   readonly partition: FetchPartition
   readonly version: number
-  /** Of the leader, as far as known. */
+  /** The latest leader epoch that the client knows. */
   readonly currentLeaderEpoch: number
-  /** `listOffsets`: ms since 1970, -1 the end, -2 the beginning. */
+  /** For `listOffsets`: ms since the Unix epoch, -1 for latest, -2 for earliest. */
   readonly timestamp: number
-  /** `validate`: the epoch whose end is wanted. */
+  /** For `validate`: the leader epoch whose end offset is requested. */
   readonly leaderEpoch: number
 }
 
@@ -85,24 +85,24 @@ export interface PartitionLeader {
 
 export interface TopicLeaders {
   readonly topicId: Uuid
-  /** By partition. */
+  /** Indexed by partition. */
   readonly partitions: readonly PartitionLeader[]
 }
 
 export type FetchingEffect =
-  /** What is known of the topic's leaders is wrong or missing. */
+  /** The topic's cached leaders are stale or missing. */
   | { readonly kind: 'refresh'; readonly topic: string }
-  /** The same, and whoever said it has not heard of what happened since. */
+  /** Like `refresh`, but the broker that supplied the metadata is known to be out of date. */
   | { readonly kind: 'distrust'; readonly topic: string }
-  /** A broker said who leads now (KIP-951). */
+  /** A broker reported the current leader (KIP-951). */
   | ({
       readonly kind: 'leaderHint'
       readonly topic: string
       readonly partition: number
     } & PartitionLeader)
-  /** For the log. */
+  /** A message to log. */
   | { readonly kind: 'note'; readonly isWarning: boolean; readonly message: string }
-  /** Nothing more comes of this partition. */
+  /** The partition failed and is no longer fetched. */
   | {
       readonly kind: 'failed'
       readonly partition: FetchPartition

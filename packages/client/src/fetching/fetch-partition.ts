@@ -1,25 +1,25 @@
-// One assigned partition on its way through a consumer: from where it is fetched, what has been
-// fetched and not been handed out, what is known of its leader and its end.
+// The fetch state of one assigned partition: its offsets, buffered batches, leader and end offsets.
 //
-//   done ─▶ position ─(batches at work)─▶ takenOffset ─(buffered)─▶ fetchOffset ─▶ still there
+//   processed ─▶ position ─(in process)─▶ takenOffset ─(buffered)─▶ fetchOffset ─▶ not fetched
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { FetchedBatch } from './fetched-batches.ts'
 
 /**
- * `positioning`: where to begin is not known yet. `resetting`: an offset is asked for by time.
- * `validating`: the leader changed; whether its log is the one read so far is being asked for
- * (KIP-320). `fetching`: all is known.
+ * - `positioning`: the start offset is not known yet.
+ * - `resetting`: the offset is being looked up by timestamp.
+ * - `validating`: the leader changed, and its log is being checked for truncation (KIP-320).
+ * - `fetching`: the position is known and valid.
  */
 export type FetchPhase = 'positioning' | 'resetting' | 'validating' | 'fetching'
 
-/** In place of a time: the end and the beginning of a log. */
+/** Special ListOffsets timestamps for the end and the start of the log. */
 export const latestTimestamp = -1
 export const earliestTimestamp = -2
 
 /**
- * Always true: position <= takenOffset <= fetchOffset; `bufferedBytes` counts the buffered batches
- * and those at work.
+ * Invariants: position <= takenOffset <= fetchOffset; `bufferedBytes` counts both buffered batches
+ * and batches being processed.
  */
 export class FetchPartition {
   readonly topic: string
@@ -27,46 +27,46 @@ export class FetchPartition {
   /** `topic-partition`. */
   readonly key: string
   phase: FetchPhase = 'positioning'
-  /** The next offset to deal with; everything before it is done. -1 while not known. */
+  /** The next offset to process; all earlier offsets are processed. -1 while unknown. */
   position = -1
-  /** Epoch of the record before `position`; -1 when not known. Goes into commits. */
+  /** Leader epoch of the record before `position`, sent with commits; -1 if unknown. */
   positionEpoch = -1
   /** The offset after the last batch that was taken. */
   takenOffset = -1
-  /** The next offset to ask for. */
+  /** The next offset to fetch. */
   fetchOffset = -1
-  /** Epoch of the record before `fetchOffset`; -1 when not known. */
+  /** Leader epoch of the record before `fetchOffset`; -1 if unknown. */
   fetchEpoch = -1
-  /** `resetting`: ms since 1970, or one of the two above. */
+  /** While `resetting`: ms since the Unix epoch, `latestTimestamp` or `earliestTimestamp`. */
   resetTimestamp = latestTimestamp
-  /** Of the topic that it is read from: one that is made anew has another. */
+  /** The id of the topic being read. It changes when the topic is re-created. */
   topicId = zeroUuid
   /**
-   * The topic was re-created and no record of the new one has been handed out yet: any offset that
+   * The topic was re-created and no record of the new one has been delivered yet: any offset that
    * the application holds belongs to the deleted topic.
    */
   isRecreated = false
-  /** -1 when there is none. */
+  /** -1 if there is no leader. */
   leaderId = -1
   leaderEpoch = -1
-  /** Where the leader said to read instead (KIP-392); -1: from the leader. */
+  /** The preferred read replica (KIP-392); -1 to fetch from the leader. */
   readReplicaId = -1
   readReplicaUntilMs = 0
-  /** Another replica has failed: until then the leader is not to name one. */
+  /** After a read replica fails, the partition is fetched only from the leader until this time. */
   leaderOnlyUntilMs = 0
   isPaused = false
-  /** Not before this time is anything asked. */
+  /** No request is sent for the partition before this time. */
   retryAtMs = 0
   failures = 0
-  /** A question about offsets is under way. */
+  /** Whether an offset request is in flight. */
   isAsked = false
-  /** The fetch that will tell of new records; undefined when none does. */
+  /** The id of the in-flight fetch that includes this partition, if any. */
   coveredBy: number | undefined
-  /** The session fetch during which it was found to have nothing new. */
+  /** The id of the session fetch that was in flight when an express fetch found no new records. */
   caughtUpDuring: number | undefined
-  /** How large its next batch is, when that is more than was asked for. */
+  /** The size of the next batch, if it did not fit in the last fetch. */
   nextBatchBytes = 0
-  /** -1 until told. */
+  /** -1 until the first Fetch response. */
   highWatermark = -1
   lastStableOffset = -1
   logStartOffset = -1
@@ -83,14 +83,16 @@ export class FetchPartition {
     this.key = `${topic}-${partition}`
   }
 
-  /** Another one after each jump: whoever has asked or taken something before finds out by it. */
+  /**
+   * Incremented by every seek, reset and rewind, so that stale responses and reads are detected.
+   */
   get version(): number {
     return this.#version
   }
 
   /**
-   * Another one when it begins somewhere else; the same when it only goes back to what is not done.
-   * Offsets of one course say how far it is, those of another say nothing of it.
+   * Incremented by every seek and reset, but not by a rewind. An offset indicates progress only if
+   * it was read under the current value.
    */
   get course(): number {
     return this.#course
@@ -100,35 +102,35 @@ export class FetchPartition {
     return this.#head < this.#batches.length
   }
 
-  /** Whether somebody could be given something now. */
+  /** Whether a batch can be delivered now. */
   get isReady(): boolean {
     return !this.isPaused && this.#head < this.#batches.length
   }
 
-  /** Whether it is known where to go on. */
+  /** Whether the position is known. */
   get isPlaced(): boolean {
     return this.phase === 'fetching' || this.phase === 'validating'
   }
 
-  /** Whom to ask for records. */
+  /** Returns the id of the broker to fetch from. */
   sourceId(nowMs: number): number {
     if (this.readReplicaId >= 0 && nowMs >= this.readReplicaUntilMs) this.readReplicaId = -1
     return this.readReplicaId >= 0 ? this.readReplicaId : this.leaderId
   }
 
-  /** Begins at `offset`; what was fetched and not handed out is dropped. */
+  /** Moves the position to `offset` and drops the buffered batches. */
   seek(offset: number, leaderEpoch = -1): void {
     this.#course += 1
     this.phase = 'fetching'
     this.#goTo(offset, leaderEpoch)
   }
 
-  /** Hands out again what was handed out and is not done. */
+  /** Goes back to `position`, so that unprocessed records are redelivered. */
   rewind(): void {
     if (this.isPlaced) this.#goTo(this.position, this.positionEpoch)
   }
 
-  /** Begins at the first record of that time, which has to be asked for. */
+  /** Moves to the first record at or after `timestamp`, whose offset must be looked up. */
   reset(timestamp: number): void {
     this.#course += 1
     this.#drop()
@@ -137,7 +139,7 @@ export class FetchPartition {
     this.position = -1
   }
 
-  /** Begins at the committed offset, which has to be asked for. */
+  /** Moves to the committed offset, which must be looked up. */
   reposition(): void {
     this.#course += 1
     this.#drop()
@@ -145,7 +147,7 @@ export class FetchPartition {
     this.position = -1
   }
 
-  /** Keeps what is at work, drops the rest: it will be fetched again. Returns the bytes. */
+  /** Drops the batches not yet taken, which will be fetched again. Returns the bytes freed. */
   evict(): number {
     const droppedBytes = this.bufferedBytes - this.#workBytes
     this.#batches = []
@@ -167,7 +169,7 @@ export class FetchPartition {
     if (leaderEpoch >= 0) this.fetchEpoch = leaderEpoch
   }
 
-  /** The next batch, which is at work, together with those before, until `release`. */
+  /** Takes the next batch. Its bytes count as buffered until `release` is called. */
   take(): FetchedBatch | undefined {
     const batch = this.#batches[this.#head]
     if (batch === undefined) return undefined
@@ -182,17 +184,17 @@ export class FetchPartition {
     return batch
   }
 
-  /** Gives back the bytes of what is at work. */
+  /** Releases the bytes of all batches taken so far. */
   release(): void {
     this.bufferedBytes -= this.#workBytes
     this.#workBytes = 0
     assert(this.bufferedBytes >= 0, 'only buffered bytes are given back', () => this.key)
   }
 
-  /** Everything before `offset` is done. */
+  /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.isPlaced || offset < this.position) return
-    // Said of something that was to be handed out again: it is passed over.
+    // The offset belongs to records that were due for redelivery: skip them.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch

@@ -1,10 +1,10 @@
-// One incremental fetch session with one broker, the consumer's side (KIP-227): what the broker
-// remembers of it, hence what the next request has to say and what it may leave out.
+// The client side of an incremental fetch session with one broker (KIP-227). Tracks the partitions
+// that the broker has cached, so that each request carries only the changes.
 
 import type { Uuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** What is asked of one partition. */
+/** The fetch parameters of one partition. */
 export interface PartitionAsk {
   /** `topic-partition`. */
   readonly key: string
@@ -14,27 +14,27 @@ export interface PartitionAsk {
   readonly fetchOffset: number
   readonly leaderEpoch: number
   readonly maxBytes: number
-  /** Nothing was heard of it yet: the answer must tell of it, also when there is nothing new. */
+  /** No response has covered the partition yet, so the next must, even without new records. */
   readonly isUntold: boolean
 }
 
 export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
-  /** New to the session, or changed. */
+  /** Partitions that are new to the session or have changed. */
   readonly asks: readonly PartitionAsk[]
   readonly forgotten: readonly PartitionAsk[]
-  /** Topics by id, which takes Fetch v13; otherwise by name, which takes v12 at most. */
+  /** Whether topics are identified by id (Fetch v13 and later) or by name (up to v12). */
   readonly usesTopicIds: boolean
 }
 
-/** The epoch that begins a session. */
+/** The epoch of the full fetch that creates a session. */
 const firstEpoch = 0
 const lastEpoch = 0x7fff_ffff
 
 /**
- * Always true: `#asked` is what the broker remembers, if it has answered the last request; while
- * the epoch is 0 it remembers nothing.
+ * Invariant: once the broker has responded to the last request, `#asked` matches its cached
+ * session. While the epoch is 0, nothing is cached.
  */
 export class FetchSession {
   #id = 0
@@ -46,11 +46,11 @@ export class FetchSession {
     return this.#asked.size
   }
 
-  /** The request by which the broker knows exactly of `asks`. */
+  /** Builds the request after which the broker's session contains exactly `asks`. */
   request(asks: readonly PartitionAsk[], usesTopicIds: boolean): SessionRequest {
-    // A session is of one kind; the broker would answer FETCH_SESSION_TOPIC_ID_ERROR.
+    // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // It came back: the broker, which has told of it before, would leave it out.
+    // The partition was reassigned. The broker has reported it before and would omit it.
     if (asks.some(({ key, isUntold }) => isUntold && this.#asked.has(key))) this.restart()
     this.#usesTopicIds = usesTopicIds
     const before = this.#asked
@@ -63,14 +63,14 @@ export class FetchSession {
     const forgotten: PartitionAsk[] = []
     for (const [key, ask] of before) {
       const now = asked.get(key)
-      // A topic made anew has another id: to the broker another partition.
+      // A re-created topic has a new id, so to the broker this is a different partition.
       if (now === undefined || now.topicId !== ask.topicId) forgotten.push(ask)
     }
     const changed = asks.filter(ask => !isSame(before.get(ask.key), ask))
     return { sessionId, sessionEpoch, asks: changed, forgotten, usesTopicIds }
   }
 
-  /** The broker answered the request as a whole by `error`, in session `sessionId`. */
+  /** Handles the top-level error code and session id of a response. */
   answered(error: ErrorName, sessionId: number): void {
     if (error === 'FETCH_SESSION_ID_NOT_FOUND') {
       this.#id = 0
@@ -78,7 +78,7 @@ export class FetchSession {
     } else if (error !== 'NONE') {
       this.restart()
     } else if (sessionId === 0) {
-      // No room for sessions at the broker: each request says everything.
+      // The broker did not create a session, so every request is a full fetch.
       this.#id = 0
       this.restart()
     } else {
@@ -87,7 +87,7 @@ export class FetchSession {
     }
   }
 
-  /** What the broker remembers is unsure: the next request replaces the session by a new one. */
+  /** Makes the next request start a new session. Used when the broker's state is uncertain. */
   restart(): void {
     this.#epoch = firstEpoch
     this.#asked = new Map()

@@ -1,6 +1,5 @@
-// The batches in what a fetch brought for one partition: where each begins and ends, and which of
-// them a consumer is to see. Markers of transactions are never seen, records of aborted ones not by
-// readers of committed records (KIP-98). Records are not looked at.
+// Splits the fetched bytes of one partition into batches, without decoding their records. Filters
+// out transaction markers and, for `read_committed`, aborted transactions (KIP-98).
 
 import { concatBytes } from '@klamm/base'
 import {
@@ -14,12 +13,12 @@ import {
   readBatchHeader,
 } from '@klamm/protocol/batch-header'
 
-/** One batch to be handed out, or a stretch of the log with nothing to hand out. */
+/** A batch to deliver, or a range of offsets with nothing to deliver. */
 export interface FetchedBatch {
-  /** The whole batch as it came; undefined: nothing to see up to `nextOffset`. */
+  /** The whole batch as received; undefined if there is nothing to deliver up to `nextOffset`. */
   readonly bytes: Uint8Array | undefined
   readonly header: BatchHeader | undefined
-  /** The offset after it. */
+  /** The offset after the batch. */
   readonly nextOffset: number
 }
 
@@ -30,17 +29,17 @@ export interface AbortedTransaction {
 
 export interface FetchedRecords {
   readonly batches: readonly FetchedBatch[]
-  /** Of the last batch; -1 without one. */
+  /** The leader epoch of the last batch; -1 if there is none. */
   readonly leaderEpoch: number
-  /** When not even one whole batch came: how long the first one is. 0 otherwise. */
+  /** The full size of the first batch if only part of it was received, otherwise 0. */
   readonly cutBatchBytes: number
-  /** Set: from `nextOffset` of the last batch on the bytes are no batches. */
+  /** Set if the bytes after the last batch are malformed; describes the problem. */
   readonly problem: string | undefined
 }
 
 /**
- * `fetchOffset` is what was asked for: batches that end before it are left out. `aborted` is null
- * for readers of uncommitted records.
+ * Skips batches that end before the requested `fetchOffset`. `aborted` is null for
+ * `read_uncommitted`.
  */
 export function fetchedRecords(
   chunks: readonly Uint8Array[],
@@ -75,10 +74,10 @@ export function fetchedRecords(
   return { batches, leaderEpoch, cutBatchBytes: Math.max(0, cutBatchBytes), problem }
 }
 
-/** A batch may wait for long, and must not keep an answer many times its size from being freed. */
+/** A batch may stay buffered for a long time, and must not pin a much larger response in memory. */
 const maxKept = 4
 
-/** In one piece, at most `maxKept` times as much being kept in memory by it. */
+/** Returns contiguous bytes that retain at most `maxKept` times their size in memory. */
 function ownBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]
   if (only === undefined || chunks.length > 1) return concatBytes(chunks)
@@ -96,11 +95,11 @@ function problemAt(bytes: Uint8Array, at: number): string | undefined {
   return undefined
 }
 
-/** Follows producers through the batches of one answer, as they open and end transactions. */
+/** Tracks which producers are in an aborted transaction across the batches of one response. */
 class TransactionFilter {
   readonly #aborted: readonly AbortedTransaction[]
   #next = 0
-  /** Producers whose records are of an aborted transaction here. */
+  /** Producers whose current transaction is aborted. */
   readonly #aborting = new Set<number>()
 
   constructor(aborted: readonly AbortedTransaction[] | null) {
@@ -125,12 +124,12 @@ class TransactionFilter {
 }
 
 /**
- * Whether the first record of a control batch, which is never compressed, has a key that says
- * `abort`: version, then type 0.
+ * Whether a control batch is an abort marker. Its first record is never compressed, and its key is
+ * a version followed by a type, which is 0 for abort.
  */
 function isAbortMarker(batch: Uint8Array): boolean {
   let at: number = batchHeaderBytes
-  // Length of the record, attributes, timestamp delta, offset delta, length of the key.
+  // Skip the record length, attributes, timestamp delta, offset delta and key length.
   at = afterVarint(batch, at) + 1
   at = afterVarint(batch, afterVarint(batch, at))
   at = afterVarint(batch, at)

@@ -1,5 +1,5 @@
-// Decides for all partitions of a consumer what to ask which broker for, and takes in the answers:
-// which bytes are buffered, from where to go on, what a strange answer means. Its driver sends.
+// The consumer's fetch state machine. Plans Fetch requests for all partitions and handles the
+// responses: buffering, fetch offsets and errors. `FetchDriver` does the I/O.
 
 import { assert, backoffMs, type Random, zeroUuid } from '@klamm/base'
 import { type ErrorName, errorNameOf } from '@klamm/protocol/errors'
@@ -19,7 +19,7 @@ import { Positions } from './positions.ts'
 import { Room } from './room.ts'
 import { Source } from './source.ts'
 
-/** Always true: a partition is in at most one request that is not answered. */
+/** Invariant: a partition is in at most one in-flight request. */
 export class Fetching {
   readonly positions: Positions
   readonly #options: FetchingOptions
@@ -82,7 +82,7 @@ export class Fetching {
     return added
   }
 
-  /** What is buffered is dropped; answers that are under way are ignored. */
+  /** Drops the partition's buffered batches. Responses still in flight are ignored. */
   remove(partition: FetchPartition): void {
     if (this.#partitions.get(partition.key) !== partition) return
     partition.reposition()
@@ -100,7 +100,7 @@ export class Fetching {
     this.#room.reckonShares()
   }
 
-  /** What metadata says of a topic; undefined when it is gone. */
+  /** Applies a topic's metadata; `leaders` is undefined if the topic was deleted. */
   topicKnown(topic: string, leaders: TopicLeaders | undefined): void {
     if (leaders === undefined) this.#topics.delete(topic)
     else this.#topics.set(topic, leaders)
@@ -115,13 +115,13 @@ export class Fetching {
     this.positions.leaderKnown(partition, topic?.partitions[partition.partition])
   }
 
-  /** Whether taking something from the partition has made room to ask for more. */
+  /** Whether the partition has buffer space for another fetch and none is in flight. */
   wantsMore(partition: FetchPartition): boolean {
     if (partition.coveredBy !== undefined || partition.phase !== 'fetching') return false
     return this.#room.of(partition) > 0
   }
 
-  /** The requests to send now; each is answered by `answered` or `lost`. */
+  /** Returns the requests to send now. The driver completes each with `answered` or `lost`. */
   plans(nowMs: number): readonly FetchPlan[] {
     const bySource = new Map<number, FetchPartition[]>()
     for (const partition of this.#partitions.values()) {
@@ -136,7 +136,8 @@ export class Fetching {
       if (known === undefined) bySource.set(sourceId, [partition])
       else known.push(partition)
     }
-    // There may not be room for all: who was asked longest ago comes first, and leaves some.
+    // The budget may not cover all brokers: the least recently fetched goes first and takes a
+    // share.
     const due = [...bySource]
       .map(([brokerId, partitions]) => ({ brokerId, partitions, source: this.#source(brokerId) }))
       .filter(({ source }) => nowMs >= source.retryAtMs)
@@ -149,7 +150,7 @@ export class Fetching {
     return plans
   }
 
-  /** When `plans` or the questions of `positions` may say more without anything else happening. */
+  /** The next time a backoff expires, after which there may be fetch or offset requests to send. */
   nextDeadlineMs(nowMs: number): number | undefined {
     let atMs = Number.POSITIVE_INFINITY
     for (const partition of this.#partitions.values()) {
@@ -161,7 +162,7 @@ export class Fetching {
     return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
   }
 
-  /** One partition of an answer; all of them come before `answered`. */
+  /** Handles one partition of a response. Called for every partition before `answered`. */
   partitionAnswered(plan: FetchPlan, key: string, data: FetchedPartition, nowMs: number): void {
     const planned = plan.partitions.get(key)
     if (planned === undefined || !this.#isCurrent(planned)) return
@@ -171,7 +172,7 @@ export class Fetching {
     else this.#refused(plan, partition, error, data, nowMs)
   }
 
-  /** The answer as a whole, after its partitions. */
+  /** Handles the top-level result of a response, after its partitions. */
   answered(plan: FetchPlan, error: ErrorName, sessionId: number, nowMs: number): void {
     const source = this.#source(plan.brokerId)
     this.#settle(plan, source)
@@ -181,7 +182,7 @@ export class Fetching {
       return
     }
     source.failed(nowMs)
-    // A session that the broker forgot is begun anew at once, unless that happens again.
+    // Start a new session immediately after a session error, but back off if it repeats.
     if (sessionErrors.has(error) && source.failures === 1) source.retryAtMs = nowMs
     const action = fetchActionFor('fetch', error)
     for (const { partition } of plan.partitions.values()) {
@@ -191,8 +192,8 @@ export class Fetching {
   }
 
   /**
-   * No answer came, or one that cannot be read: the broker may be down, and others may lead its
-   * partitions. Returns how often that has happened in a row.
+   * Handles a missing or malformed response: the broker may be down, and its partitions may have
+   * new leaders. Returns the number of consecutive failures.
    */
   lost(plan: FetchPlan, nowMs: number): number {
     const source = this.#source(plan.brokerId)
@@ -240,7 +241,7 @@ export class Fetching {
     const planned = new Map<string, PlannedPartition>()
     const asks: PartitionAsk[] = []
     let wantedBytes = 0
-    // Another one is first each time: the first is sent one batch in any case.
+    // Rotate the order, since only the first partition is guaranteed at least one batch.
     const first = id % chosen.length
     for (let i = 0; i < chosen.length; i++) {
       const partition = chosen[(first + i) % chosen.length]
@@ -273,7 +274,7 @@ export class Fetching {
       topicId: this.#topics.get(topic)?.topicId ?? zeroUuid,
       partition: partition.partition,
       fetchOffset,
-      // A replica that only follows is asked by offset alone.
+      // Fetches from a follower carry no leader epoch.
       leaderEpoch: partition.readReplicaId >= 0 ? -1 : leaderEpoch,
       maxBytes,
       isUntold: partition.highWatermark < 0,
@@ -289,7 +290,7 @@ export class Fetching {
       const { partition } = planned
       if (partition.coveredBy !== plan.id) continue
       partition.coveredBy = undefined
-      // Nothing new came: whatever is produced next, the session fetch after this one will tell.
+      // No new records: the partition needs no other express fetch before the next session fetch.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? parked : undefined
     }
@@ -297,7 +298,7 @@ export class Fetching {
 
   #isCurrent({ partition, version, fetchOffset }: PlannedPartition): boolean {
     if (this.#partitions.get(partition.key) !== partition) return false
-    // While it is validated, what another leader says may be of another log.
+    // During validation, a response from the previous leader may come from a diverged log.
     if (partition.phase !== 'fetching') return false
     return partition.version === version && partition.fetchOffset === fetchOffset
   }
@@ -323,7 +324,7 @@ export class Fetching {
     else this.#garbage(partition, fetched.problem, nowMs)
   }
 
-  /** Bytes that are no batches, perhaps damaged under way: asked for again, for a while. */
+  /** Handles malformed bytes, possibly corrupted in transit, with a limited number of refetches. */
   #garbage(partition: FetchPartition, problem: string, nowMs: number): void {
     if (partition.hasBatches) return
     this.#backOff(partition, nowMs)
@@ -347,14 +348,14 @@ export class Fetching {
       this.#effects.push({ kind: 'leaderHint', topic, partition: at, leaderId, leaderEpoch })
     }
     const action = fetchActionFor('fetch', error)
-    // A follower may lag behind or have lost what its leader has: only the leader knows.
+    // A follower may lag behind or have lost records, so retry on the leader.
     if (isFromReplica && action !== 'fail') return
     switch (action) {
       case 'fail':
         this.#fail(partition, error, `Fetch of ${partition.key} was refused: ${error}`)
         return
       case 'reset':
-        // What is buffered was fine when it was read: it is handed out first.
+        // The buffered batches were valid when fetched, so deliver them before resetting.
         if (partition.hasBatches || partition.bufferedBytes > 0) this.#backOff(partition, nowMs)
         else this.positions.outOfRange(partition)
         return
@@ -367,8 +368,8 @@ export class Fetching {
   }
 
   /**
-   * Whether it was asked of another replica than the leader. It is not any more, nor of the next
-   * one that the leader would name: that may well be the same one.
+   * Falls back to the leader, and returns whether the request had gone to a read replica. If so, no
+   * read replica is used for a while, since the leader would probably name the same one.
    */
   #leaveReplica({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
     const isFromReplica = partition.readReplicaId === brokerId
@@ -384,7 +385,7 @@ export class Fetching {
   }
 
   #fail(partition: FetchPartition, error: ErrorName, message: string): void {
-    // Nothing more is asked of it until somebody seeks.
+    // The partition is not fetched again until the next seek.
     partition.retryAtMs = Number.POSITIVE_INFINITY
     this.#effects.push({ kind: 'failed', partition, error, message })
   }

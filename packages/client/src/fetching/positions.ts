@@ -1,5 +1,5 @@
-// From where to read: committed offsets, offsets by time, and whether the log of a new leader is
-// the one read so far (KIP-320).
+// Determines fetch positions: from committed offsets, by timestamp lookup, and by checking a new
+// leader's log for truncation (KIP-320).
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -14,8 +14,8 @@ import type {
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * So often somebody is asked for a newer leader than is known. Then what was committed is taken to
- * be of another topic of that name, whose epochs were higher.
+ * How many times metadata is refreshed while its leader epoch is below the position's. After that,
+ * the committed offset is assumed to belong to an earlier topic of that name with higher epochs.
  */
 const maxPastLeaders = 10
 
@@ -33,7 +33,7 @@ export class Positions {
     this.#around = around
   }
 
-  /** Partitions whose committed offsets have to be asked for now; each is asked for once. */
+  /** Returns the partitions whose committed offsets are needed now, and marks them in flight. */
   takeUnpositioned(nowMs: number): readonly FetchPartition[] {
     const taken: FetchPartition[] = []
     for (const partition of this.#around.partitions()) {
@@ -45,7 +45,7 @@ export class Positions {
     return taken
   }
 
-  /** What was committed: the next offset to read, -1 when nothing was. */
+  /** Applies a committed offset: the next offset to read, or -1 if there is none. */
   committed(partition: FetchPartition, version: number, offset: number, leaderEpoch: number): void {
     if (partition.version !== version) return
     if (offset < 0) {
@@ -54,11 +54,11 @@ export class Positions {
       return
     }
     partition.seek(offset, leaderEpoch)
-    // The log may have changed since it was committed.
+    // The log may have been truncated since the commit.
     this.#validate(partition)
   }
 
-  /** The answer about a committed offset was an error, or did not come. */
+  /** Schedules a retry after the lookup of a committed offset failed. */
   askAgain(partition: FetchPartition, version: number, nowMs: number): void {
     if (partition.version !== version) return
     partition.isAsked = false
@@ -79,7 +79,7 @@ export class Positions {
     )
   }
 
-  /** What metadata says of the partition's leader; undefined when the partition is gone. */
+  /** Applies a partition's leader from metadata; undefined if the partition no longer exists. */
   leaderKnown(partition: FetchPartition, leader: PartitionLeader | undefined): void {
     const leaderId = leader?.leaderId ?? -1
     const leaderEpoch = leader?.leaderEpoch ?? -1
@@ -89,12 +89,12 @@ export class Positions {
     partition.leaderId = leaderId
     if (leaderEpoch >= 0) partition.leaderEpoch = leaderEpoch
     partition.readReplicaId = -1
-    // Whatever went wrong, it went wrong with another leader.
+    // Earlier failures were with another leader, so cancel the backoff.
     if (partition.retryAtMs < Number.POSITIVE_INFINITY) partition.retryAtMs = 0
     if (isNewEpoch) this.#validate(partition)
   }
 
-  /** Questions to send now, one per leader and kind. */
+  /** Returns the offset requests to send now, one per leader and kind. */
   takeQuestions(nowMs: number): readonly OffsetQuestion[] {
     const questions = new Map<string, { question: OffsetQuestion; entries: QuestionEntry[] }>()
     for (const partition of this.#around.partitions()) {
@@ -125,7 +125,7 @@ export class Positions {
     return [...questions.values()].map(({ question }) => question)
   }
 
-  /** The answer of ListOffsets about one partition. */
+  /** Handles one partition of a ListOffsets response. */
   listed(
     { partition, version, timestamp }: QuestionEntry,
     error: ErrorName,
@@ -139,14 +139,14 @@ export class Positions {
     if (action === 'succeed' && offset >= 0) {
       partition.seek(offset, leaderEpoch)
     } else if ((action === 'succeed' || action === 'reset') && timestamp >= 0) {
-      // No record is that young: whatever comes is.
+      // No record is at or after the timestamp, so start at the end.
       partition.reset(latestTimestamp)
     } else {
       this.#unanswered(partition, 'ListOffsets', error, nowMs)
     }
   }
 
-  /** The answer of OffsetForLeaderEpoch about one partition. */
+  /** Handles one partition of an OffsetForLeaderEpoch response. */
   validated(
     { partition, version, leaderEpoch: askedEpoch }: QuestionEntry,
     error: ErrorName,
@@ -163,14 +163,14 @@ export class Positions {
     }
     partition.phase = 'fetching'
     partition.failures = 0
-    // More was read since it was asked, which cannot be: nothing is fetched meanwhile.
+    // Defensive: `fetchEpoch` should not change, since nothing is fetched during validation.
     if (action === 'pass' || partition.fetchEpoch !== askedEpoch) return
     const isUnknown = endOffset < 0 || leaderEpoch < 0
     if (!isUnknown && endOffset >= partition.fetchOffset) return
     this.#truncated(partition, isUnknown ? undefined : { endOffset, leaderEpoch })
   }
 
-  /** A question got no answer. */
+  /** Schedules a retry for entries that got no response. */
   unanswered(entries: readonly QuestionEntry[], nowMs: number): void {
     for (const { partition, version } of entries) {
       if (partition.version !== version) continue
@@ -180,21 +180,21 @@ export class Positions {
     }
   }
 
-  /** The leader's log neither has the offset nor ends with it. */
+  /** Handles a fetch offset outside the leader's log. */
   outOfRange(partition: FetchPartition): void {
     const text = `offset ${partition.fetchOffset} of ${partition.key} is out of range`
     this.#reset(partition, 'OFFSET_OUT_OF_RANGE', text)
   }
 
-  /** The log ends, in the epoch read last, before what has been read: something was lost. */
+  /** Handles log truncation: the last epoch read ends before the fetch offset. */
   #truncated(
     partition: FetchPartition,
     end: { readonly endOffset: number; readonly leaderEpoch: number } | undefined,
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // What is buffered is gone, or may be another record now. So may be what was done, when it is
-      // of an earlier epoch: that is asked next.
+      // The buffered records may have been removed or replaced. So may processed records of an
+      // earlier epoch, which is validated next.
       partition.rewind()
       this.#validate(partition)
       return
@@ -249,7 +249,7 @@ export class Positions {
   }
 }
 
-/** Its log may end before what was read of a later leader, which says nothing of that. */
+/** Whether the known leader is older than the records read, so it cannot validate the position. */
 function isLedByThePast({ fetchEpoch, leaderEpoch, failures }: FetchPartition): boolean {
   return fetchEpoch > leaderEpoch && failures < maxPastLeaders
 }

@@ -1,10 +1,10 @@
-// How much may be fetched ahead: a bound for all partitions together, and a share of it for each,
-// so that one that nobody reads from holds up no other one.
+// The prefetch memory budget: a total limit, and a share of it for each partition, so that a
+// partition that is not being consumed does not starve the others.
 
 import type { FetchingOptions } from './effects.ts'
 import type { FetchPartition } from './fetch-partition.ts'
 
-/** What is asked of a partition at least, however many there are. */
+/** The minimum share of a partition, however many partitions there are. */
 const minShareBytes = 16_384
 
 type Limits = Pick<FetchingOptions, 'maxBufferedBytes' | 'maxBytesPerPartition'>
@@ -21,7 +21,7 @@ export class Room {
     this.reckonShares()
   }
 
-  /** Of requests that are not answered. */
+  /** Bytes reserved for in-flight requests. */
   get askedBytes(): number {
     return this.#askedBytes
   }
@@ -32,7 +32,7 @@ export class Room {
     return sum
   }
 
-  /** After partitions have come, gone, or been paused. */
+  /** Recomputes the share after partitions are added, removed, paused or resumed. */
   reckonShares(): void {
     let active = 0
     for (const { isPaused } of this.#partitions()) if (!isPaused) active += 1
@@ -40,7 +40,7 @@ export class Room {
     this.#shareBytes = Math.max(minShareBytes, share)
   }
 
-  /** How much to ask for of one; 0 when what is buffered is enough for now. */
+  /** Returns the bytes to request for a partition; 0 if enough is buffered. */
   of({ bufferedBytes, nextBatchBytes }: FetchPartition): number {
     const { maxBytesPerPartition } = this.#limits
     const limitBytes = Math.min(2 * maxBytesPerPartition, this.#shareBytes)
@@ -49,7 +49,7 @@ export class Room {
     return Math.max(roomBytes, nextBatchBytes)
   }
 
-  /** What may be asked for in all. What paused partitions hold is dropped before anybody waits. */
+  /** Returns the total bytes available, evicting paused partitions' batches if that runs low. */
   make(): number {
     let roomBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#askedBytes
     for (const partition of this.#partitions()) {

@@ -1,5 +1,4 @@
-// One broker that partitions are fetched from: its session, what is under way, and when it may be
-// asked again.
+// The fetch state of one broker: its fetch session, in-flight requests and backoff.
 
 import { backoffMs, type Random } from '@klamm/base'
 import type { FetchingOptions, FetchPlan } from './effects.ts'
@@ -7,11 +6,11 @@ import { FetchSession } from './fetch-session.ts'
 
 export class Source {
   readonly session = new FetchSession()
-  /** Parked at the broker until there is something new. */
+  /** The session fetch, which waits at the broker until there are new records. */
   inFlight: FetchPlan | undefined
-  /** Beside it, for partitions that it does not know of. */
+  /** The express fetch, for partitions that the session fetch does not include. */
   express: FetchPlan | undefined
-  /** The last plan for it; 0 before the first. */
+  /** The id of the last request to this broker; 0 before the first. */
   lastPlanId = 0
   retryAtMs = 0
   readonly #retry: FetchingOptions['retry']
@@ -23,7 +22,7 @@ export class Source {
     this.#random = random
   }
 
-  /** In a row. */
+  /** The number of consecutive failures. */
   get failures(): number {
     return this.#failures
   }
