@@ -22,7 +22,7 @@ interface AssignmentOptions<K, V> {
   readonly owner: Owner<K, V>
   readonly delivery: Delivery<K, V>
   readonly driver: FetchDriver
-  readonly wishes: Wishes
+  readonly overrides: Wishes
   /** Commits processed offsets. The caller bounds the wait. Never rejects. */
   readonly flush: (partitions: readonly OwnedPartition<K, V>[]) => Promise<void>
   /** Called after partitions are removed. */
@@ -73,14 +73,14 @@ export class Assignment<K, V> {
   }
 
   add({ topic, partition }: TopicPartition): OwnedPartition<K, V> {
-    const { core, driver, deserializers, owner, delivery, wishes } = this.#options
+    const { core, driver, deserializers, owner, delivery, overrides } = this.#options
     const { fetching } = driver
     const known = core.metadata.cached(topic)
     if (known !== undefined) fetching.topicKnown(topic, known)
     else core.metadata.invalidate(topic)
     const earlier = this.#bookmarks.take(`${topic}-${partition}`)
     const fetch = fetching.add(topic, partition, earlier)
-    if (wishes.pauses.has(fetch)) fetching.pause(fetch)
+    if (overrides.pauses.has(fetch)) fetching.pause(fetch)
     const owned = new OwnedPartition<K, V>(fetch, deserializers, owner)
     owned.earlierPosition = earlier?.position ?? -1
     this.owned.set(owned.key, owned)
@@ -101,13 +101,13 @@ export class Assignment<K, V> {
     const { core, rebalanceTimeoutMs, flush } = this.#options
     const revoked = this.#pick(partitions)
     for (const partition of revoked) {
-      const message = `${partition.key} is revoked`
+      const message = `partition ${partition.key} was revoked`
       partition.stop(new KafkaError('REBALANCE_IN_PROGRESS', message))
     }
     const handlersMs = Math.floor(rebalanceTimeoutMs * handlerShare)
     const idle = Promise.all(revoked.map(each => each.whenIdle()))
     const isIdle = await this.#isWithin(idle, handlersMs, signal)
-    if (!isIdle) core.env.log.warn('a rebalance goes on without handlers that still work')
+    if (!isIdle) core.env.log.warn('handlers did not finish in time: rebalancing without them')
     const flushMs = Math.max(1_000, rebalanceTimeoutMs - handlersMs)
     await this.#isWithin(flush(revoked), flushMs, signal)
     if (signal.aborted) return []
@@ -121,7 +121,7 @@ export class Assignment<K, V> {
   lose(partitions: Partitions): OwnedPartition<K, V>[] {
     const lost = this.#pick(partitions)
     for (const partition of lost) {
-      partition.stop(new KafkaError('UNKNOWN_MEMBER_ID', `${partition.key} is lost`))
+      partition.stop(new KafkaError('UNKNOWN_MEMBER_ID', `partition ${partition.key} was lost`))
     }
     this.#remove(lost)
     return lost
@@ -129,9 +129,9 @@ export class Assignment<K, V> {
 
   /** Applies the current pause settings to the assigned partitions. */
   applyPauses(): void {
-    const { driver, delivery, wishes } = this.#options
+    const { driver, delivery, overrides } = this.#options
     for (const partition of this.owned.values()) {
-      const isPaused = wishes.pauses.has(partition)
+      const isPaused = overrides.pauses.has(partition)
       if (isPaused === partition.fetch.isPaused) continue
       if (isPaused) driver.fetching.pause(partition.fetch)
       else driver.fetching.resume(partition.fetch)
@@ -158,7 +158,7 @@ export class Assignment<K, V> {
 
   async #isWithin(work: Promise<unknown>, ms: number, signal: AbortSignal): Promise<boolean> {
     try {
-      await within(work, this.#options.core.env.clock, ms, 'giving up partitions', { signal })
+      await within(work, this.#options.core.env.clock, ms, 'revoking partitions', { signal })
       return true
     } catch (error) {
       if (!KafkaError.is(error)) throw error

@@ -74,7 +74,7 @@ export class AutoCommit {
         if (!KafkaError.is(error)) throw error
         // `Commits` has already retried an unknown topic long enough to treat it as deleted.
         if (error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') continue
-        const message = 'what was done could not be committed: it will come again'
+        const message = 'offset commit failed: uncommitted messages will be redelivered'
         this.#options.log.warn(message, { error })
         return
       }

@@ -12,14 +12,14 @@ const maxStride = 256
 export class Breather {
   readonly #clock: Clock
   #startedAtMs: number
-  #lookedAtMs: number
+  #clockReadAtMs: number
   #stride = 1
   #steps = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
     this.#startedAtMs = clock.monotonicMs()
-    this.#lookedAtMs = this.#startedAtMs
+    this.#clockReadAtMs = this.#startedAtMs
   }
 
   /** Whether the last step read the clock: true after each slow step, and about once per ms. */
@@ -34,21 +34,21 @@ export class Breather {
     this.#steps = 0
     const nowMs = this.#clock.monotonicMs()
     // Steps vary in length: adapt the stride to read the clock about once per millisecond.
-    const tookMs = nowMs - this.#lookedAtMs
+    const tookMs = nowMs - this.#clockReadAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
     else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)
-    this.#lookedAtMs = nowMs
+    this.#clockReadAtMs = nowMs
     return nowMs - this.#startedAtMs >= sliceMs
   }
 
-  async breathe(): Promise<void> {
+  async yieldNow(): Promise<void> {
     await this.#clock.sleep(0)
-    this.rested()
+    this.startSlice()
   }
 
   /** Starts a new time slice after the event loop has run. */
-  rested(): void {
+  startSlice(): void {
     this.#startedAtMs = this.#clock.monotonicMs()
-    this.#lookedAtMs = this.#startedAtMs
+    this.#clockReadAtMs = this.#startedAtMs
   }
 }

@@ -22,11 +22,11 @@ export interface CommitOwner extends TopicPartition {
   /** `topic-partition`. */
   readonly key: string
   readonly state: 'active' | 'revoking' | 'gone'
-  readonly fetch: { readonly course: number; readonly topicId: Uuid }
+  readonly fetch: { readonly seekEpoch: number; readonly topicId: Uuid }
   /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
-  /** The value of `fetch.course` for that commit. */
-  committedCourse: number
+  /** The value of `fetch.seekEpoch` for that commit. */
+  committedSeekEpoch: number
 }
 
 /** A requested commit for one partition, and the promise that its callers await. */
@@ -34,8 +34,8 @@ interface Pending {
   /** The most recently requested offset. */
   at: TopicOffset
   readonly owner: CommitOwner | undefined
-  course: number
-  readonly askedAtMs: number
+  seekEpoch: number
+  readonly requestedAtMs: number
   /** The error of the last attempt. */
   error: unknown
   readonly done: PromiseWithResolvers<void>
@@ -76,7 +76,7 @@ export class Commits {
     ownerOf: (offset: TopicOffset) => CommitOwner | undefined,
   ): Promise<void> {
     if (this.#isClosed) throw closedError()
-    const asked = offsets.map(offset => this.#ask(offset, ownerOf(offset)).done.promise)
+    const asked = offsets.map(offset => this.#enqueue(offset, ownerOf(offset)).done.promise)
     const outcomes = await Promise.allSettled(asked)
     const failed = outcomes.find(({ status }) => status === 'rejected')
     if (failed?.status === 'rejected') throw failed.reason
@@ -89,17 +89,18 @@ export class Commits {
   commitUpTo(owner: CommitOwner, offset: number, leaderEpoch: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(closedError())
     const { key, topic, partition } = owner
-    const { course, topicId } = owner.fetch
+    const { seekEpoch, topicId } = owner.fetch
     const covers = (pending: Pending | undefined): pending is Pending =>
-      pending?.owner === owner && pending.course === course && pending.at.offset >= offset
+      pending?.owner === owner && pending.seekEpoch === seekEpoch && pending.at.offset >= offset
     const waiting = this.#waiting.get(key)
     if (covers(waiting)) return waiting.done.promise
     if (waiting === undefined) {
       const sending = this.#sending?.get(key)
       if (covers(sending)) return sending.done.promise
-      if (owner.committedCourse === course && owner.committed >= offset) return Promise.resolve()
+      if (owner.committedSeekEpoch === seekEpoch && owner.committed >= offset)
+        return Promise.resolve()
     }
-    return this.#ask({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
+    return this.#enqueue({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
   }
 
   /** Sends the queued commits, if possible now. */
@@ -119,8 +120,8 @@ export class Commits {
       return
     }
     let atMs = identity === undefined ? Number.POSITIVE_INFINITY : this.#retryAtMs
-    for (const { askedAtMs } of this.#waiting.values()) {
-      atMs = Math.min(atMs, askedAtMs + commitTimeoutMs)
+    for (const { requestedAtMs } of this.#waiting.values()) {
+      atMs = Math.min(atMs, requestedAtMs + commitTimeoutMs)
     }
     const { clock } = this.#options.core.env
     this.#timer = clock.setTimer(atMs - nowMs, () => this.kick())
@@ -158,20 +159,20 @@ export class Commits {
     return this.#options.core.env.clock.monotonicMs()
   }
 
-  #ask(at: TopicOffset, owner: CommitOwner | undefined): Pending {
+  #enqueue(at: TopicOffset, owner: CommitOwner | undefined): Pending {
     const key = `${at.topic}-${at.partition}`
-    const course = owner?.fetch.course ?? -1
+    const seekEpoch = owner?.fetch.seekEpoch ?? -1
     const known = this.#waiting.get(key)
     if (known !== undefined) {
       known.at = at
-      known.course = course
+      known.seekEpoch = seekEpoch
       return known
     }
-    const askedAtMs = this.#nowMs
+    const requestedAtMs = this.#nowMs
     const done = Promise.withResolvers<void>()
     // Awaiting the commit is optional, so avoid an unhandled rejection.
     done.promise.catch(() => {})
-    const pending = { at, owner, course, askedAtMs, error: undefined, done }
+    const pending = { at, owner, seekEpoch, requestedAtMs, error: undefined, done }
     this.#waiting.set(key, pending)
     // Commits requested synchronously are sent in one request.
     if (this.#waiting.size === 1) void Promise.resolve().then(() => this.kick())
@@ -187,7 +188,7 @@ export class Commits {
   #expire(nowMs: number): void {
     for (const [key, pending] of this.#waiting) {
       const isObsolete = this.#isObsolete(pending)
-      if (!isObsolete && nowMs < pending.askedAtMs + commitTimeoutMs) continue
+      if (!isObsolete && nowMs < pending.requestedAtMs + commitTimeoutMs) continue
       this.#waiting.delete(key)
       if (isObsolete) pending.done.resolve()
       else pending.done.reject(pending.error ?? expiredError(pending.at))
@@ -239,10 +240,11 @@ export class Commits {
       if (error === 'UNKNOWN_TOPIC_OR_PARTITION') core.metadata.invalidate(pending.at.topic)
       if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
       pending.error = commitError(error, pending.at)
-      if (mayComeAgain(action, pending) && !this.#isGone(error, pending)) this.#again(key, pending)
+      if (shouldResend(action, pending) && !this.#isGone(error, pending))
+        this.#requeue(key, pending)
       else pending.done.reject(pending.error)
     }
-    this.#tell(batch, firstError === undefined ? undefined : commitError(firstError))
+    this.#report(batch, firstError === undefined ? undefined : commitError(firstError))
     if (firstError === undefined) {
       this.#failures = 0
       return
@@ -252,25 +254,25 @@ export class Commits {
   }
 
   /** Whether the topic counts as deleted. A coordinator would learn of a new topic quickly. */
-  #isGone(error: ErrorName, { askedAtMs }: Pending): boolean {
-    return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - askedAtMs >= unknownTopicMs
+  #isGone(error: ErrorName, { requestedAtMs }: Pending): boolean {
+    return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
   }
 
   #unanswered(batch: ReadonlyMap<string, Pending>, thrown: KafkaError): void {
     const error = this.#isClosed ? closedError() : thrown
-    this.#tell(batch, error)
+    this.#report(batch, error)
     const { core, groupId } = this.#options
     if (error.retriable) core.coordinators.forget('group', groupId)
     for (const [key, pending] of batch) {
       pending.error = error
-      if (error.retriable) this.#again(key, pending)
+      if (error.retriable) this.#requeue(key, pending)
       else pending.done.reject(error)
     }
     this.#backOff()
   }
 
   /** Requeues a commit if it can still succeed. A newer commit for the partition supersedes it. */
-  #again(key: string, pending: Pending): void {
+  #requeue(key: string, pending: Pending): void {
     const newer = this.#waiting.get(key)
     if (this.#isClosed) pending.done.reject(pending.error)
     else if (pending.owner?.state === 'gone') pending.done.reject(goneError(pending.at))
@@ -284,7 +286,7 @@ export class Commits {
     this.#retryAtMs = this.#nowMs + backoffMs(options.retry, this.#failures, env.random)
   }
 
-  #tell(batch: ReadonlyMap<string, Pending>, error: unknown): void {
+  #report(batch: ReadonlyMap<string, Pending>, error: unknown): void {
     const { core, events, groupId } = this.#options
     const offsets = [...batch.values()]
       .filter(pending => !this.#isObsolete(pending))
@@ -302,33 +304,33 @@ export class Commits {
  * resent in that generation as long as the partition stays assigned. If the member was removed from
  * the group instead, it loses the partition, and the queued commit is dropped.
  */
-function mayComeAgain(action: GroupAction, { owner }: Pending): boolean {
+function shouldResend(action: GroupAction, { owner }: Pending): boolean {
   if (action === 'resetGeneration') return owner !== undefined
   return action === 'retry' || action === 'findCoordinator' || action === 'rejoin'
 }
 
-function succeed({ owner, at, course, done }: Pending): void {
+function succeed({ owner, at, seekEpoch, done }: Pending): void {
   if (owner !== undefined && !isOtherTopic(at.topicId, owner.fetch.topicId)) {
     owner.committed = at.offset
-    owner.committedCourse = course
+    owner.committedSeekEpoch = seekEpoch
   }
   done.resolve()
 }
 
 function commitError(error: ErrorName, at?: TopicPartition): KafkaError {
   const where = at === undefined ? '' : ` of ${at.topic}-${at.partition}`
-  return new KafkaError(error, `the commit${where} was refused: ${error}`, {
+  return new KafkaError(error, `offset commit${where} failed: ${error}`, {
     ...(at === undefined ? {} : { topic: at.topic, partition: at.partition }),
   })
 }
 
 function goneError({ topic, partition }: TopicPartition): KafkaError {
-  const message = `${topic}-${partition} was taken away before its offset was committed`
+  const message = `${topic}-${partition} was revoked before its offset was committed`
   return new KafkaError('ILLEGAL_GENERATION', message, { topic, partition })
 }
 
 function expiredError({ topic, partition }: TopicPartition): KafkaError {
-  const message = `the offset of ${topic}-${partition} could not be committed: the group rebalances`
+  const message = `offset commit of ${topic}-${partition} timed out: the group is rebalancing`
   return new KafkaError('REBALANCE_IN_PROGRESS', message, { topic, partition, retriable: true })
 }
 

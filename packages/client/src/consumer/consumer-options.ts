@@ -131,23 +131,25 @@ export function resolveConsumerOptions<K, V>(
 ): ResolvedConsumerOptions<K, V> {
   const { groupId, partitions, topics = [], fromBeginning = false } = options
   if (groupId === undefined && partitions === undefined) {
-    throw invalid('a consumer needs a groupId, or partitions to read')
+    throw invalid('groupId or partitions must be set')
   }
-  if (groupId === '') throw invalid('groupId is empty')
+  if (groupId === '') throw invalid('groupId must not be empty')
   if (partitions !== undefined && partitions !== 'all' && topics.length > 0) {
-    throw invalid('either topics are subscribed to or partitions are given, not both')
+    throw invalid('topics must not be set together with a list of partitions')
   }
   const sessionTimeoutMs = positive(options, 'sessionTimeoutMs', 45_000)
   const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', 3_000)
   if (heartbeatIntervalMs >= sessionTimeoutMs) {
-    throw invalid('heartbeatIntervalMs must be less than sessionTimeoutMs; a third is usual')
+    const rule = `must be less than sessionTimeoutMs (${sessionTimeoutMs}), typically a third of it`
+    throw invalid(`heartbeatIntervalMs ${rule}, got ${heartbeatIntervalMs}`)
   }
   const { onRecordError = 'fail', deadLetterTopic } = options
   if (typeof onRecordError !== 'function' && !isRecordErrorAction(onRecordError)) {
-    throw invalid(`onRecordError is fail, skip, deadLetter or a function, not ${onRecordError}`)
+    const allowed = "'fail', 'skip', 'deadLetter' or a function"
+    throw invalid(`onRecordError must be ${allowed}, got '${onRecordError}'`)
   }
   if (onRecordError === 'deadLetter' && deadLetterTopic === undefined) {
-    throw invalid('onRecordError deadLetter needs a deadLetterTopic')
+    throw invalid("deadLetterTopic must be set when onRecordError is 'deadLetter'")
   }
   return {
     groupId,
@@ -201,16 +203,16 @@ function positive(
 ): number {
   const value = options[name] ?? otherwise
   if (Number.isSafeInteger(value) && value > 0 && value < 2 ** 31) return value
-  throw invalid(`${name} is a whole number between 1 and 2^31 - 1, not ${value}`)
+  throw invalid(`${name} must be an integer between 1 and 2^31 - 1, got ${value}`)
 }
 
 function resolveAssignors(
   given: readonly (AssignorName | PatientAssignor)[],
 ): readonly PatientAssignor[] {
-  if (given.length === 0) throw invalid('a consumer needs at least one assignor')
+  if (given.length === 0) throw invalid('assignors must not be empty')
   return given.map(each => {
     const assignor = typeof each === 'string' ? assignorNamed(each) : each
-    if (assignor === undefined) throw invalid(`nobody knows the assignor ${String(each)}`)
+    if (assignor === undefined) throw invalid(`unknown assignor '${String(each)}'`)
     return assignor
   })
 }

@@ -59,11 +59,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #options: ResolvedConsumerOptions<K, V>
   readonly #events: EventHub
   readonly #recordErrors: RecordErrors
-  readonly #wishes: Wishes = { pauses: new Pauses(), seeks: new Map() }
+  readonly #overrides: Wishes = { pauses: new Pauses(), seeks: new Map() }
   #topics: readonly (string | RegExp)[]
   #engine: Engine<K, V> | undefined
   /** The deadlines of the current stop. Only one stop runs at a time. */
-  #patience = new Patience()
+  #deadlines = new Patience()
   #stopped: Promise<void> | undefined
   #failure: KafkaError | undefined
   #isClosed = false
@@ -87,7 +87,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /** Connects to the cluster. Optional: the consumer connects automatically on first use. */
   async connect(options: SignalOptions = {}): Promise<void> {
-    this.#demandOpen()
+    this.#checkOpen()
     await this.#core.metadata.refresh(options.signal)
   }
 
@@ -96,9 +96,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * new topics' metadata is loaded, without waiting for their assignment.
    */
   async subscribe(subscription: { readonly topics: readonly (string | RegExp)[] }): Promise<void> {
-    this.#demandOpen()
+    this.#checkOpen()
     const { partitions = 'all' } = this.#options
-    if (partitions !== 'all') throw invalid('a consumer of given partitions does not subscribe')
+    if (partitions !== 'all') throw invalid('cannot subscribe: partitions are assigned manually')
     this.#topics = subscription.topics
     await this.#engine?.subscribe(subscription.topics)
   }
@@ -178,7 +178,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async commit(offsets?: readonly OffsetToCommit[], { signal }: SignalOptions = {}): Promise<void> {
     for (const { offset } of offsets ?? []) checkTarget({ offset })
-    await unlessAborted(this.#demandEngine('commit').commit(offsets), signal)
+    await unlessAborted(this.#requireEngine('commit').commit(offsets), signal)
   }
 
   /**
@@ -186,10 +186,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * assigned yet, the seek takes effect when it is.
    */
   seek(target: TopicPartition & SeekTarget): void {
-    this.#demandOpen()
+    this.#checkOpen()
     checkTarget(target)
     if (this.#engine !== undefined) this.#engine.seek(target)
-    else this.#wishes.seeks.set(`${target.topic}-${target.partition}`, target)
+    else this.#overrides.seeks.set(`${target.topic}-${target.partition}`, target)
   }
 
   /** Pauses delivery from these partitions, even if assigned later. Running handlers finish. */
@@ -317,7 +317,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const engine = this.#engine
     if (engine === undefined) return
     // With several callers, the earliest deadline applies.
-    using _limit = this.#patience.limit(this.#core.env.clock, timeoutMs)
+    using _limit = this.#deadlines.limit(this.#core.env.clock, timeoutMs)
     if (this.#stopped === undefined) {
       // Set first: stopping aborts the handlers' signals, whose listeners may call `stop` again.
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -334,31 +334,37 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   async #stop(engine: Engine<K, V>): Promise<void> {
     try {
-      await engine.stop(this.#patience)
+      await engine.stop(this.#deadlines)
     } finally {
       this.#engine = undefined
       this.#stopped = undefined
-      this.#patience = new Patience()
+      this.#deadlines = new Patience()
       this.#isConsuming = false
       this.#events.emit('stop', { error: engine.failure })
     }
   }
 
   #setPaused(topicPartitions: readonly TopicPartitions[], isPaused: boolean): void {
-    this.#demandOpen()
-    this.#wishes.pauses.set(topicPartitions, isPaused)
+    this.#checkOpen()
+    this.#overrides.pauses.set(topicPartitions, isPaused)
     this.#engine?.assignment.applyPauses()
   }
 
   #start(): Engine<K, V> {
-    this.#demandOpen()
+    this.#checkOpen()
     if (this.#engine !== undefined) return this.#engine
     const { partitions = 'all' } = this.#options
     if (partitions === 'all' && this.#topics.length === 0) {
-      throw invalid('nothing is subscribed to: give topics, or call subscribe')
+      throw invalid('no topics are subscribed: set the topics option or call subscribe()')
     }
     this.#failure = undefined
-    const engine = new Engine(this.#core, this.#options, this.#topics, this.#events, this.#wishes)
+    const engine = new Engine(
+      this.#core,
+      this.#options,
+      this.#topics,
+      this.#events,
+      this.#overrides,
+    )
     this.#engine = engine
     // A failed consumer must release its partitions to the other members.
     engine.onFailed = () => {
@@ -371,8 +377,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   #begin(): Engine<K, V> {
     const engine = this.#start()
-    if (this.#isConsuming) throw invalid('it is consumed already: by run or an iteration')
-    if (engine.stopping.signal.aborted) throw invalid('the consumer is being stopped')
+    if (this.#isConsuming) throw invalid('run() or an iterator is already active on this consumer')
+    if (engine.stopping.signal.aborted)
+      throw invalid('cannot consume while the consumer is stopping')
     this.#isConsuming = true
     return engine
   }
@@ -402,13 +409,13 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return owned.map(({ topic, partition }) => ({ topic, partition }))
   }
 
-  #demandEngine(what: string): Engine<K, V> {
-    this.#demandOpen()
+  #requireEngine(what: string): Engine<K, V> {
+    this.#checkOpen()
     if (this.#engine !== undefined) return this.#engine
-    throw invalid(`${what} needs a consumer that runs`)
+    throw invalid(`${what} requires a running consumer`)
   }
 
-  #demandOpen(): void {
+  #checkOpen(): void {
     if (this.#isClosed) throw new KafkaError('ERR_CLOSED', 'the consumer was closed')
   }
 }

@@ -56,7 +56,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   rebalances = 0
   lastHeartbeatAtMs: number | undefined
   lastProgressAtMs: number | undefined
-  readonly #wishes: Wishes
+  readonly #overrides: Wishes
   readonly #reports: Reports
   readonly #startOffsets: StartOffsets
   readonly #scope: TaskScope
@@ -73,12 +73,12 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     options: ResolvedConsumerOptions<K, V>,
     topics: readonly (string | RegExp)[],
     events: EventHub,
-    wishes: Wishes,
+    overrides: Wishes,
   ) {
     this.#scope = new TaskScope((task, error) => this.#taskFailed(task, error))
     this.core = { ...core, scope: this.#scope }
     this.options = options
-    this.#wishes = wishes
+    this.#overrides = overrides
     const { groupId, partitions } = options
     const anyOptions = options as ResolvedConsumerOptions<unknown, unknown>
     this.#over.promise.catch(() => {})
@@ -98,7 +98,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       owner: this,
       delivery: this.delivery,
       driver: this.driver,
-      wishes,
+      overrides,
       flush: owned => this.#flush(owned),
       onGone: owned => {
         this.#commits?.drop(owned)
@@ -170,7 +170,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     if (owned === undefined) {
       const known = this.assignment.lastSeen(target) ?? this.core.metadata.cached(topic)
       const topicId = isOffset ? known?.topicId : undefined
-      this.#wishes.seeks.set(`${topic}-${partition}`, { ...target, topicId })
+      this.#overrides.seeks.set(`${topic}-${partition}`, { ...target, topicId })
       return
     }
     // The handler is still working on a record of the deleted topic.
@@ -185,9 +185,9 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
    * Waits for handlers, commits their offsets and leaves the group, within the given deadlines.
    * Afterwards no background task is left running.
    */
-  async stop(patience: Patience): Promise<void> {
-    const { work: signal } = patience
-    const reason = this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer stops')
+  async stop(deadlines: Patience): Promise<void> {
+    const { work: signal } = deadlines
+    const reason = this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer is stopping')
     this.stopping.abort(reason)
     const partitions = [...this.owned.values()]
     for (const partition of partitions) partition.stop(reason)
@@ -203,7 +203,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       await Promise.race([this.#autoCommit?.flush(partitions), aborted.promise])
     }
     signal.removeEventListener('abort', onAbort)
-    await this.group?.leave(patience.all)
+    await this.group?.leave(deadlines.all)
     await this.#dispose()
   }
 
@@ -270,7 +270,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   }
 
   suspend(): void {
-    this.core.env.log.warn('the session may be over: nothing is handed out until it is known')
+    this.core.env.log.warn('group session may have expired: delivery is suspended')
     this.delivery.suspend()
   }
 
@@ -294,7 +294,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
 
   failed(error: KafkaError): void {
     if (this.failure !== undefined || this.stopping.signal.aborted) return
-    this.core.env.log.error('the consumer cannot go on', { error })
+    this.core.env.log.error('the consumer stopped after a fatal error', { error })
     this.failure = error
     this.#over.reject(error)
     this.milestones.fail(error)
@@ -308,7 +308,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     if (this.#commits === undefined) return Promise.reject(noGroup())
     if (owner.state !== 'gone') return this.#commits.commitUpTo(owner, offset, leaderEpoch)
     const { topic, partition, key } = owner
-    const message = `${key} is not this consumer's any more`
+    const message = `cannot commit: ${key} is no longer assigned to this consumer`
     return Promise.reject(new KafkaError('ILLEGAL_GENERATION', message, { topic, partition }))
   }
 
@@ -328,7 +328,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       groupId: this.options.groupId,
       isMember,
       resetPolicy: this.options.resetPolicy,
-      seeks: this.#wishes.seeks,
+      seeks: this.#overrides.seeks,
       fetching: this.driver.fetching,
       newPartitions: this.newPartitions,
       ownedOf: fetch => this.#ownedOf(fetch),
@@ -458,7 +458,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   }
 
   #taskFailed(task: string, error: unknown): void {
-    const message = `the task ${task} of the consumer failed`
+    const message = `consumer task '${task}' failed`
     this.failed(
       KafkaError.is(error) ? error : new KafkaError('ERR_PROTOCOL', message, { cause: error }),
     )
@@ -478,5 +478,5 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
 }
 
 function noGroup(): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', 'there is no groupId to commit under')
+  return new KafkaError('ERR_INVALID_ARGUMENT', 'groupId must be set to commit offsets')
 }

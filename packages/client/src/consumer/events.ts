@@ -94,6 +94,6 @@ export class EventHub {
   }
 
   #failed(name: string, error: unknown): void {
-    this.#log.error('a listener of the consumer threw', { event: name, error })
+    this.#log.error('a consumer event listener threw', { event: name, error })
   }
 }

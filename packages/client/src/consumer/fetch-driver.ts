@@ -14,11 +14,11 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { FetchingEffect, FetchPlan } from '../fetching/effects.ts'
 import type { FetchPartition } from '../fetching/fetch-partition.ts'
-import type { PartitionAsk } from '../fetching/fetch-session.ts'
+import type { PartitionRequest } from '../fetching/fetch-session.ts'
 import { Fetching } from '../fetching/fetching.ts'
 import type { TopicInfo } from '../metadata/metadata.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
-import { askOffsets, mayPass } from './offset-questions.ts'
+import { requestOffsets, shouldRetry } from './offset-questions.ts'
 
 /** The last Fetch version that identifies topics by name; later ones use topic ids. */
 const lastVersionByName = 12
@@ -75,13 +75,13 @@ export class FetchDriver {
     const nowMs = this.#core.env.clock.monotonicMs()
     const unpositioned = fetching.positions.takeUnpositioned(nowMs)
     if (unpositioned.length > 0) this.#given.position(unpositioned)
-    for (const question of fetching.positions.takeQuestions(nowMs)) {
+    for (const request of fetching.positions.takeRequests(nowMs)) {
       this.#core.scope.spawn('offsets', async signal => {
-        await askOffsets(this.#core, question, fetching.positions, {
+        await requestOffsets(this.#core, request, fetching.positions, {
           isReadCommitted: this.#given.options.isReadCommitted,
           signal,
         })
-        for (const { partition } of question.entries) this.#given.onProgress(partition)
+        for (const { partition } of request.entries) this.#given.onProgress(partition)
         this.pump()
       })
     }
@@ -118,7 +118,7 @@ export class FetchDriver {
       if (signal.aborted) return
       if (!KafkaError.is(error)) throw error
       const failures = fetching.lost(plan, clock.monotonicMs())
-      if (!mayPass(error, failures)) this.#given.onFailed(error)
+      if (!shouldRetry(error, failures)) this.#given.onFailed(error)
     }
     this.pump()
   }
@@ -138,7 +138,7 @@ export class FetchDriver {
       sessionEpoch: request.sessionEpoch,
       topics: topicsOf(request.asks),
       forgottenTopicsData: forgottenOf(request.forgotten),
-      rackId: plan.mayBeSentAway ? (rackId ?? '') : '',
+      rackId: plan.allowsReadReplica ? (rackId ?? '') : '',
     }
   }
 
@@ -218,11 +218,11 @@ export class FetchDriver {
   }
 }
 
-type AskedTopic = ItemOf<FetchRequest['topics']>
-type AskedPartition = ItemOf<AskedTopic['partitions']>
+type RequestedTopic = ItemOf<FetchRequest['topics']>
+type RequestedPartition = ItemOf<RequestedTopic['partitions']>
 
-function topicsOf(asks: readonly PartitionAsk[]): AskedTopic[] {
-  const byTopic = new Map<string, { ask: PartitionAsk; partitions: AskedPartition[] }>()
+function topicsOf(asks: readonly PartitionRequest[]): RequestedTopic[] {
+  const byTopic = new Map<string, { ask: PartitionRequest; partitions: RequestedPartition[] }>()
   for (const ask of asks) {
     let known = byTopic.get(ask.topic)
     if (known === undefined) {
@@ -245,8 +245,8 @@ function topicsOf(asks: readonly PartitionAsk[]): AskedTopic[] {
   })
 }
 
-function forgottenOf(asks: readonly PartitionAsk[]): FetchRequest['forgottenTopicsData'] {
-  const byTopic = new Map<string, { ask: PartitionAsk; partitions: number[] }>()
+function forgottenOf(asks: readonly PartitionRequest[]): FetchRequest['forgottenTopicsData'] {
+  const byTopic = new Map<string, { ask: PartitionRequest; partitions: number[] }>()
   for (const ask of asks) {
     // Group by id as well: a re-created topic has two ids under one name.
     const key = `${ask.topicId} ${ask.topic}`

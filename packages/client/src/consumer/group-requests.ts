@@ -65,7 +65,7 @@ export class GroupRequests {
   ): Promise<JoinAnswer & Sent> {
     const { groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options
     let sentAtMs = this.#nowMs
-    const answer = await this.#ask(signal, async brokerId => {
+    const answer = await this.#send(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const body = {
         groupId: this.#groupId,
@@ -96,7 +96,7 @@ export class GroupRequests {
   ): Promise<{ readonly error: GroupError } & OwnAssignment & Sent> {
     let sentAtMs = this.#nowMs
     let assignment = noAssignment
-    const error = await this.#ask(signal, async brokerId => {
+    const error = await this.#send(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const protocol = { protocolType: 'consumer', protocolName, assignments }
       const body = { ...this.#member(identity), ...protocol }
@@ -118,7 +118,7 @@ export class GroupRequests {
       const response = await this.#core.brokers.request(brokerId, Heartbeat, body, options)
       return errorNameOf(response.errorCode)
     }
-    return this.#ask(signal, request, timeoutMs)
+    return this.#send(signal, request, timeoutMs)
   }
 
   async leave(memberId: string, signal: AbortSignal): Promise<GroupError> {
@@ -129,12 +129,12 @@ export class GroupRequests {
       const response = await this.#core.brokers.request(brokerId, LeaveGroup, body, { signal })
       return errorNameOf(response.errorCode || (response.members[0]?.errorCode ?? 0))
     }
-    return this.#ask(signal, request, leaveTimeoutMs)
+    return this.#send(signal, request, leaveTimeoutMs)
   }
 
   /** Returns the partitions assigned across all members; undefined if DescribeGroups fails. */
   async assigned(signal: AbortSignal): Promise<Partitions | undefined> {
-    const answer = await this.#ask(signal, async brokerId => {
+    const answer = await this.#send(signal, async brokerId => {
       const body = { groups: [this.#groupId], includeAuthorizedOperations: false }
       const { groups } = await this.#core.brokers.request(brokerId, DescribeGroups, body, {
         signal,
@@ -163,7 +163,7 @@ export class GroupRequests {
   }
 
   /** Sends a request to the coordinator. Returns its result, an error code, or `LOST`. */
-  async #ask<T>(
+  async #send<T>(
     signal: AbortSignal,
     request: (brokerId: number) => Promise<T>,
     timeoutMs?: number,
@@ -210,5 +210,8 @@ function joinAnswer(response: JoinGroupResponse): JoinAnswer {
 }
 
 function tooOldForStaticMembers(): KafkaError {
-  return new KafkaError('ERR_UNSUPPORTED_VERSION', 'the broker knows no static members (KIP-345)')
+  return new KafkaError(
+    'ERR_UNSUPPORTED_VERSION',
+    'the broker does not support static membership (KIP-345)',
+  )
 }

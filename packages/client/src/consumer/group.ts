@@ -48,7 +48,7 @@ export class Group {
   #topics: ReadonlySet<string> = new Set()
   #last: Ownership = { owned: noPartitions, generationId: -1 }
   readonly #requests: GroupRequests
-  readonly #overseer: Overseer
+  readonly #topicsWatcher: Overseer
   readonly #history: PartitionHistory
   #timer: Timer | undefined
   /** Monotonic time at which the current join started; undefined if none is in progress. */
@@ -79,7 +79,7 @@ export class Group {
     )
     this.#requests = new GroupRequests(core, groupId, options)
     this.#history = new PartitionHistory(core, options, host.newPartitions)
-    this.#overseer = new Overseer(core, topic => {
+    this.#topicsWatcher = new Overseer(core, topic => {
       const reason = `the partitions of ${topic} changed`
       this.#input(nowMs => this.membership.requestRejoin(reason, nowMs))
     })
@@ -129,7 +129,7 @@ export class Group {
   stop(): void {
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#overseer[Symbol.dispose]()
+    this.#topicsWatcher[Symbol.dispose]()
     this.#left?.resolve()
   }
 
@@ -213,11 +213,11 @@ export class Group {
         host.failed(this.#failure(effect))
         break
       default:
-        this.#performSign(effect)
+        this.#performLiveness(effect)
     }
   }
 
-  #performSign(effect: Effect<'suspend' | 'resume' | 'stalled' | 'alive'>): void {
+  #performLiveness(effect: Effect<'suspend' | 'resume' | 'stalled' | 'alive'>): void {
     const host = this.#host
     switch (effect.kind) {
       case 'suspend':
@@ -255,16 +255,16 @@ export class Group {
       })
     const answer = await this.#requests.join(memberId, reason, protocols, signal)
     this.#input(nowMs => this.membership.joined(token, answer, answer.sentAtMs, nowMs))
-    if (!this.membership.isLeader) this.#overseer.rest()
+    if (!this.membership.isLeader) this.#topicsWatcher.unwatch()
   }
 
   async #assign(effect: Effect<'assign'>, signal: AbortSignal): Promise<void> {
     const { token, protocolName, members } = effect
     const assignor = this.#options.assignors.find(({ name }) => name === protocolName)
-    this.#overseer.rest()
+    this.#topicsWatcher.unwatch()
     try {
       if (assignor === undefined) {
-        const message = `the group chose ${protocolName}, which this member does not have`
+        const message = `this member does not support the selected assignor ${protocolName}`
         throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
       }
       // A custom assignor may itself be waiting for the consumer to close.
@@ -273,9 +273,9 @@ export class Group {
         return this.#host.newPartitions.encode(topics)
       })
       const assigned = await unlessAborted(assigning, signal)
-      this.#overseer.oversee(assigned.partitionCounts)
+      this.#topicsWatcher.watch(assigned.partitionCounts)
       this.#input(() => this.membership.assigned(token, assigned.assignments))
-      if (assigned.isHalfway) this.#spawn('second half', end => this.#expectAnother(end))
+      if (assigned.needsSecondRound) this.#spawn('second half', end => this.#ensureSecondRound(end))
     } catch (error) {
       if (signal.aborted) return
       this.#cause = error
@@ -286,9 +286,9 @@ export class Group {
   /** Monitors an existing assignment, made by this member or its previous static instance. */
   async #oversee({ members }: Effect<'oversee'>, signal: AbortSignal): Promise<void> {
     const counts = await countTopics(this.#core, members, signal)
-    this.#overseer.oversee(counts)
+    this.#topicsWatcher.watch(counts)
     if (!isCooperative(this.#options.assignors)) return
-    await this.#expectAnother(signal, async () => {
+    await this.#ensureSecondRound(signal, async () => {
       const assigned = await this.#requests.assigned(signal)
       if (assigned === undefined) return true
       return [...counts].every(([topic, count]) => (assigned.get(topic)?.length ?? 0) >= count)
@@ -301,12 +301,12 @@ export class Group {
    * nothing to revoke, so its old partitions would stay unassigned forever (KIP-345 and KIP-429 do
    * not cover this case).
    */
-  async #expectAnother(signal: AbortSignal, isWhole = async () => false): Promise<void> {
+  async #ensureSecondRound(signal: AbortSignal, isWhole = async () => false): Promise<void> {
     const { generationId } = this.membership
     await this.#core.env.clock.sleep(this.#options.rebalanceTimeoutMs, signal)
     const isStill = () => this.membership.generationId === generationId && this.membership.isLeader
     if (!isStill() || (await isWhole()) || !isStill()) return
-    const reason = 'partitions that were given up are nobody has yet'
+    const reason = 'revoked partitions are still unassigned'
     this.#input(nowMs => this.membership.requestRejoin(reason, nowMs))
   }
 
@@ -340,7 +340,7 @@ export class Group {
     if (KafkaError.is(cause)) return cause
     const code = error === 'LOST' ? 'ERR_CONNECTION' : error
     const why = cause instanceof Error ? `: ${cause.message}` : ''
-    const message = `the group ${this.#groupId} refused this member (${during}): ${error}${why}`
+    const message = `membership in group ${this.#groupId} failed (${during}): ${error}${why}`
     return new KafkaError(code, message, { fatal: true, retriable: false, cause })
   }
 }

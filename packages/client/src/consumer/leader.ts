@@ -38,7 +38,7 @@ export interface Assigned {
   /** The partition counts that the assignment is based on; see `countTopics`. */
   readonly partitionCounts: ReadonlyMap<string, number>
   /** Some partitions stay unassigned until their owners revoke them and rejoin (KIP-429). */
-  readonly isHalfway: boolean
+  readonly needsSecondRound: boolean
 }
 
 /**
@@ -66,8 +66,12 @@ export async function assignGroup(
     return { memberId, assignment: encodeAssignment({ assignedPartitions, userData }) }
   })
   const given = partitionsOf([...assignment.values()].flatMap(listOf))
-  const isHalfway = members.some(({ owned }) => countOf(difference(owned, given)) > 0)
-  return { assignments, partitionCounts, isHalfway: assignor.isCooperative && isHalfway }
+  const needsSecondRound = members.some(({ owned }) => countOf(difference(owned, given)) > 0)
+  return {
+    assignments,
+    partitionCounts,
+    needsSecondRound: assignor.isCooperative && needsSecondRound,
+  }
 }
 
 /**
@@ -95,7 +99,9 @@ async function countPartitions(
     }
   } catch (error) {
     if (!KafkaError.is(error) || !error.retriable) throw error
-    core.env.log.warn('the leader assigns by metadata that may be old', { error })
+    core.env.log.warn('metadata refresh failed: assigning partitions from cached metadata', {
+      error,
+    })
     for (const topic of topics) {
       counts.set(topic, core.metadata.cached(topic)?.partitions.length ?? 0)
     }
@@ -133,7 +139,7 @@ function memberOf(core: ClientCore, { memberId, groupInstanceId, metadata }: Joi
     } satisfies GroupMember
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
-    core.env.log.warn('the subscription of a member cannot be read', { memberId, error })
+    core.env.log.warn('cannot decode the subscription of a group member', { memberId, error })
     const nothing = { owned: noPartitions, generationId: -1 }
     const unknown = { rackId: undefined, userData: undefined }
     return { memberId, groupInstanceId, topics: [], ...nothing, ...unknown } satisfies GroupMember
@@ -198,7 +204,9 @@ export function readAssignment(bytes: Uint8Array): OwnAssignment {
     return { partitions: partitionsFrom(assignedPartitions), userData }
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause
-    throw new KafkaError('ERR_PROTOCOL', 'the assignment cannot be read', { cause })
+    throw new KafkaError('ERR_PROTOCOL', 'cannot decode the assignment from the group leader', {
+      cause,
+    })
   }
 }
 

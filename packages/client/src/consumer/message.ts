@@ -8,7 +8,7 @@ export interface MessageOwner {
   readonly topic: string
   readonly partition: number
   /** Commits `offset`, the next one to read; see `Message.commit`. */
-  commitMessage(offset: number, leaderEpoch: number, course: number): Promise<void>
+  commitMessage(offset: number, leaderEpoch: number, seekEpoch: number): Promise<void>
   /** Called when buffered bytes are released, so that more can be fetched. */
   released(): void
 }
@@ -72,12 +72,12 @@ export class Message<K = Buffer, V = Buffer> {
   /** The epoch of the leader that appended the message; -1 if the broker does not provide it. */
   readonly leaderEpoch: number
   readonly #owner: MessageOwner
-  /** The value of `FetchPartition.course` when the message was read. */
-  readonly #course: number
+  /** The value of `FetchPartition.seekEpoch` when the message was read. */
+  readonly #seekEpoch: number
 
   constructor(
     owner: MessageOwner,
-    course: number,
+    seekEpoch: number,
     offset: number,
     timestamp: number,
     key: K | null,
@@ -94,7 +94,7 @@ export class Message<K = Buffer, V = Buffer> {
     this.headers = headers
     this.leaderEpoch = leaderEpoch
     this.#owner = owner
-    this.#course = course
+    this.#seekEpoch = seekEpoch
   }
 
   /**
@@ -107,7 +107,7 @@ export class Message<K = Buffer, V = Buffer> {
    * commit, or one that was read before a seek.
    */
   commit(): Promise<void> {
-    return this.#owner.commitMessage(this.offset + 1, this.leaderEpoch, this.#course)
+    return this.#owner.commitMessage(this.offset + 1, this.leaderEpoch, this.#seekEpoch)
   }
 }
 

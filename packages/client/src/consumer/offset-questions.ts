@@ -14,56 +14,56 @@ import {
 import type { TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { maxGarbageAnswers } from '../fetching/actions.ts'
-import type { OffsetQuestion, QuestionEntry } from '../fetching/effects.ts'
+import { maxMalformedResponses } from '../fetching/actions.ts'
+import type { OffsetRequest, OffsetRequestEntry } from '../fetching/effects.ts'
 import type { Positions } from '../fetching/positions.ts'
 import { actionFor } from '../membership/actions.ts'
 
-interface AskOptions {
+interface RequestOptions {
   readonly isReadCommitted: boolean
   readonly signal: AbortSignal
 }
 
 /** Sends a request to one leader and passes the results to `positions`. Rejects on fatal errors. */
-export async function askOffsets(
+export async function requestOffsets(
   core: ClientCore,
-  question: OffsetQuestion,
+  request: OffsetRequest,
   positions: Positions,
-  options: AskOptions,
+  options: RequestOptions,
 ): Promise<void> {
-  const entries = new Map(question.entries.map(entry => [entry.partition.key, entry]))
+  const entries = new Map(request.entries.map(entry => [entry.partition.key, entry]))
   try {
-    if (question.kind === 'listOffsets') await list(core, question, entries, positions, options)
-    else await validate(core, question, entries, positions, options)
+    if (request.kind === 'listOffsets') await list(core, request, entries, positions, options)
+    else await validate(core, request, entries, positions, options)
   } catch (error) {
     if (options.signal.aborted) return
     if (!KafkaError.is(error)) throw error
     const nowMs = core.env.clock.monotonicMs()
-    if (error.code === 'ERR_UNSUPPORTED_VERSION' && question.kind === 'validate') {
+    if (error.code === 'ERR_UNSUPPORTED_VERSION' && request.kind === 'validate') {
       for (const entry of entries.values()) {
         positions.validated(entry, 'UNSUPPORTED_VERSION', -1, -1, nowMs)
       }
       return
     }
     positions.unanswered([...entries.values()], nowMs)
-    const [{ partition } = { partition: undefined }] = question.entries
-    if (!mayPass(error, partition?.failures ?? 0)) throw error
+    const [{ partition } = { partition: undefined }] = request.entries
+    if (!shouldRetry(error, partition?.failures ?? 0)) throw error
   }
 }
 
 /**
  * Whether to retry after `failures` consecutive failures. Malformed responses get a few retries.
  */
-export function mayPass({ retriable, code }: KafkaError, failures: number): boolean {
-  return retriable || (code === 'ERR_PROTOCOL' && failures < maxGarbageAnswers)
+export function shouldRetry({ retriable, code }: KafkaError, failures: number): boolean {
+  return retriable || (code === 'ERR_PROTOCOL' && failures < maxMalformedResponses)
 }
 
 async function list(
   core: ClientCore,
-  question: OffsetQuestion,
-  entries: ReadonlyMap<string, QuestionEntry>,
+  request: OffsetRequest,
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
   positions: Positions,
-  { isReadCommitted, signal }: AskOptions,
+  { isReadCommitted, signal }: RequestOptions,
 ): Promise<void> {
   const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
@@ -82,7 +82,7 @@ async function list(
       }),
     })),
   }
-  const response = await core.brokers.request(question.brokerId, ListOffsets, body, { signal })
+  const response = await core.brokers.request(request.brokerId, ListOffsets, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
   const answered = new Set<string>()
   for (const { name, partitions } of response.topics) {
@@ -98,10 +98,10 @@ async function list(
 
 async function validate(
   core: ClientCore,
-  question: OffsetQuestion,
-  entries: ReadonlyMap<string, QuestionEntry>,
+  request: OffsetRequest,
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
   positions: Positions,
-  { signal }: AskOptions,
+  { signal }: RequestOptions,
 ): Promise<void> {
   const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
@@ -118,7 +118,7 @@ async function validate(
       }),
     })),
   }
-  const { brokerId } = question
+  const { brokerId } = request
   const response = await core.brokers.request(brokerId, OffsetForLeaderEpoch, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
   const answered = new Set<string>()
@@ -134,9 +134,9 @@ async function validate(
 }
 
 function left(
-  entries: ReadonlyMap<string, QuestionEntry>,
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
   answered: ReadonlySet<string>,
-): QuestionEntry[] {
+): OffsetRequestEntry[] {
   return [...entries.values()].filter(({ partition }) => !answered.has(partition.key))
 }
 
@@ -196,7 +196,7 @@ export async function committedOffsets(
   if (answer.errorCode !== errorCodes.NONE) {
     const action = actionFor('fetchOffsets', error)
     if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
-    throw new KafkaError(error, `the committed offsets of ${groupId} were refused: ${error}`)
+    throw new KafkaError(error, `OffsetFetch for group ${groupId} failed: ${error}`)
   }
   const found = new Map<string, CommittedOffset>()
   for (const topic of answer.topics) {

@@ -19,7 +19,7 @@ export class Overseer implements Disposable {
     this.#watch.onChange(change => this.#learn(change))
   }
 
-  oversee(partitionCounts: ReadonlyMap<string, number>): void {
+  watch(partitionCounts: ReadonlyMap<string, number>): void {
     this.#partitionCounts = partitionCounts
     this.#watch.update(partitionCounts.keys())
     // The watch does not report changes that arrived while the assignor ran, so check now.
@@ -28,7 +28,7 @@ export class Overseer implements Disposable {
   }
 
   /** Stops watching: a new assignment is being computed, or another member is the leader. */
-  rest(): void {
+  unwatch(): void {
     this.#partitionCounts = undefined
     this.#watch.update([])
   }

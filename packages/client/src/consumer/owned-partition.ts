@@ -28,7 +28,7 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   state: OwnedState = 'active'
   /** The offset committed at the coordinator; -1 if there is none. */
   committed = -1
-  committedCourse = -1
+  committedSeekEpoch = -1
   /** The position when this consumer last had the partition; -1 when there is none. */
   earlierPosition = -1
   /** Whether the partition is in the `Delivery` queue. */
@@ -100,10 +100,10 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
     this.#owner.released(this)
   }
 
-  commitMessage(offset: number, leaderEpoch: number, course: number): Promise<void> {
+  commitMessage(offset: number, leaderEpoch: number, seekEpoch: number): Promise<void> {
     if (this.state !== 'gone') {
       // A message read before a seek must not move the position.
-      if (course !== this.fetch.course) return Promise.resolve()
+      if (seekEpoch !== this.fetch.seekEpoch) return Promise.resolve()
       const { version } = this.fetch
       this.fetch.done(offset, leaderEpoch)
       if (version !== this.fetch.version) this.#owner.dropped(this)

@@ -147,7 +147,7 @@ export class PartitionReader<K, V> {
       this.#leaderEpoch = header.partitionLeaderEpoch
       this.#batchEnd = nextOffset
       try {
-        if (!verifyCrc(bytes)) throw new RecordsError('CORRUPT_MESSAGE', 'its checksum is wrong')
+        if (!verifyCrc(bytes)) throw new RecordsError('CORRUPT_MESSAGE', 'checksum mismatch')
         this.#cursor = openRecords(bytes, header)
       } catch (error) {
         this.#failBatch(error)
@@ -194,7 +194,7 @@ export class PartitionReader<K, V> {
     }
     return new Message<K, V>(
       this.#owner,
-      this.#fetch.course,
+      this.#fetch.seekEpoch,
       offset,
       cursor.timestamp,
       key as K | null,
@@ -229,7 +229,7 @@ export class PartitionReader<K, V> {
     this.#cursor = undefined
     this.#batch = undefined
     this.#nextOffset = this.#batchEnd
-    const message = `the batch of ${topic}-${partition} at offset ${offset}: ${cause.message}`
+    const message = `invalid batch in ${topic}-${partition} at offset ${offset}: ${cause.message}`
     throw new RecordFailed({
       topic,
       partition,

@@ -58,15 +58,25 @@ export class RecordErrors {
       })
     }
     const { topic, partition, offset, error } = failure
-    this.#core.env.log.warn('a record is passed over', { topic, partition, offset, action, error })
-    if (action === 'deadLetter') await this.#bury(failure, signal)
+    this.#core.env.log.warn('skipping unreadable record', {
+      topic,
+      partition,
+      offset,
+      action,
+      error,
+    })
+    if (action === 'deadLetter') await this.#writeDeadLetter(failure, signal)
   }
 
   /** Writes the dead letter with `acks=all`, so it is replicated before the record is skipped. */
-  async #bury(failure: RecordFailure, signal: AbortSignal): Promise<void> {
+  async #writeDeadLetter(failure: RecordFailure, signal: AbortSignal): Promise<void> {
     const { deadLetterTopic } = this.#options
     if (deadLetterTopic === undefined) {
-      throw new KafkaError('ERR_INVALID_ARGUMENT', 'there is no deadLetterTopic', { fatal: true })
+      throw new KafkaError(
+        'ERR_INVALID_ARGUMENT',
+        'deadLetterTopic must be set to use the deadLetter action',
+        { fatal: true },
+      )
     }
     const { env, options, metadata, brokers } = this.#core
     const deadlineMs = env.clock.monotonicMs() + produceTimeoutMs
@@ -75,8 +85,8 @@ export class RecordErrors {
       // Each source partition maps to one dead-letter partition, which preserves order.
       const index = failure.partition % topic.partitions.length
       const leaderId = topic.partitions[index]?.leaderId ?? -1
-      if (leaderId < 0) throw notLed(deadLetterTopic)
-      const records = [letterOf(failure, env.clock.wallMs())]
+      if (leaderId < 0) throw noLeaderError(deadLetterTopic)
+      const records = [deadLetterOf(failure, env.clock.wallMs())]
       const partitionData = [{ index, records }]
       const body = {
         transactionalId: null,
@@ -90,13 +100,13 @@ export class RecordErrors {
       if (code === errorCodes.NONE) return
       metadata.invalidate(deadLetterTopic)
       const name = errorNameOf(code)
-      throw new KafkaError(name, `the dead letter was refused: ${name}`, { topic: deadLetterTopic })
+      throw new KafkaError(name, `dead-letter write failed: ${name}`, { topic: deadLetterTopic })
     })
   }
 }
 
 /** Builds a batch with the original key, value and headers, plus headers for origin and error. */
-function letterOf(failure: RecordFailure, wallMs: number): Uint8Array {
+function deadLetterOf(failure: RecordFailure, wallMs: number): Uint8Array {
   const { topic, partition, offset, error, key, value, headers, timestamp } = failure
   const text = new TextEncoder()
   const added: RecordHeader[] = [
@@ -111,6 +121,8 @@ function letterOf(failure: RecordFailure, wallMs: number): Uint8Array {
   return builder.build({})
 }
 
-function notLed(topic: string): KafkaError {
-  return new KafkaError('LEADER_NOT_AVAILABLE', `${topic} has no leader now`, { topic })
+function noLeaderError(topic: string): KafkaError {
+  return new KafkaError('LEADER_NOT_AVAILABLE', `dead-letter partition of ${topic} has no leader`, {
+    topic,
+  })
 }

@@ -34,7 +34,10 @@ export class Reports {
     }
     if (unsubscribed.length > 0) {
       const fields = { groupId: this.#groupId, topics: unsubscribed }
-      this.#core.env.log.warn('the leader assigns topics that are not subscribed to', fields)
+      this.#core.env.log.warn(
+        'ignoring assigned topics that this member does not subscribe to',
+        fields,
+      )
     }
     this.#events.emit('join', event)
     const { consumerJoin } = this.#core.diagnostics
@@ -60,7 +63,10 @@ export class Reports {
   }
 
   stalled(lateMs: number): void {
-    this.#core.env.log.warn('heartbeats do not get through', { groupId: this.#groupId, lateMs })
+    this.#core.env.log.warn('heartbeats to the group coordinator are overdue', {
+      groupId: this.#groupId,
+      lateMs,
+    })
     this.#events.emit('heartbeat.stalled', { lateMs })
     const { heartbeatStalled } = this.#core.diagnostics
     if (heartbeatStalled.hasSubscribers) heartbeatStalled.publish({ ...this.#who, lateMs })

@@ -46,7 +46,7 @@ export interface RunOptions<K, V> {
 }
 
 /** The maximum number of consecutive messages from one partition before switching to another. */
-const maxTurn = 1_000
+const maxConsecutive = 1_000
 
 interface RunLoopDependencies<K, V> {
   readonly core: ClientCore
@@ -67,7 +67,7 @@ export class RunLoop<K, V> {
   readonly #deps: RunLoopDependencies<K, V>
   readonly #run: RunOptions<K, V>
   readonly #signal: AbortSignal
-  readonly #breather: Breather
+  readonly #yielder: Breather
   /** The monotonic times of recent handler failures, in ms. */
   #crashes: number[] = []
 
@@ -75,15 +75,15 @@ export class RunLoop<K, V> {
   constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
     const { eachMessage, eachBatch, concurrency = 1 } = run
     if ((eachMessage === undefined) === (eachBatch === undefined)) {
-      throw invalid('run needs either eachMessage or eachBatch')
+      throw invalid('exactly one of eachMessage and eachBatch must be set')
     }
     if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
-      throw invalid(`concurrency is a whole number from 1 on, not ${concurrency}`)
+      throw invalid(`concurrency must be a positive integer, got ${concurrency}`)
     }
     this.#deps = deps
     this.#run = run
     this.#signal = signal
-    this.#breather = new Breather(deps.core.env.clock)
+    this.#yielder = new Breather(deps.core.env.clock)
   }
 
   /**
@@ -118,7 +118,7 @@ export class RunLoop<K, V> {
       worker.partition = partition
       if (partition === undefined) {
         await delivery.whenReady(this.#signal)
-        this.#breather.rested()
+        this.#yielder.startSlice()
         continue
       }
       worker.task.enter()
@@ -134,9 +134,9 @@ export class RunLoop<K, V> {
   /** The hot path: awaits only real promises and avoids allocations per message. */
   async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
-    const breather = this.#breather
+    const yielder = this.#yielder
     const context: HandlerContext = { signal: partition.abort.signal }
-    for (let count = 0; count < maxTurn && this.#mayGoOn(partition); count++) {
+    for (let count = 0; count < maxConsecutive && this.#canDeliver(partition); count++) {
       let message: Message<K, V> | undefined
       try {
         message = reader.next()
@@ -154,10 +154,10 @@ export class RunLoop<K, V> {
         return
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
-      if (breather.isDue()) await breather.breathe()
+      if (yielder.isDue()) await yielder.yieldNow()
       // A timer left by a finished handler must not be mistaken for the next handler. Doing this
       // for each message would cost throughput.
-      if (breather.hasReadClock) task.enter()
+      if (yielder.hasReadClock) task.enter()
     }
   }
 
@@ -173,7 +173,7 @@ export class RunLoop<K, V> {
   async #batches(partition: OwnedPartition<K, V>): Promise<void> {
     const { reader, fetch } = partition
     const { options } = this.#deps
-    while (this.#mayGoOn(partition)) {
+    while (this.#canDeliver(partition)) {
       let messages: Message<K, V>[] | undefined
       try {
         messages = reader.nextBatch(options.maxBytesPerPartition)
@@ -192,7 +192,7 @@ export class RunLoop<K, V> {
         return
       }
       if (fetch.version === version) this.#batchHandled(partition, batch)
-      if (this.#breather.isDue()) await this.#breather.breathe()
+      if (this.#yielder.isDue()) await this.#yielder.yieldNow()
       // Switch to another partition, since this one may never run out of records.
       return
     }
@@ -236,7 +236,7 @@ export class RunLoop<K, V> {
     return { clientId, groupId, topic, partition, offset, messages, around }
   }
 
-  #mayGoOn(partition: OwnedPartition<K, V>): boolean {
+  #canDeliver(partition: OwnedPartition<K, V>): boolean {
     if (this.#signal.aborted || this.#deps.delivery.isSuspended) return false
     return partition.state === 'active' && !partition.fetch.isPaused
   }
@@ -277,11 +277,11 @@ export class RunLoop<K, V> {
     if (isFatalItself) throw error
     if (isFatal) {
       const at = `${partition.key} at offset ${partition.fetch.position}`
-      const message = `the handler of ${at} threw ${restarts} times, more than allowed`
+      const message = `the handler of ${at} threw ${restarts} times, exceeding restart.maxRestarts`
       throw new KafkaError('ERR_HANDLER', message, { ...where, cause: error, fatal: true })
     }
     const waitMs = backoffMs(core.options.retry, restarts, random)
-    log.warn('a handler threw; its message comes again', { ...where, restarts, waitMs, error })
+    log.warn('a handler threw; retrying after a backoff', { ...where, restarts, waitMs, error })
     partition.blockedUntilMs = nowMs + waitMs
     core.scope.spawn('handler retry', async signal => {
       await clock.sleep(waitMs, signal)

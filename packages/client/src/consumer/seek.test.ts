@@ -102,5 +102,5 @@ test.each([
 ])('%o is no place', async target => {
   await using bench = new ConsumerBench()
   const consumer = bench.consumer()
-  expect(() => consumer.seek({ ...at, ...target })).toThrow('is no')
+  expect(() => consumer.seek({ ...at, ...target })).toThrow('must be a non-negative integer')
 })

@@ -15,7 +15,7 @@ import { isOtherTopic } from '../metadata/topic-info.ts'
 import type { Progress } from './auto-commit.ts'
 import { invalid } from './consumer-options.ts'
 import type { NewPartitions } from './new-partitions.ts'
-import { type CommittedOffset, committedOffsets, mayPass } from './offset-questions.ts'
+import { type CommittedOffset, committedOffsets, shouldRetry } from './offset-questions.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import type { PendingSeek } from './wishes.ts'
 
@@ -62,7 +62,7 @@ export class StartOffsets {
       if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
         // An offset means nothing without the id of its topic.
         core.metadata.invalidate(fetch.topic)
-        this.#askAgain(fetch, fetch.version)
+        this.#retryLookup(fetch, fetch.version)
         continue
       }
       seeks.delete(fetch.key)
@@ -71,10 +71,10 @@ export class StartOffsets {
       else if (!isMember && earlier >= 0) fetch.seek(earlier)
       else if (groupId === undefined) this.#startWithoutCommit(fetch)
       else open.push(fetch)
-      if (fetch.isPlaced) onProgress(fetch)
+      if (fetch.hasPosition) onProgress(fetch)
     }
     if (open.length === 0 || groupId === undefined) return
-    core.scope.spawn('committed offsets', signal => this.#ask(groupId, open, signal))
+    core.scope.spawn('committed offsets', signal => this.#fetchCommitted(groupId, open, signal))
   }
 
   /** -1 unless this consumer has had the partition of the same topic before. */
@@ -93,7 +93,7 @@ export class StartOffsets {
     if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
   }
 
-  async #ask(
+  async #fetchCommitted(
     groupId: string,
     partitions: readonly FetchPartition[],
     signal: AbortSignal,
@@ -110,7 +110,7 @@ export class StartOffsets {
       if (!KafkaError.is(error)) throw error
       if (isFinal(error, partitions[0]?.failures ?? 0)) this.#options.onFailed(error)
       partitions.forEach((fetch, index) => {
-        this.#askAgain(fetch, versions[index] ?? -1)
+        this.#retryLookup(fetch, versions[index] ?? -1)
       })
     }
     for (const fetch of partitions) onProgress(fetch)
@@ -135,17 +135,17 @@ export class StartOffsets {
       else fetching.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {
       const where = { topic: fetch.topic, partition: fetch.partition, fatal: true }
-      const message = `the committed offset of ${fetch.key} was refused: ${error}`
+      const message = `OffsetFetch of ${fetch.key} failed: ${error}`
       onFailed(new KafkaError(error, message, where))
     } else {
       if (error === 'UNKNOWN_TOPIC_ID') core.metadata.invalidate(fetch.topic)
-      this.#askAgain(fetch, version)
+      this.#retryLookup(fetch, version)
     }
   }
 
-  #askAgain(fetch: FetchPartition, version: number): void {
+  #retryLookup(fetch: FetchPartition, version: number): void {
     const { core, fetching } = this.#options
-    fetching.positions.askAgain(fetch, version, core.env.clock.monotonicMs())
+    fetching.positions.retryLookup(fetch, version, core.env.clock.monotonicMs())
   }
 }
 
@@ -161,7 +161,7 @@ const unanswered: CommittedOffset = {
 
 function isFinal(error: KafkaError, failures: number): boolean {
   // Errors raised by the client have no `errno`; the others come from the coordinator.
-  if (error.errno === undefined) return !mayPass(error, failures)
+  if (error.errno === undefined) return !shouldRetry(error, failures)
   return actionFor('fetchOffsets', error.code as GroupError) === 'fail'
 }
 
@@ -170,7 +170,8 @@ export function checkTarget(target: SeekTarget): void {
   const place = 'timestamp' in target ? target.timestamp : target.offset
   if (place === 'beginning' || place === 'end') return
   if (Number.isSafeInteger(place) && place >= 0) return
-  throw invalid(`${place} is no ${'timestamp' in target ? 'time in ms since 1970' : 'offset'}`)
+  const name = 'timestamp' in target ? 'timestamp' : 'offset'
+  throw invalid(`${name} must be a non-negative integer, got ${place}`)
 }
 
 export function applySeek(fetch: FetchPartition, target: SeekTarget): void {

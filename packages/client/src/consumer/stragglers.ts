@@ -2,7 +2,7 @@
 // reassigned meanwhile, delivery waits for them to preserve order.
 
 /** A partition that may have a running handler. */
-interface Worked {
+interface BusyPartition {
   readonly key: string
   readonly isBusy: boolean
   whenIdle(): Promise<void>
@@ -12,7 +12,7 @@ export class Stragglers {
   readonly #byKey = new Map<string, Promise<void>>()
 
   /** Tracks the running handler of a removed partition, if there is one. */
-  left(partition: Worked): void {
+  left(partition: BusyPartition): void {
     if (!partition.isBusy) return
     const { key } = partition
     const done = partition.whenIdle().then(() => {

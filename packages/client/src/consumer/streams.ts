@@ -47,7 +47,7 @@ interface StreamOptions {
 export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   readonly #source: Source<T>
   readonly #options: StreamOptions
-  readonly #breather: Breather
+  readonly #yielder: Breather
   readonly #abort = new AbortController()
   readonly #task: TrackedTask
   /** Set while a `next` call is pending. Further calls queue behind it. */
@@ -59,7 +59,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   constructor(source: Source<T>, options: StreamOptions) {
     this.#source = source
     this.#options = options
-    this.#breather = new Breather(options.clock)
+    this.#yielder = new Breather(options.clock)
     this.#task = options.handlers.add({
       partition: () => source.partition,
       willReturn: () => this.#isInLoop,
@@ -85,8 +85,8 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     }
     this.#source.finish()
     // As in the run loop: timers of a finished loop body must not be mistaken for the next one.
-    if (this.#breather.hasReadClock) this.#enterAgain()
-    if (!this.#abort.signal.aborted && !this.#isEnded && !this.#breather.isDue()) {
+    if (this.#yielder.hasReadClock) this.#enterAgain()
+    if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
         const value = this.#source.take()
         // V8 resolves a promise faster with a literal, whose shape it knows.
@@ -151,9 +151,9 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     let error = thrown
     const { signal } = this.#abort
     try {
-      if (this.#breather.isDue()) await this.#breather.breathe()
+      if (this.#yielder.isDue()) await this.#yielder.yieldNow()
       for (;;) {
-        if (error !== undefined) await this.#passOver(error)
+        if (error !== undefined) await this.#skipUnreadable(error)
         if (signal.aborted || this.#isEnded) break
         try {
           error = undefined
@@ -165,7 +165,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
           continue
         }
         await this.#source.wait(signal)
-        this.#breather.rested()
+        this.#yielder.startSlice()
       }
     } catch (fatal) {
       // Ignore errors of operations that were interrupted by the stop.
@@ -181,7 +181,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     return last
   }
 
-  async #passOver(error: unknown): Promise<void> {
+  async #skipUnreadable(error: unknown): Promise<void> {
     if (!(error instanceof RecordFailed)) throw error
     const { recordErrors } = this.#options
     await this.#task.run(() => recordErrors.handle(error.failure, this.#abort.signal))
@@ -218,7 +218,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
 }
 
 /** The maximum number of consecutive messages from one partition before switching to another. */
-const maxTurn = 1_000
+const maxConsecutive = 1_000
 
 /** Supplies messages or batches from all partitions, round-robin. */
 export class SharedSource<K, V, T> implements Source<T> {
@@ -255,7 +255,7 @@ export class SharedSource<K, V, T> implements Source<T> {
         this.#turn = 0
       }
       this.#turn += 1
-      if (this.#turn <= maxTurn && mayGoOn(partition, this.#delivery)) {
+      if (this.#turn <= maxConsecutive && canDeliver(partition, this.#delivery)) {
         this.#hasFailed = true
         const item = this.#read(partition)
         this.#hasFailed = false
@@ -321,7 +321,7 @@ export class PartitionSource<K, V> implements Source<Message<K, V>> {
 
   take(): Message<K, V> | undefined {
     const partition = this.#partition
-    if (partition.isBusy || !mayGoOn(partition, this.#delivery)) return undefined
+    if (partition.isBusy || !canDeliver(partition, this.#delivery)) return undefined
     this.#hasFailed = true
     const message = partition.reader.next()
     this.#hasFailed = false
@@ -368,7 +368,7 @@ export class PartitionSource<K, V> implements Source<Message<K, V>> {
   }
 }
 
-function mayGoOn<K, V>(partition: OwnedPartition<K, V>, delivery: Delivery<K, V>): boolean {
+function canDeliver<K, V>(partition: OwnedPartition<K, V>, delivery: Delivery<K, V>): boolean {
   return partition.state === 'active' && !partition.fetch.isPaused && !delivery.isSuspended
 }
 

@@ -11,7 +11,7 @@ export interface TopicPartitions {
   readonly partitions?: readonly number[] | undefined
 }
 
-interface Wish {
+interface TopicPause {
   readonly isPaused: boolean
   /** Partitions whose state is the opposite of `isPaused`. */
   readonly others: Set<number>
@@ -19,23 +19,23 @@ interface Wish {
 
 /** The paused topics and partitions. The latest call for a partition or its whole topic wins. */
 export class Pauses {
-  readonly #topics = new Map<string, Wish>()
+  readonly #topics = new Map<string, TopicPause>()
 
   set(topicPartitions: readonly TopicPartitions[], isPaused: boolean): void {
     for (const { topic, partitions } of topicPartitions) {
       const known = partitions === undefined ? undefined : this.#topics.get(topic)
-      const wish = known ?? { isPaused: partitions === undefined && isPaused, others: new Set() }
-      this.#topics.set(topic, wish)
+      const pause = known ?? { isPaused: partitions === undefined && isPaused, others: new Set() }
+      this.#topics.set(topic, pause)
       for (const partition of partitions ?? []) {
-        if (wish.isPaused === isPaused) wish.others.delete(partition)
-        else wish.others.add(partition)
+        if (pause.isPaused === isPaused) pause.others.delete(partition)
+        else pause.others.add(partition)
       }
     }
   }
 
   has({ topic, partition }: TopicPartition): boolean {
-    const wish = this.#topics.get(topic)
-    return wish !== undefined && wish.isPaused !== wish.others.has(partition)
+    const pause = this.#topics.get(topic)
+    return pause !== undefined && pause.isPaused !== pause.others.has(partition)
   }
 }
 

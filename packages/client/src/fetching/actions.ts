@@ -16,7 +16,7 @@ export type FetchAction =
   | 'fail'
 
 /** This many consecutive malformed responses are a fatal error. */
-export const maxGarbageAnswers = 5
+export const maxMalformedResponses = 5
 
 type Table = ReadonlyMap<ErrorName, FetchAction>
 

@@ -42,7 +42,7 @@ export interface FetchPlan {
   readonly request: SessionRequest
   readonly partitions: ReadonlyMap<string, PlannedPartition>
   /** Whether to send the rack id, which lets the leader name a preferred read replica (KIP-392). */
-  readonly mayBeSentAway: boolean
+  readonly allowsReadReplica: boolean
   /** Size limit of the whole response. */
   readonly maxBytes: number
 }
@@ -60,14 +60,14 @@ export interface FetchedPartition {
 }
 
 /** An offset request to one leader. Each entry gets its own result. */
-export interface OffsetQuestion {
+export interface OffsetRequest {
   /** Results go to `Positions.listed`, or for `validate` (OffsetForLeaderEpoch) to `validated`. */
   readonly kind: 'listOffsets' | 'validate'
   readonly brokerId: number
-  readonly entries: readonly QuestionEntry[]
+  readonly entries: readonly OffsetRequestEntry[]
 }
 
-export interface QuestionEntry {
+export interface OffsetRequestEntry {
   readonly partition: FetchPartition
   readonly version: number
   /** The latest leader epoch that the client knows. */

@@ -59,7 +59,7 @@ export class FetchPartition {
   retryAtMs = 0
   failures = 0
   /** Whether an offset request is in flight. */
-  isAsked = false
+  isLookupInFlight = false
   /** The id of the in-flight fetch that includes this partition, if any. */
   coveredBy: number | undefined
   /** The id of the session fetch that was in flight when an express fetch found no new records. */
@@ -72,7 +72,7 @@ export class FetchPartition {
   logStartOffset = -1
   bufferedBytes = 0
   #version = 0
-  #course = 0
+  #seekEpoch = 0
   #batches: FetchedBatch[] = []
   #head = 0
   #workBytes = 0
@@ -94,8 +94,8 @@ export class FetchPartition {
    * Incremented by every seek and reset, but not by a rewind. An offset indicates progress only if
    * it was read under the current value.
    */
-  get course(): number {
-    return this.#course
+  get seekEpoch(): number {
+    return this.#seekEpoch
   }
 
   get hasBatches(): boolean {
@@ -108,7 +108,7 @@ export class FetchPartition {
   }
 
   /** Whether the position is known. */
-  get isPlaced(): boolean {
+  get hasPosition(): boolean {
     return this.phase === 'fetching' || this.phase === 'validating'
   }
 
@@ -120,19 +120,19 @@ export class FetchPartition {
 
   /** Moves the position to `offset` and drops the buffered batches. */
   seek(offset: number, leaderEpoch = -1): void {
-    this.#course += 1
+    this.#seekEpoch += 1
     this.phase = 'fetching'
     this.#goTo(offset, leaderEpoch)
   }
 
   /** Goes back to `position`, so that unprocessed records are redelivered. */
   rewind(): void {
-    if (this.isPlaced) this.#goTo(this.position, this.positionEpoch)
+    if (this.hasPosition) this.#goTo(this.position, this.positionEpoch)
   }
 
   /** Moves to the first record at or after `timestamp`, whose offset must be looked up. */
   reset(timestamp: number): void {
-    this.#course += 1
+    this.#seekEpoch += 1
     this.#drop()
     this.phase = 'resetting'
     this.resetTimestamp = timestamp
@@ -141,7 +141,7 @@ export class FetchPartition {
 
   /** Moves to the committed offset, which must be looked up. */
   reposition(): void {
-    this.#course += 1
+    this.#seekEpoch += 1
     this.#drop()
     this.phase = 'positioning'
     this.position = -1
@@ -153,7 +153,7 @@ export class FetchPartition {
     this.#batches = []
     this.#head = 0
     this.bufferedBytes = this.#workBytes
-    if (this.isPlaced) {
+    if (this.hasPosition) {
       this.fetchOffset = this.takenOffset
       this.fetchEpoch = -1
     }
@@ -188,12 +188,12 @@ export class FetchPartition {
   release(): void {
     this.bufferedBytes -= this.#workBytes
     this.#workBytes = 0
-    assert(this.bufferedBytes >= 0, 'only buffered bytes are given back', () => this.key)
+    assert(this.bufferedBytes >= 0, 'bufferedBytes must not be negative', () => this.key)
   }
 
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
-    if (!this.isPlaced || offset < this.position) return
+    if (!this.hasPosition || offset < this.position) return
     // The offset belongs to records that were due for redelivery: skip them.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
@@ -218,7 +218,7 @@ export class FetchPartition {
     this.coveredBy = undefined
     this.caughtUpDuring = undefined
     this.nextBatchBytes = 0
-    this.isAsked = false
+    this.isLookupInFlight = false
     this.retryAtMs = 0
     this.failures = 0
   }

@@ -5,7 +5,7 @@ import type { Uuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /** The fetch parameters of one partition. */
-export interface PartitionAsk {
+export interface PartitionRequest {
   /** `topic-partition`. */
   readonly key: string
   readonly topic: string
@@ -15,15 +15,15 @@ export interface PartitionAsk {
   readonly leaderEpoch: number
   readonly maxBytes: number
   /** No response has covered the partition yet, so the next must, even without new records. */
-  readonly isUntold: boolean
+  readonly needsResponse: boolean
 }
 
 export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
   /** Partitions that are new to the session or have changed. */
-  readonly asks: readonly PartitionAsk[]
-  readonly forgotten: readonly PartitionAsk[]
+  readonly asks: readonly PartitionRequest[]
+  readonly forgotten: readonly PartitionRequest[]
   /** Whether topics are identified by id (Fetch v13 and later) or by name (up to v12). */
   readonly usesTopicIds: boolean
 }
@@ -40,18 +40,18 @@ export class FetchSession {
   #id = 0
   #epoch = firstEpoch
   #usesTopicIds = false
-  #asked = new Map<string, PartitionAsk>()
+  #asked = new Map<string, PartitionRequest>()
 
   get partitionCount(): number {
     return this.#asked.size
   }
 
   /** Builds the request after which the broker's session contains exactly `asks`. */
-  request(asks: readonly PartitionAsk[], usesTopicIds: boolean): SessionRequest {
+  request(asks: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
     // The partition was reassigned. The broker has reported it before and would omit it.
-    if (asks.some(({ key, isUntold }) => isUntold && this.#asked.has(key))) this.restart()
+    if (asks.some(({ key, needsResponse }) => needsResponse && this.#asked.has(key))) this.restart()
     this.#usesTopicIds = usesTopicIds
     const before = this.#asked
     const asked = new Map(asks.map(ask => [ask.key, ask]))
@@ -60,7 +60,7 @@ export class FetchSession {
     if (sessionEpoch === firstEpoch) {
       return { sessionId, sessionEpoch, asks, forgotten: [], usesTopicIds }
     }
-    const forgotten: PartitionAsk[] = []
+    const forgotten: PartitionRequest[] = []
     for (const [key, ask] of before) {
       const now = asked.get(key)
       // A re-created topic has a new id, so to the broker this is a different partition.
@@ -94,7 +94,7 @@ export class FetchSession {
   }
 }
 
-function isSame(a: PartitionAsk | undefined, b: PartitionAsk): boolean {
+function isSame(a: PartitionRequest | undefined, b: PartitionRequest): boolean {
   return (
     a !== undefined &&
     a.fetchOffset === b.fetchOffset &&

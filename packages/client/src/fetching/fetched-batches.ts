@@ -32,7 +32,7 @@ export interface FetchedRecords {
   /** The leader epoch of the last batch; -1 if there is none. */
   readonly leaderEpoch: number
   /** The full size of the first batch if only part of it was received, otherwise 0. */
-  readonly cutBatchBytes: number
+  readonly partialBatchBytes: number
   /** Set if the bytes after the last batch are malformed; describes the problem. */
   readonly problem: string | undefined
 }
@@ -70,8 +70,10 @@ export function fetchedRecords(
     } else batches.push({ bytes: undefined, header: undefined, nextOffset })
   }
   const isCut = at === 0 && bytes.length >= 12 && problem === undefined
-  const cutBatchBytes = isCut ? new DataView(bytes.buffer, bytes.byteOffset).getInt32(8) + 12 : 0
-  return { batches, leaderEpoch, cutBatchBytes: Math.max(0, cutBatchBytes), problem }
+  const partialBatchBytes = isCut
+    ? new DataView(bytes.buffer, bytes.byteOffset).getInt32(8) + 12
+    : 0
+  return { batches, leaderEpoch, partialBatchBytes: Math.max(0, partialBatchBytes), problem }
 }
 
 /** A batch may stay buffered for a long time, and must not pin a much larger response in memory. */
@@ -89,9 +91,9 @@ function problemAt(bytes: Uint8Array, at: number): string | undefined {
   const magic = bytes[at + batchField.magic]
   if (magic !== currentMagic) return `message format v${magic} instead of v${currentMagic}`
   const { sizeInBytes, lastOffsetDelta, baseOffset } = readBatchHeader(bytes, at)
-  if (sizeInBytes < batchHeaderBytes) return `a batch of ${sizeInBytes} bytes`
-  if (lastOffsetDelta < 0) return `a last offset delta of ${lastOffsetDelta}`
-  if (!Number.isSafeInteger(baseOffset)) return 'an offset beyond 2^53'
+  if (sizeInBytes < batchHeaderBytes) return `invalid batch size of ${sizeInBytes} bytes`
+  if (lastOffsetDelta < 0) return `invalid last offset delta ${lastOffsetDelta}`
+  if (!Number.isSafeInteger(baseOffset)) return 'base offset exceeds 2^53'
   return undefined
 }
 

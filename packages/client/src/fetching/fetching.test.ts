@@ -113,11 +113,11 @@ test('an answer that ends in the middle of a batch has the whole ones before it'
   const cut = testBatch({ baseOffset: 1, bytes: 500 })
   expect(fetchedRecords([Buffer.concat([whole, cut.subarray(0, 80)])], 0, null)).toMatchObject({
     batches: [{ nextOffset: 1 }],
-    cutBatchBytes: 0,
+    partialBatchBytes: 0,
     problem: undefined,
   })
-  expect(fetchedRecords([cut.subarray(0, 80)], 1, null).cutBatchBytes).toBe(500)
-  expect(fetchedRecords([cut.subarray(0, 11)], 1, null).cutBatchBytes).toBe(0)
+  expect(fetchedRecords([cut.subarray(0, 80)], 1, null).partialBatchBytes).toBe(500)
+  expect(fetchedRecords([cut.subarray(0, 11)], 1, null).partialBatchBytes).toBe(0)
   expect(fetchedRecords([], 1, null).batches).toEqual([])
 })
 

@@ -3,7 +3,7 @@
 
 import { assert, backoffMs, type Random, zeroUuid } from '@klamm/base'
 import { type ErrorName, errorNameOf } from '@klamm/protocol/errors'
-import { fetchActionFor, maxGarbageAnswers } from './actions.ts'
+import { fetchActionFor, maxMalformedResponses } from './actions.ts'
 import type {
   FetchedPartition,
   FetchingEffect,
@@ -13,7 +13,7 @@ import type {
   TopicLeaders,
 } from './effects.ts'
 import { FetchPartition } from './fetch-partition.ts'
-import type { PartitionAsk } from './fetch-session.ts'
+import type { PartitionRequest } from './fetch-session.ts'
 import { fetchedRecords } from './fetched-batches.ts'
 import { Positions } from './positions.ts'
 import { Room } from './room.ts'
@@ -27,14 +27,14 @@ export class Fetching {
   readonly #partitions = new Map<string, FetchPartition>()
   readonly #topics = new Map<string, TopicLeaders>()
   readonly #sources = new Map<number, Source>()
-  readonly #room: Room
+  readonly #budget: Room
   #planCount = 0
   #effects: FetchingEffect[] = []
 
   constructor(options: FetchingOptions, random: Random) {
     this.#options = options
     this.#random = random
-    this.#room = new Room(options, () => this.#partitions.values())
+    this.#budget = new Room(options, () => this.#partitions.values())
     this.positions = new Positions({
       resetPolicy: options.resetPolicy,
       partitions: () => this.#partitions.values(),
@@ -48,11 +48,11 @@ export class Fetching {
   }
 
   get bufferedBytes(): number {
-    return this.#room.bufferedBytes
+    return this.#budget.bufferedBytes
   }
 
-  get askedBytes(): number {
-    return this.#room.askedBytes
+  get requestedBytes(): number {
+    return this.#budget.requestedBytes
   }
 
   partition(topic: string, partition: number): FetchPartition | undefined {
@@ -75,9 +75,9 @@ export class Fetching {
     const added = new FetchPartition(topic, partition)
     added.topicId = earlier?.topicId ?? zeroUuid
     added.isRecreated = earlier?.isRecreated ?? false
-    assert(!this.#partitions.has(added.key), 'a partition is added once', () => added.key)
+    assert(!this.#partitions.has(added.key), 'a partition must not be added twice', () => added.key)
     this.#partitions.set(added.key, added)
-    this.#room.reckonShares()
+    this.#budget.recomputeShares()
     this.#topicKnown(added)
     return added
   }
@@ -87,17 +87,17 @@ export class Fetching {
     if (this.#partitions.get(partition.key) !== partition) return
     partition.reposition()
     this.#partitions.delete(partition.key)
-    this.#room.reckonShares()
+    this.#budget.recomputeShares()
   }
 
   pause(partition: FetchPartition): void {
     partition.isPaused = true
-    this.#room.reckonShares()
+    this.#budget.recomputeShares()
   }
 
   resume(partition: FetchPartition): void {
     partition.isPaused = false
-    this.#room.reckonShares()
+    this.#budget.recomputeShares()
   }
 
   /** Applies a topic's metadata; `leaders` is undefined if the topic was deleted. */
@@ -118,7 +118,7 @@ export class Fetching {
   /** Whether the partition has buffer space for another fetch and none is in flight. */
   wantsMore(partition: FetchPartition): boolean {
     if (partition.coveredBy !== undefined || partition.phase !== 'fetching') return false
-    return this.#room.of(partition) > 0
+    return this.#budget.of(partition) > 0
   }
 
   /** Returns the requests to send now. The driver completes each with `answered` or `lost`. */
@@ -187,7 +187,7 @@ export class Fetching {
     const action = fetchActionFor('fetch', error)
     for (const { partition } of plan.partitions.values()) {
       if (action === 'refresh') this.#effects.push({ kind: 'refresh', topic: partition.topic })
-      if (action === 'fail') this.#fail(partition, error, `Fetch was refused: ${error}`)
+      if (action === 'fail') this.#fail(partition, error, `Fetch failed: ${error}`)
     }
   }
 
@@ -215,7 +215,7 @@ export class Fetching {
       partition.coveredBy === undefined &&
       !partition.isPaused &&
       nowMs >= partition.retryAtMs &&
-      this.#room.of(partition) > 0
+      this.#budget.of(partition) > 0
     )
   }
 
@@ -233,40 +233,40 @@ export class Fetching {
       const parked = source.inFlight?.id
       chosen = partitions.filter(({ caughtUpDuring }) => caughtUpDuring !== parked)
     }
-    const roomBytes = Math.ceil(this.#room.make() / sharers)
+    const roomBytes = Math.ceil(this.#budget.make() / sharers)
     if (chosen.length === 0 || roomBytes <= 0) return undefined
     this.#planCount += 1
     const id = this.#planCount
     source.lastPlanId = id
     const planned = new Map<string, PlannedPartition>()
-    const asks: PartitionAsk[] = []
+    const asks: PartitionRequest[] = []
     let wantedBytes = 0
     // Rotate the order, since only the first partition is guaranteed at least one batch.
     const first = id % chosen.length
     for (let i = 0; i < chosen.length; i++) {
       const partition = chosen[(first + i) % chosen.length]
       if (partition === undefined) continue
-      const maxBytes = this.#room.of(partition)
+      const maxBytes = this.#budget.of(partition)
       wantedBytes += maxBytes
       const { key, version, fetchOffset } = partition
       planned.set(key, { partition, version, fetchOffset })
-      asks.push(this.#askOf(partition, maxBytes))
+      asks.push(this.#requestOf(partition, maxBytes))
       partition.coveredBy = id
     }
     const usesTopicIds = asks.every(({ topicId }) => topicId !== zeroUuid)
     const alone = { sessionId: 0, sessionEpoch: -1, asks, forgotten: [], usesTopicIds }
     const request = isExpress ? alone : source.session.request(asks, usesTopicIds)
     const maxBytes = Math.min(roomBytes, wantedBytes)
-    const mayBeSentAway = chosen.every(({ leaderOnlyUntilMs }) => nowMs >= leaderOnlyUntilMs)
+    const allowsReadReplica = chosen.every(({ leaderOnlyUntilMs }) => nowMs >= leaderOnlyUntilMs)
     const what = { request, partitions: planned, maxBytes }
-    const plan = { id, brokerId, isExpress, mayBeSentAway, ...what }
-    this.#room.asked(maxBytes)
+    const plan = { id, brokerId, isExpress, allowsReadReplica, ...what }
+    this.#budget.asked(maxBytes)
     if (isExpress) source.express = plan
     else source.inFlight = plan
     return plan
   }
 
-  #askOf(partition: FetchPartition, maxBytes: number): PartitionAsk {
+  #requestOf(partition: FetchPartition, maxBytes: number): PartitionRequest {
     const { key, topic, fetchOffset, leaderEpoch } = partition
     return {
       key,
@@ -277,7 +277,7 @@ export class Fetching {
       // Fetches from a follower carry no leader epoch.
       leaderEpoch: partition.readReplicaId >= 0 ? -1 : leaderEpoch,
       maxBytes,
-      isUntold: partition.highWatermark < 0,
+      needsResponse: partition.highWatermark < 0,
     }
   }
 
@@ -285,7 +285,7 @@ export class Fetching {
     const parked = source.inFlight?.id
     if (plan.isExpress) source.express = undefined
     else source.inFlight = undefined
-    this.#room.answered(plan.maxBytes)
+    this.#budget.answered(plan.maxBytes)
     for (const planned of plan.partitions.values()) {
       const { partition } = planned
       if (partition.coveredBy !== plan.id) continue
@@ -318,18 +318,19 @@ export class Fetching {
     }
     const aborted = this.#options.isReadCommitted ? data.abortedTransactions : null
     const fetched = fetchedRecords(records, partition.fetchOffset, aborted)
-    partition.nextBatchBytes = fetched.cutBatchBytes
+    partition.nextBatchBytes = fetched.partialBatchBytes
     partition.fetched(fetched.batches, fetched.leaderEpoch)
     if (fetched.problem === undefined) partition.failures = 0
-    else this.#garbage(partition, fetched.problem, nowMs)
+    else this.#malformed(partition, fetched.problem, nowMs)
   }
 
   /** Handles malformed bytes, possibly corrupted in transit, with a limited number of refetches. */
-  #garbage(partition: FetchPartition, problem: string, nowMs: number): void {
+  #malformed(partition: FetchPartition, problem: string, nowMs: number): void {
     if (partition.hasBatches) return
     this.#backOff(partition, nowMs)
     const message = `${partition.key} at offset ${partition.fetchOffset}: ${problem}`
-    if (partition.failures >= maxGarbageAnswers) this.#fail(partition, 'CORRUPT_MESSAGE', message)
+    if (partition.failures >= maxMalformedResponses)
+      this.#fail(partition, 'CORRUPT_MESSAGE', message)
     else this.#effects.push({ kind: 'note', isWarning: true, message })
   }
 
@@ -352,7 +353,7 @@ export class Fetching {
     if (isFromReplica && action !== 'fail') return
     switch (action) {
       case 'fail':
-        this.#fail(partition, error, `Fetch of ${partition.key} was refused: ${error}`)
+        this.#fail(partition, error, `Fetch of ${partition.key} failed: ${error}`)
         return
       case 'reset':
         // The buffered batches were valid when fetched, so deliver them before resetting.

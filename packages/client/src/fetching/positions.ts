@@ -6,9 +6,9 @@ import type { ErrorName } from '@klamm/protocol/errors'
 import { fetchActionFor } from './actions.ts'
 import type {
   FetchingEffect,
-  OffsetQuestion,
+  OffsetRequest,
+  OffsetRequestEntry,
   PartitionLeader,
-  QuestionEntry,
   ResetPolicy,
 } from './effects.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
@@ -17,9 +17,9 @@ import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch
  * How many times metadata is refreshed while its leader epoch is below the position's. After that,
  * the committed offset is assumed to belong to an earlier topic of that name with higher epochs.
  */
-const maxPastLeaders = 10
+const maxStaleLeaderRetries = 10
 
-interface Surroundings {
+interface PositionsHost {
   readonly resetPolicy: (topic: string) => ResetPolicy
   readonly partitions: () => Iterable<FetchPartition>
   readonly onEffect: (effect: FetchingEffect) => void
@@ -27,19 +27,19 @@ interface Surroundings {
 }
 
 export class Positions {
-  readonly #around: Surroundings
+  readonly #host: PositionsHost
 
-  constructor(around: Surroundings) {
-    this.#around = around
+  constructor(host: PositionsHost) {
+    this.#host = host
   }
 
   /** Returns the partitions whose committed offsets are needed now, and marks them in flight. */
   takeUnpositioned(nowMs: number): readonly FetchPartition[] {
     const taken: FetchPartition[] = []
-    for (const partition of this.#around.partitions()) {
-      if (partition.phase !== 'positioning' || partition.isAsked) continue
+    for (const partition of this.#host.partitions()) {
+      if (partition.phase !== 'positioning' || partition.isLookupInFlight) continue
       if (nowMs < partition.retryAtMs) continue
-      partition.isAsked = true
+      partition.isLookupInFlight = true
       taken.push(partition)
     }
     return taken
@@ -59,10 +59,10 @@ export class Positions {
   }
 
   /** Schedules a retry after the lookup of a committed offset failed. */
-  askAgain(partition: FetchPartition, version: number, nowMs: number): void {
+  retryLookup(partition: FetchPartition, version: number, nowMs: number): void {
     if (partition.version !== version) return
-    partition.isAsked = false
-    this.#around.backOff(partition, nowMs)
+    partition.isLookupInFlight = false
+    this.#host.backOff(partition, nowMs)
   }
 
   /** A re-created topic is another log: the start offset has to be looked up again. */
@@ -95,46 +95,46 @@ export class Positions {
   }
 
   /** Returns the offset requests to send now, one per leader and kind. */
-  takeQuestions(nowMs: number): readonly OffsetQuestion[] {
-    const questions = new Map<string, { question: OffsetQuestion; entries: QuestionEntry[] }>()
-    for (const partition of this.#around.partitions()) {
+  takeRequests(nowMs: number): readonly OffsetRequest[] {
+    const requests = new Map<string, { request: OffsetRequest; entries: OffsetRequestEntry[] }>()
+    for (const partition of this.#host.partitions()) {
       const { phase } = partition
       if (phase !== 'resetting' && phase !== 'validating') continue
-      if (partition.isAsked || nowMs < partition.retryAtMs) continue
+      if (partition.isLookupInFlight || nowMs < partition.retryAtMs) continue
       if (partition.leaderId < 0) {
-        this.#around.backOff(partition, nowMs)
-        this.#around.onEffect({ kind: 'refresh', topic: partition.topic })
+        this.#host.backOff(partition, nowMs)
+        this.#host.onEffect({ kind: 'refresh', topic: partition.topic })
         continue
       }
-      if (phase === 'validating' && isLedByThePast(partition)) {
-        this.#around.backOff(partition, nowMs)
-        this.#around.onEffect({ kind: 'distrust', topic: partition.topic })
+      if (phase === 'validating' && hasStaleLeader(partition)) {
+        this.#host.backOff(partition, nowMs)
+        this.#host.onEffect({ kind: 'distrust', topic: partition.topic })
         continue
       }
-      partition.isAsked = true
+      partition.isLookupInFlight = true
       const kind = phase === 'resetting' ? 'listOffsets' : 'validate'
       const key = `${partition.leaderId} ${kind}`
-      let known = questions.get(key)
+      let known = requests.get(key)
       if (known === undefined) {
-        const entries: QuestionEntry[] = []
-        known = { question: { kind, brokerId: partition.leaderId, entries }, entries }
-        questions.set(key, known)
+        const entries: OffsetRequestEntry[] = []
+        known = { request: { kind, brokerId: partition.leaderId, entries }, entries }
+        requests.set(key, known)
       }
       known.entries.push(entryOf(partition))
     }
-    return [...questions.values()].map(({ question }) => question)
+    return [...requests.values()].map(({ request }) => request)
   }
 
   /** Handles one partition of a ListOffsets response. */
   listed(
-    { partition, version, timestamp }: QuestionEntry,
+    { partition, version, timestamp }: OffsetRequestEntry,
     error: ErrorName,
     offset: number,
     leaderEpoch: number,
     nowMs: number,
   ): void {
     if (partition.version !== version || partition.phase !== 'resetting') return
-    partition.isAsked = false
+    partition.isLookupInFlight = false
     const action = fetchActionFor('listOffsets', error)
     if (action === 'succeed' && offset >= 0) {
       partition.seek(offset, leaderEpoch)
@@ -148,14 +148,14 @@ export class Positions {
 
   /** Handles one partition of an OffsetForLeaderEpoch response. */
   validated(
-    { partition, version, leaderEpoch: askedEpoch }: QuestionEntry,
+    { partition, version, leaderEpoch: askedEpoch }: OffsetRequestEntry,
     error: ErrorName,
     leaderEpoch: number,
     endOffset: number,
     nowMs: number,
   ): void {
     if (partition.version !== version || partition.phase !== 'validating') return
-    partition.isAsked = false
+    partition.isLookupInFlight = false
     const action = fetchActionFor('validate', error)
     if (action !== 'succeed' && action !== 'pass') {
       this.#unanswered(partition, 'OffsetForLeaderEpoch', error, nowMs)
@@ -171,12 +171,12 @@ export class Positions {
   }
 
   /** Schedules a retry for entries that got no response. */
-  unanswered(entries: readonly QuestionEntry[], nowMs: number): void {
+  unanswered(entries: readonly OffsetRequestEntry[], nowMs: number): void {
     for (const { partition, version } of entries) {
       if (partition.version !== version) continue
-      partition.isAsked = false
-      this.#around.backOff(partition, nowMs)
-      this.#around.onEffect({ kind: 'refresh', topic: partition.topic })
+      partition.isLookupInFlight = false
+      this.#host.backOff(partition, nowMs)
+      this.#host.onEffect({ kind: 'refresh', topic: partition.topic })
     }
   }
 
@@ -199,13 +199,13 @@ export class Positions {
       this.#validate(partition)
       return
     }
-    const text = `the log of ${key} was truncated: offset ${fetchOffset} is not what was read`
-    if (end === undefined || this.#around.resetPolicy(partition.topic) === 'none') {
+    const text = `the log of ${key} was truncated: offset ${fetchOffset} is no longer valid`
+    if (end === undefined || this.#host.resetPolicy(partition.topic) === 'none') {
       this.#reset(partition, 'OFFSET_OUT_OF_RANGE', text)
       return
     }
     partition.seek(end.endOffset, end.leaderEpoch)
-    this.#note(`${text}; going on at ${end.endOffset}, where the logs part`)
+    this.#note(`${text}; resuming at offset ${end.endOffset}, where the logs diverge`)
   }
 
   #reset(
@@ -213,15 +213,15 @@ export class Positions {
     error: 'NO_OFFSET' | 'OFFSET_OUT_OF_RANGE',
     message: string,
   ): void {
-    const resetPolicy = this.#around.resetPolicy(partition.topic)
+    const resetPolicy = this.#host.resetPolicy(partition.topic)
     if (resetPolicy === 'none') {
       partition.retryAtMs = Number.POSITIVE_INFINITY
-      partition.isAsked = true
-      this.#around.onEffect({ kind: 'failed', partition, error, message })
+      partition.isLookupInFlight = true
+      this.#host.onEffect({ kind: 'failed', partition, error, message })
       return
     }
     partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp)
-    if (error !== 'NO_OFFSET') this.#note(`${message}; going on at the ${resetPolicy}`)
+    if (error !== 'NO_OFFSET') this.#note(`${message}; resetting to the ${resetPolicy} offset`)
   }
 
   #validate(partition: FetchPartition): void {
@@ -230,31 +230,31 @@ export class Positions {
     // At offset 0 there is nothing that could have been truncated.
     if (partition.fetchEpoch === partition.leaderEpoch || partition.fetchOffset === 0) return
     partition.phase = 'validating'
-    partition.isAsked = false
+    partition.isLookupInFlight = false
   }
 
   #unanswered(partition: FetchPartition, api: string, error: ErrorName, nowMs: number): void {
     if (fetchActionFor(api === 'ListOffsets' ? 'listOffsets' : 'validate', error) === 'fail') {
-      const message = `${api} of ${partition.key} was refused: ${error}`
+      const message = `${api} of ${partition.key} failed: ${error}`
       partition.retryAtMs = Number.POSITIVE_INFINITY
-      this.#around.onEffect({ kind: 'failed', partition, error, message })
+      this.#host.onEffect({ kind: 'failed', partition, error, message })
       return
     }
-    this.#around.backOff(partition, nowMs)
-    this.#around.onEffect({ kind: 'refresh', topic: partition.topic })
+    this.#host.backOff(partition, nowMs)
+    this.#host.onEffect({ kind: 'refresh', topic: partition.topic })
   }
 
   #note(message: string): void {
-    this.#around.onEffect({ kind: 'note', isWarning: true, message })
+    this.#host.onEffect({ kind: 'note', isWarning: true, message })
   }
 }
 
 /** Whether the known leader is older than the records read, so it cannot validate the position. */
-function isLedByThePast({ fetchEpoch, leaderEpoch, failures }: FetchPartition): boolean {
-  return fetchEpoch > leaderEpoch && failures < maxPastLeaders
+function hasStaleLeader({ fetchEpoch, leaderEpoch, failures }: FetchPartition): boolean {
+  return fetchEpoch > leaderEpoch && failures < maxStaleLeaderRetries
 }
 
-function entryOf(partition: FetchPartition): QuestionEntry {
+function entryOf(partition: FetchPartition): OffsetRequestEntry {
   return {
     partition,
     version: partition.version,

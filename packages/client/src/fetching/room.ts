@@ -13,17 +13,17 @@ export class Room {
   readonly #limits: Limits
   readonly #partitions: () => Iterable<FetchPartition>
   #shareBytes = 0
-  #askedBytes = 0
+  #requestedBytes = 0
 
   constructor(limits: Limits, partitions: () => Iterable<FetchPartition>) {
     this.#limits = limits
     this.#partitions = partitions
-    this.reckonShares()
+    this.recomputeShares()
   }
 
   /** Bytes reserved for in-flight requests. */
-  get askedBytes(): number {
-    return this.#askedBytes
+  get requestedBytes(): number {
+    return this.#requestedBytes
   }
 
   get bufferedBytes(): number {
@@ -33,7 +33,7 @@ export class Room {
   }
 
   /** Recomputes the share after partitions are added, removed, paused or resumed. */
-  reckonShares(): void {
+  recomputeShares(): void {
     let active = 0
     for (const { isPaused } of this.#partitions()) if (!isPaused) active += 1
     const share = Math.floor(this.#limits.maxBufferedBytes / Math.max(1, active))
@@ -51,7 +51,7 @@ export class Room {
 
   /** Returns the total bytes available, evicting paused partitions' batches if that runs low. */
   make(): number {
-    let roomBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#askedBytes
+    let roomBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#requestedBytes
     for (const partition of this.#partitions()) {
       if (roomBytes >= this.#shareBytes) break
       if (partition.isPaused && partition.hasBatches) roomBytes += partition.evict()
@@ -60,10 +60,10 @@ export class Room {
   }
 
   asked(bytes: number): void {
-    this.#askedBytes += bytes
+    this.#requestedBytes += bytes
   }
 
   answered(bytes: number): void {
-    this.#askedBytes -= bytes
+    this.#requestedBytes -= bytes
   }
 }

@@ -12,7 +12,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
-import type { FetchedPartition, FetchPlan, QuestionEntry, ResetPolicy } from '../effects.ts'
+import type { FetchedPartition, FetchPlan, OffsetRequestEntry, ResetPolicy } from '../effects.ts'
 import type { FetchPartition } from '../fetch-partition.ts'
 import { Fetching } from '../fetching.ts'
 import { testBatch } from './test-batch.ts'
@@ -38,7 +38,7 @@ export class FetchingScript {
   #nowMs = 0
   #lines: string[] = []
   readonly #plans = new Map<number, FetchPlan>()
-  readonly #entries = new Map<string, QuestionEntry>()
+  readonly #entries = new Map<string, OffsetRequestEntry>()
 
   constructor(parse: Parse) {
     this.#parse = parse
@@ -178,7 +178,7 @@ export class FetchingScript {
       const what = asks.map(ask => `${ask.key}@${ask.fetchOffset} ${ask.maxBytes}`)
       const less = forgotten.length === 0 ? '' : ` forget ${forgotten.map(({ key }) => key)}`
       const ids = plan.request.usesTopicIds ? '' : ' by name'
-      const stays = plan.mayBeSentAway ? '' : ' nowhere else'
+      const stays = plan.allowsReadReplica ? '' : ' nowhere else'
       this.#lines.push(
         `plan ${plan.id} broker=${plan.brokerId} ${how} max=${plan.maxBytes}${ids}${stays}` +
           ` [${what.join(', ')}]${less}`,
@@ -197,7 +197,7 @@ export class FetchingScript {
   }
 
   #questions(): void {
-    for (const { kind, brokerId, entries } of this.#machine.positions.takeQuestions(this.#nowMs)) {
+    for (const { kind, brokerId, entries } of this.#machine.positions.takeRequests(this.#nowMs)) {
       for (const entry of entries) {
         const { key } = entry.partition
         this.#entries.set(key, entry)

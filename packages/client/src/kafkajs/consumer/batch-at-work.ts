@@ -24,7 +24,7 @@ export class BatchAtWork {
   readonly #deps: WorkDependencies
   readonly #batch: OurBatch
   readonly #context: BatchContext
-  readonly #breather: Breather
+  readonly #yielder: Breather
   readonly #seeks: number
   #next: number
   #pauses: number
@@ -34,7 +34,7 @@ export class BatchAtWork {
     this.#deps = deps
     this.#batch = batch
     this.#context = context
-    this.#breather = new Breather(deps.clock)
+    this.#yielder = new Breather(deps.clock)
     this.#seeks = deps.progress.seeks(batch.topic, batch.partition)
     this.#next = batch.firstOffset
     this.#pauses = deps.progress.pauses
@@ -70,7 +70,7 @@ export class BatchAtWork {
    * when the group rebalances, so that a long batch ends without delaying the other members.
    */
   readonly heartbeat = async (): Promise<void> => {
-    if (this.#breather.isDue()) await this.#breather.breathe()
+    if (this.#yielder.isDue()) await this.#yielder.yieldNow()
     const { aborted, reason } = this.#context.signal
     if (aborted && KafkaError.is(reason) && reason.errno !== undefined) throw asKafkaJsError(reason)
   }
@@ -113,7 +113,7 @@ export class BatchAtWork {
   async messageDone(): Promise<void> {
     const { autoCommit = true } = this.#deps.config
     if (autoCommit) await this.commitIfNecessary(undefined)
-    if (this.#breather.isDue()) await this.#breather.breathe()
+    if (this.#yielder.isDue()) await this.#yielder.yieldNow()
   }
 
   /** Commits after each batch as KafkaJS does, but without waiting. Events report failures. */
