@@ -1,4 +1,4 @@
-// What a broker is started with.
+// The options for starting a broker.
 
 import type { Address, Network } from '@klamm/base/env'
 import type { VoterId } from '@klamm/raft'
@@ -13,62 +13,66 @@ import type { RecordWorker } from './records/record-worker.ts'
 import type { CheckToken } from './security/exchanges.ts'
 import type { UserNames } from './security/principal.ts'
 
-/** One place where clients connect. */
+/** One client listener. */
 export interface ListenerOptions {
   readonly name: string
   readonly protocol: SecurityProtocol
-  /** Port 0 takes a free one. */
+  /** Port 0 selects a free port. */
   readonly listen: Address
-  /** What clients are told to connect to; without a port the one that was bound. */
+  /** The address advertised to clients. The port defaults to the bound port. */
   readonly advertised: { readonly host: string; readonly port?: number | undefined }
-  /** Has to speak TLS where the protocol does; that of the Env when left out. */
+  /** Must provide TLS if the protocol requires it. Default: the Env's network. */
   readonly network?: Network
   /** Maps the subject of a certificate to a user; undefined rejects it. By default the subject. */
   readonly userOf?: (subject: UserNames) => UserNames | undefined
-  /** Left out, nobody logs in with a token. */
+  /** Validates OAUTHBEARER tokens. If omitted, all tokens are rejected. */
   readonly checkToken?: CheckToken | undefined
 }
 
 export interface BrokerOptions {
   readonly brokerId: number
   readonly clusterId: string
-  /** What Kafka calls rack. */
+  /** Kafka's broker.rack. */
   readonly zone: string
-  /** Identity of the first data directory, by which the first voters know this broker. */
+  /**
+   * The id of the initial data directory, which identifies this broker among the initial voters.
+   */
   readonly directoryId: string
   /**
-   * Whether an empty data directory is the first one of this broker. Else what was in it is lost:
-   * it is another directory then, which gets an id of its own. True by default.
+   * Whether an empty data directory is this broker's initial one. If false, the previous contents
+   * count as lost and the directory gets a new id. Default: true.
    */
   readonly mayFormat?: boolean
-  /** The first voters of the metadata quorum; the log knows later changes. */
+  /** The initial voters of the metadata quorum. Later changes are in the metadata log. */
   readonly voters: readonly VoterId[]
-  /** Brokers that may know who leads the quorum; the first voters when left out. */
+  /** Brokers to ask for the quorum leader. Default: the initial voters. */
   readonly contacts?: readonly number[]
-  /** Where clients connect. The first one is for whoever came by none that they are told. */
+  /** The client listeners. The first is advertised to clients that used no advertised listener. */
   readonly listeners: readonly ListenerOptions[]
-  /** Where clients of this process connect, by `peer` addresses: they are its own. */
+  /** The network for in-process clients, which connect by `peer` addresses and act as the owner. */
   readonly within?: Network | undefined
   /**
    * The same for all brokers that one process starts, across their restarts. Group members that
    * joined through `within` under another run id have ended with their process.
    */
   readonly runId?: string | undefined
-  /** Who may log in when the cluster is new. */
+  /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
-  /** Where brokers of other hosts reach this one; left out where `peer` addresses are enough. */
+  /** The address for brokers on other hosts. Omitted if `peer` addresses are sufficient. */
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
-  /** A request of a client that takes longer is logged, in ms; left out: none is. */
+  /** Client requests slower than this are logged, in ms. Default: none are logged. */
   readonly slowRequestMs?: number | undefined
-  /** For tests of what clients do when a broker misbehaves. */
+  /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly intercept?: Intercept | undefined
   /** Kafka's broker configs by name. */
   readonly config: ReadonlyMap<string, string>
-  /** Compacts batches, perhaps in a thread; in the event loop when left out. */
+  /** Compacts batches, for example in a worker thread. Default: on the event loop. */
   readonly cleaner?: Cleaner
   /** Decompresses large batches for requests. Default: a simulated one, on the event loop. */
   readonly recordWorker?: RecordWorker
-  /** The broker cannot go on: its disk failed, or a bug showed. Called once; stop it then. */
+  /**
+   * Called once on a fatal error (a disk failure or a bug). The caller must then stop the broker.
+   */
   readonly onFailure: (error: unknown) => void
 }
 
@@ -78,9 +82,9 @@ export interface BrokerTimes {
   readonly sessionTimeoutMs: number
   readonly balanceIntervalMs: number
   readonly isBalancing: boolean
-  /** Of changes of the metadata, after which the log of them begins anew. */
+  /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
   readonly snapshotAfterBytes: number
-  /** Over which rates of quotas are measured: whole samples, the one under way is none. */
+  /** The window for quota rates. It counts only complete samples, not the current one. */
   readonly quotaWindowSeconds: number
   readonly mutationWindowSeconds: number
   readonly replicationWindowSeconds: number
@@ -113,13 +117,13 @@ export function brokerTimes(config: ReadonlyMap<string, string>): BrokerTimes {
   }
 }
 
-/** Bytes of requests that all clients together may have at this broker. */
+/** The total size limit for all pending client requests on this broker. */
 export function clientRequestBytes(config: ReadonlyMap<string, string>): number {
   const bytes = numberOf(brokerValue('queued.max.request.bytes', staticLayers(config)) ?? '')
   return bytes > 0 ? bytes : maxClientRequestBytes
 }
 
-/** Where others are told to connect to; `bound` is where clients do, with the real ports. */
+/** The endpoints that the broker advertises. `bound` has the bound addresses with actual ports. */
 export function advertisedEndpoints(
   { listeners, peerEndpoint }: Pick<BrokerOptions, 'listeners' | 'peerEndpoint'>,
   bound: readonly Address[],

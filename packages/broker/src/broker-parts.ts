@@ -1,5 +1,5 @@
-// What a broker is made of, and which part knows which. Decides nothing, and nothing runs before
-// the broker starts it.
+// Constructs the broker's components and wires them together. It makes no decisions, and nothing
+// runs until the broker starts it.
 
 import { uuidFrom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
@@ -51,11 +51,11 @@ import { type SizeLimits, sizeLimits } from './size-limits.ts'
 import type { BrokerStores } from './storage/broker-stores.ts'
 import { DiskWatch } from './storage/disk-watch.ts'
 
-/** Sessions not used for so long make room for others, as in Kafka. */
+/** Fetch sessions idle for this long can be evicted, as in Kafka. */
 const fetchSessionEvictionMs = 120_000
 
-/** What the parts are told of the broker they belong to. */
-export interface Whole {
+/** The broker-level state and callbacks that the components use. */
+export interface BrokerContext {
   /** -1 while it is not registered. */
   readonly brokerEpoch: () => number
   /** See Registration. */
@@ -76,7 +76,7 @@ export class BrokerParts implements AsyncDisposable {
   readonly dispatch: Dispatch<BrokerServices>
   readonly #env: Env
   readonly #options: BrokerOptions
-  readonly #whole: Whole
+  readonly #context: BrokerContext
   readonly #times: BrokerTimes
   readonly #sizes: SizeLimits
   readonly #decoyKey: string
@@ -90,11 +90,11 @@ export class BrokerParts implements AsyncDisposable {
   readonly #auditLog: AuditLog
   readonly #all = new AsyncDisposableStack()
 
-  /** In the order of their disposal from last to first. */
-  constructor(env: Env, options: BrokerOptions, stores: BrokerStores, whole: Whole) {
+  /** Components are disposed in reverse order of construction. */
+  constructor(env: Env, options: BrokerOptions, stores: BrokerStores, context: BrokerContext) {
     this.#env = env
     this.#options = options
-    this.#whole = whole
+    this.#context = context
     this.#times = brokerTimes(options.config)
     this.#sizes = sizeLimits(options.config)
     this.#decoyKey = newDecoyKey(env.secrets)
@@ -119,33 +119,33 @@ export class BrokerParts implements AsyncDisposable {
     })
     this.#auditLog = this.#all.use(this.#makeAuditLog())
     this.dispatch = this.#makeDispatch()
-    this.#all.defer(() => this.#stopping.abort(new Error('the broker stops')))
+    this.#all.defer(() => this.#stopping.abort(new Error('the broker is stopping')))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#all.disposeAsync()
   }
 
-  /** Takes as long as there are segments. */
+  /** Takes time linear in the number of segments. */
   diskReport(): BrokerReport['disk'] {
     const { isFull, expansions } = this.disk
     return { ...this.disk.usage(), isFull, expansions }
   }
 
-  /** The configs of this broker, as they are now. */
+  /** This broker's current configs. */
   layers(): BrokerLayers {
     return brokerLayers(this.quorum.image, this.#options.brokerId, this.#options.config)
   }
 
-  /** What most of them need. */
+  /** The options that most components need. */
   #common() {
     return {
       brokerId: this.#options.brokerId,
-      brokerEpoch: this.#whole.brokerEpoch,
+      brokerEpoch: this.#context.brokerEpoch,
       clock: this.#env.clock,
       log: this.#env.log,
       controller: this.controllerChannel,
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     }
   }
 
@@ -160,7 +160,7 @@ export class BrokerParts implements AsyncDisposable {
       store: this.stores.segments,
       reserveBytes: () => configured('log.dir.min.free.bytes'),
       volumeBytes: () => configured('log.dir.max.bytes'),
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     })
   }
 
@@ -197,7 +197,7 @@ export class BrokerParts implements AsyncDisposable {
       clock,
       log,
       clientId: `broker-${this.#options.brokerId}`,
-      onLost: brokerId => void this.quorum.connectionLost(brokerId).catch(this.#whole.onFailure),
+      onLost: brokerId => void this.quorum.connectionLost(brokerId).catch(this.#context.onFailure),
     })
   }
 
@@ -220,8 +220,9 @@ export class BrokerParts implements AsyncDisposable {
       staticConfigs: this.#options.config,
       hasRoom: () => this.disk.refusal('follower') === undefined,
       isBehind: () => this.disk.isBehind,
-      // Who stays fenced until its losses are known was not elected meanwhile.
-      isUpToDate: async signal => !this.partitions.mayServe || this.#whole.confirmNotFenced(signal),
+      // A broker that stays fenced until it reports its losses cannot have been elected.
+      isUpToDate: async signal =>
+        !this.partitions.mayServe || this.#context.confirmNotFenced(signal),
       fetchLimits: this.#sizes.replicaFetch,
       throttleWindowSeconds: this.#times.replicationWindowSeconds,
     })
@@ -234,7 +235,7 @@ export class BrokerParts implements AsyncDisposable {
       partitionCount: () => this.quorum.image.topics.byName(offsetsTopic)?.partitions.length ?? 0,
       topicIdOf: topic => this.quorum.image.topics.byName(topic)?.id,
       runId: this.#options.runId,
-      onBug: this.#whole.onFailure,
+      onBug: this.#context.onFailure,
     })
   }
 
@@ -258,7 +259,7 @@ export class BrokerParts implements AsyncDisposable {
       refusal: appender => this.disk.refusal(appender),
       ...this.#replication.forPartitions,
       onLeadership: (partition, leads) => this.#groupPublisher.leadershipChanged(partition, leads),
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     })
   }
 
@@ -296,7 +297,7 @@ export class BrokerParts implements AsyncDisposable {
         this.uncleanElections,
       ],
       onController: () => this.controllerChannel.controllerChanged(),
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     })
   }
 
@@ -306,10 +307,10 @@ export class BrokerParts implements AsyncDisposable {
       clock: this.#env.clock,
       log: this.#env.log,
       controller: this.controllerChannel,
-      // A client may come before the second broker: a topic made then would have one replica.
+      // A client may connect before the second broker registers, and get a single-replica topic.
       clusterSize: () => Math.max(voters.length, this.quorum.image.cluster.brokers.size),
       specs: internalTopicSpecs(config),
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     })
   }
 
@@ -325,8 +326,8 @@ export class BrokerParts implements AsyncDisposable {
       random: random.fork('handlers'),
       metadata: this.quorum,
       hasCaughtUp: () => {
-        // It is where the registration is in the metadata log.
-        const epoch = this.#whole.brokerEpoch()
+        // The broker epoch is the offset of the registration in the metadata log.
+        const epoch = this.#context.brokerEpoch()
         return epoch >= 0 && this.quorum.image.position.offset >= epoch
       },
       controller: this.quorum.controller,
@@ -337,7 +338,7 @@ export class BrokerParts implements AsyncDisposable {
         image: () => this.quorum.image,
         partition: (topicId, index) => this.partitions.get(topicId, index),
       }),
-      confirmNotFenced: this.#whole.confirmNotFenced,
+      confirmNotFenced: this.#context.confirmNotFenced,
       recordWork,
       produceQueue: new ProduceQueue(clock, recordWork),
       fetchSessions: new FetchSessionCache({
@@ -372,7 +373,7 @@ export class BrokerParts implements AsyncDisposable {
         brokerId === this.#options.brokerId
           ? this.dispatch.call(schema, version, request, signal)
           : this.#peers.to(brokerId).request(schema, version, request, signal),
-      onFailure: this.#whole.onFailure,
+      onFailure: this.#context.onFailure,
     })
   }
 
@@ -392,7 +393,7 @@ export class BrokerParts implements AsyncDisposable {
       intercept: this.#options.intercept,
       forward: (frame, context, handler) => this.controllerChannel.forward(frame, context, handler),
       onPeerMessage: frame => this.quorum.receive(frame),
-      onBug: this.#whole.onFailure,
+      onBug: this.#context.onFailure,
     })
   }
 }

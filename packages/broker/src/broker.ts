@@ -1,5 +1,4 @@
-// One broker from its start to its end: starts its parts in order, stops them in reverse. Decides
-// nothing.
+// The lifecycle of one broker: starts its components in order and stops them in reverse.
 
 import { type Address, type Env, once } from '@klamm/base/env'
 import { advertisedEndpoints, type BrokerOptions, brokerTimes } from './broker-options.ts'
@@ -14,17 +13,17 @@ import { Registration } from './quorum/registration.ts'
 import { BrokerStores } from './storage/broker-stores.ts'
 
 /**
- * When brokers stop one after the other, the last ones find no quorum, and nobody to take over what
- * they lead. Without a controller for so long, in ms, they wait no more.
+ * A graceful shutdown stops waiting after this long without a controller, in ms. When brokers stop
+ * one by one, the last ones have no quorum and no broker to transfer leadership to.
  */
 const leaderlessMs = 3_000
 
-/** How often that is looked at, in ms. */
-const lookMs = 200
+/** How often a graceful shutdown checks for a controller, in ms. */
+const controllerCheckMs = 200
 
 /**
- * Starts a broker; it serves when `ready` resolves. Rejects with NetworkError `addressInUse`, and
- * with StorageError `foreign` or `corrupt`; then everything that was opened is closed again.
+ * Starts a broker; it serves requests once `ready` resolves. Rejects with NetworkError
+ * `addressInUse`, or StorageError `foreign` or `corrupt`, after closing all that it opened.
  */
 export async function openBroker(env: Env, options: BrokerOptions): Promise<Broker> {
   let broker: Broker | undefined
@@ -48,9 +47,9 @@ export class Broker implements AsyncDisposable {
   readonly #env: Env
   readonly #options: BrokerOptions
   readonly #parts: BrokerParts
-  /** What runs once the broker has started. */
+  /** The running components. */
   readonly #running = new AsyncDisposableStack()
-  /** Whoever stops the broker waits until it has stopped. */
+  /** Shared, so that every caller that stops the broker waits for the same shutdown. */
   readonly #end = once(() => this.#running.disposeAsync())
   #registration: Registration | undefined
   #hasFailed = false
@@ -58,25 +57,25 @@ export class Broker implements AsyncDisposable {
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores) {
     this.#env = env
     this.#options = options
-    const whole = {
+    const context = {
       brokerEpoch: this.#brokerEpoch,
       confirmNotFenced: async (signal: AbortSignal) =>
         (await this.#registration?.confirmNotFenced(signal)) === true,
       onFailure: this.#onFailure,
     }
-    this.#parts = this.#running.use(new BrokerParts(env, options, stores, whole))
+    this.#parts = this.#running.use(new BrokerParts(env, options, stores, context))
   }
 
   get brokerId(): number {
     return this.#options.brokerId
   }
 
-  /** Where clients connect, with the real ports; in the order of the options. */
+  /** The bound listener addresses with their actual ports, in the order of the options. */
   get addresses(): readonly Address[] {
     return this.#parts.listeners.addresses
   }
 
-  /** All replicas here. For tests and tools. */
+  /** All local replicas. For tests and tools. */
   get partitions(): PartitionManager {
     return this.#parts.partitions
   }
@@ -110,17 +109,17 @@ export class Broker implements AsyncDisposable {
     )
   }
 
-  /** Whether the controller lets this broker serve at the moment. */
+  /** Whether the broker is registered and not fenced. */
   get isServing(): boolean {
     return this.#registration?.isFenced === false
   }
 
-  /** Takes note at once of how much room there is, which it else does after some seconds. */
-  lookAtDisk(): void {
+  /** Checks the free disk space now, instead of at the next periodic check. */
+  checkDiskSpace(): void {
     this.#parts.disk.look()
   }
 
-  /** For metrics and health. Takes as long as there are partitions. */
+  /** For metrics and health checks. Takes time linear in the number of partitions. */
   report(): BrokerReport {
     const { brokerId, clusterId, config } = this.#options
     return {
@@ -141,35 +140,34 @@ export class Broker implements AsyncDisposable {
     }
   }
 
-  /** Resolves when the controller has let this broker serve. */
+  /** Resolves when the controller has unfenced this broker. */
   async ready(): Promise<void> {
     await this.#registration?.whenUnfenced()
   }
 
   /**
-   * Stops in order: leadership moves away, which takes at most `handOverMs` (0: nobody is left to
-   * take it), everything is flushed, and the proof of a clean stop is written.
+   * Shuts down gracefully: transfers leadership, waiting at most `handOverMs` (0 if no other broker
+   * is left), flushes all data, and writes the clean shutdown marker.
    */
   async stop(handOverMs: number): Promise<void> {
-    // Who was never registered leads nothing. Of one that has failed the others hear soonest by its
-    // end.
+    // An unregistered broker leads nothing. The others detect a failed broker fastest if it exits.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     if (handOverMs > 0 && mayHandOver) await this.#handOver(handOverMs)
     if (!this.#hasFailed) this.#parts.stores.closeCleanly(this.#brokerEpoch())
     await this.#end()
   }
 
-  /** Stops at once, as a crash would, but gives back what the process holds. */
+  /** Stops immediately, like a crash, but releases its resources. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#end()
   }
 
-  /** A disk failed or a bug showed: nothing here can be trusted any more. */
+  /** Handles a disk failure or a bug, after which the broker's state cannot be trusted. */
   failed(error: unknown): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
     this.#parts.stores.notClean()
-    this.#env.log.error('the broker cannot go on', { error })
+    this.#env.log.error('fatal error: the broker must stop', { error })
     this.#options.onFailure(error)
   }
 
@@ -183,9 +181,9 @@ export class Broker implements AsyncDisposable {
       const nowMs = clock.monotonicMs()
       if (quorum.controllerId !== -1) ledMs = nowMs
       if (this.#hasFailed || nowMs >= endMs || nowMs - ledMs >= leaderlessMs) resolve()
-      else timer = clock.setTimer(Math.min(lookMs, endMs - nowMs), look)
+      else timer = clock.setTimer(Math.min(controllerCheckMs, endMs - nowMs), look)
     }
-    let timer = clock.setTimer(Math.min(lookMs, timeoutMs), look)
+    let timer = clock.setTimer(Math.min(controllerCheckMs, timeoutMs), look)
     quorum.resign()
     await Promise.race([this.#registration?.requestShutDown(), inVain])
     timer.cancel()

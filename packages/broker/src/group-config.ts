@@ -1,4 +1,4 @@
-// Kafka's broker configs as the group coordinator and its internal topic need them.
+// Derives the group coordinator's settings and the internal topics' specs from the broker configs.
 
 import { staticLayers } from './broker-options.ts'
 import { type BrokerLayers, brokerValue } from './config/effective.ts'
@@ -8,7 +8,7 @@ import type { TopicSpec } from './coordinators/topic-creator.ts'
 import { maxBytesPerGroup } from './limits.ts'
 import { auditTopic } from './metadata/index.ts'
 
-/** 90 days, until somebody changes the config of the topic. */
+/** 90 days, unless the topic's config is changed. */
 const auditRetentionMs = 90 * 86_400_000
 const auditMessageBytes = 1024 * 1024
 
@@ -45,7 +45,7 @@ export function internalTopicSpecs(
   const audit: TopicSpec = {
     partitionCount: 1,
     replicationFactor: 3,
-    // Whatever the cluster has: who may change that must not thereby stop or shorten the log.
+    // Set explicitly, so that changing cluster defaults cannot block or shorten the audit log.
     configs: new Map([
       ['retention.ms', `${auditRetentionMs}`],
       ['retention.bytes', '-1'],

@@ -1,4 +1,4 @@
-// @klamm/broker: everything a broker is.
+// The entry point of @klamm/broker.
 
 export { Broker, openBroker } from './broker.ts'
 export type { BrokerOptions, ListenerOptions } from './broker-options.ts'

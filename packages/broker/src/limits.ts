@@ -1,5 +1,5 @@
-// Every bound of the broker, with its unit and its reason. Nothing that a peer or a client sends
-// makes a queue, a buffer or a wait grow past one of these.
+// The broker's resource limits, each with its unit and reason. No input from a peer or client can
+// make a queue, a buffer or a wait exceed them.
 
 /**
  * Upper bound on socket.request.max.bytes, fetch.max.bytes and replica.fetch.*.bytes: a batch
@@ -10,85 +10,87 @@ export const maxConfiguredFrameBytes = 200 * 1024 * 1024
 /** Largest frame between brokers: a fetch response of many partitions with large batches. */
 export const maxPeerFrameBytes = 256 * 1024 * 1024
 
-/** Requests of one connection that may be in progress; more, and its socket is not read. */
+/** Maximum in-flight requests per connection. Beyond this, its socket is paused. */
 export const maxRequestsInFlightPerConnection = 128
 
 /**
- * Bytes of requests over all connections of clients of one broker, received or in progress; more,
- * and connections with large ones are not read. Used when queued.max.request.bytes is not set.
+ * Total bytes of client requests that one broker is receiving or processing. Beyond this,
+ * connections with large requests are paused. The default for queued.max.request.bytes.
  */
 export const maxClientRequestBytes = 256 * 1024 * 1024
 
 /**
- * Bytes of requests that a connection may hold although all memory for requests is used up: most
- * requests are smaller, and those never wait for large ones.
+ * Request bytes that a connection may hold even when request memory is exhausted. Most requests are
+ * smaller, and so never wait for large ones.
  */
 export const freeRequestBytesPerConnection = 64 * 1024
 
 /**
- * Bytes of requests that have their memory before they have come, so that they are read to where
- * they stay: of one, which is twice what producers send at most by default, and over all clients.
+ * Bytes allocated for requests before they fully arrive, so that they are read in place: per
+ * request (twice the producers' default maximum), and in total for all clients.
  */
 export const advancedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
 
 /**
- * Bytes of answers read for clients and not taken by them yet, over all connections of one broker;
- * beyond this a fetch gets one batch, beyond twice as much it waits.
+ * Total bytes of responses that one broker has read but clients have not yet received. Beyond this
+ * a fetch gets one batch; beyond twice this it waits.
  */
 export const maxClientAnswerBytes = 256 * 1024 * 1024
 
 /**
- * How long the event loop works for requests of clients in one turn, in ms, before heartbeats,
- * followers and other clients have theirs. One request that takes longer is not interrupted.
+ * Time spent on client requests per event loop iteration, in ms, before yielding to heartbeats,
+ * followers and other clients. A single longer request is not interrupted.
  */
 export const clientTurnMs = 5
 
-/** Bytes of clients' requests that one broker has sent to the controller and not got answers to. */
+/**
+ * Bytes of client requests that one broker has forwarded to the controller and that are pending.
+ */
 export const maxForwardedBytes = 64 * 1024 * 1024
 
 /** Bytes of requests of one connection that may be in progress before its socket is paused. */
 export const maxRequestBytesInFlightPerConnection = 64 * 1024 * 1024
 
 /**
- * Between brokers the sender bounds the number of requests, see `maxPeerRequestsInFlight`, and what
- * is large among them, see `maxForwardedBytes`: raft messages come over the same connection, and
- * requests may wait for just those. Here is a bound for senders that do not.
+ * Between brokers the sender limits the number of requests (`maxPeerRequestsInFlight`) and their
+ * size (`maxForwardedBytes`), because pausing the connection would also block the Raft messages
+ * that those requests may be waiting for. This is a backstop for senders that do not.
  */
 export const maxPeerRequestBytesInFlight = 256 * 1024 * 1024
 
 /**
- * Response bytes that may wait for one slow reader, or behind a request that is not answered yet;
- * more, and its requests are not read until it has taken what it asked for.
+ * Response bytes that may be queued for one slow reader, or behind a pending request. Beyond this,
+ * the connection's requests are not read until it has received its responses.
  */
 export const maxResponseBytesQueuedPerConnection = 32 * 1024 * 1024
 
 /**
- * Connections that may be open at once on the client listeners of one broker, whatever
- * max.connections allows: each takes some memory although it does nothing.
+ * Maximum open connections on one broker's client listeners, regardless of max.connections: even an
+ * idle connection uses memory.
  */
 export const maxConnections = 20_000
 
 /** How long a new connection of a client may take to send its first request, in ms. */
 export const firstRequestTimeoutMs = 30_000
 
-/** How long a client may take from its connection to the end of its login, in ms. */
+/** How long a client may take from connecting to completing authentication, in ms. */
 export const loginTimeoutMs = 10_000
 
 /**
- * How long a client may leave its answers untaken while others want the memory, in ms. A consumer
- * that is busy for longer than that connects again.
+ * How long a client may leave responses unread while others wait for memory, in ms. A consumer that
+ * is busy for longer has to reconnect.
  */
 export const stalledReaderMs = 10_000
 
-/** Requests waiting for an answer from one other broker. */
+/** Maximum pending requests to one other broker. */
 export const maxPeerRequestsInFlight = 10_000
 
-/** Bytes that may wait to be sent to one other broker; more are lost, as with its connection. */
+/** Maximum bytes queued for one other broker. More are dropped, as if the connection were lost. */
 export const maxPeerBytesQueued = 256 * 1024 * 1024
 
 /**
- * After how long without a byte from a broker that owes one it is asked whether it is there, and
- * after how long it is taken for dead, in ms. A line that is cut says nothing for minutes.
+ * Time without data from a broker that owes a response, in ms, until it is probed and until it is
+ * considered dead. A broken network link would otherwise go unnoticed for minutes.
  */
 export const peerSilenceMs = 3_000
 export const peerDeadMs = 10_000
@@ -97,9 +99,9 @@ export const peerDeadMs = 10_000
 export const peerConnectTimeoutMs = 3_000
 
 /**
- * Bytes appended and not yet durable, over all logs of a broker, above which clients' appends are
- * refused and nothing more is asked of leaders. The store takes twice as much, for the answers that
- * are under way then, and for what coordinators append.
+ * Limit on unflushed bytes across a broker's logs. Above it, client appends are rejected and
+ * replica fetching pauses. The store accepts twice this much, to allow for in-flight fetch
+ * responses and coordinator appends.
  */
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
@@ -135,26 +137,28 @@ export const maxRecordWorkMs = 30_000
 export const maxQueuedProduceBytes = 256 * 1024 * 1024
 export const queuedBatchOverheadBytes = 2 * 1024
 
-/** Batches per partition whose false max timestamp the leader remembers; about 50 bytes each. */
+/** Batches per partition whose corrected max timestamp the leader caches; about 50 bytes each. */
 export const maxCorrectedTimestamps = 10_000
 
 /**
- * What groups keep in memory because clients have said so, over all that one broker coordinates:
- * subscriptions, assignments, what is written beside offsets. Nobody else gets a say beyond it.
+ * Total memory for client-supplied data in the groups that one broker coordinates: subscriptions,
+ * assignments and offset metadata. Requests that need more are rejected.
  */
 export const maxGroupsBytes = 256 * 1024 * 1024
 
-/** The same of one group. Its leader is told all of it in one answer. */
+/** The same limit for one group. The group leader receives all of this data in one response. */
 export const maxBytesPerGroup = 32 * 1024 * 1024
 
-/** Partitions in fetch sessions of clients, over all of a broker: some hundred bytes each. */
+/** Total partitions in a broker's client fetch sessions; a few hundred bytes each. */
 export const maxFetchSessionPartitions = 500_000
 
-/** Groups whose configs one request may ask for: they need not exist, and each has many. */
+/**
+ * Groups whose configs one request may describe: they need not exist, and each has many configs.
+ */
 export const maxDescribedGroups = 1_000
 
 /**
- * A follower without room asks for no more than this, by which its leader knows that it cannot
- * catch up. One batch comes all the same.
+ * The maxBytes that a follower with a full disk requests, which signals to the leader that it
+ * cannot catch up. The leader still returns one batch.
  */
 export const noRoomBytes = 1

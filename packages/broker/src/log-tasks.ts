@@ -1,5 +1,5 @@
-// What a broker does to its logs by itself, as long as it runs: reads them for damage, deletes what
-// is too old, compacts, and makes room on the disk.
+// The broker's background log maintenance: scrubbing for corruption, retention, compaction, and
+// reclaiming disk space.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
@@ -21,17 +21,17 @@ export interface LogTasksOptions {
   readonly partitions: PartitionManager
   readonly store: SegmentStore
   readonly disk: DiskWatch
-  /** Of the configs of this broker, as they are at the moment. */
+  /** This broker's current configs. */
   readonly layers: () => BrokerLayers
-  /** Opens and compresses records; in the event loop by default. */
+  /** Decompresses and compresses records. Default: on the event loop. */
   readonly cleaner: Cleaner | undefined
   readonly onFailure: (error: unknown) => void
 }
 
-/** While the disk is full producers wait for retention: it is checked so often then, in ms. */
+/** The retention check interval while the disk is full and producers are blocked, in ms. */
 const fullCheckIntervalMs = 10_000
 
-/** Disposing of it stops all of them. */
+/** Starts all tasks. Disposing of the result stops them. */
 export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   const { layers, store, disk, random, cleaner = inlineCleaner, ...common } = options
   const text = (name: string): string => brokerValue(name, layers()) ?? ''
@@ -41,18 +41,18 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
     return Math.min(number('log.retention.check.interval.ms'), longestMs)
   }
   const settings = (): CompactionSettings => ({
-    // What is compacted is stored anew before the room of the old is given back.
+    // Compaction writes the new batches before the space of the old ones is reclaimed.
     isEnabled: isTrue(text('log.cleaner.enable')) && disk.refusal('follower') === undefined,
     backoffMs: number('log.cleaner.backoff.ms'),
     keyBytes: number('log.cleaner.dedupe.buffer.size'),
     maxBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),
   })
-  const roomBytes = (): number | undefined => (disk.isFull ? disk.freeBytes : undefined)
+  const availableBytes = (): number | undefined => (disk.isFull ? disk.freeBytes : undefined)
   const tasks = new AsyncDisposableStack()
   tasks.use(Scrub.start(common))
   const producerExpirationMs = (): number => number('producer.id.expiration.ms')
   tasks.use(Retention.start({ ...common, checkIntervalMs, producerExpirationMs }))
-  tasks.use(ReclaimTask.start({ ...common, random, store, roomBytes }))
+  tasks.use(ReclaimTask.start({ ...common, random, store, availableBytes }))
   tasks.use(CompactionTask.start({ ...common, cleaner, settings }))
   return tasks
 }

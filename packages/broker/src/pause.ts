@@ -1,17 +1,17 @@
-// Pauses of background work whose length is a config that may change meanwhile.
+// Pauses for background tasks, with a duration from a config that may change during the pause.
 
 import type { Clock } from '@klamm/base/env'
 
-/** How late a change is noticed at most, in ms. */
+/** Maximum delay until a config change is noticed, in ms. */
 const noticeMs = 5_000
 
 /**
- * The shortest pause between two rounds, in ms, whatever the config says: each looks at every
- * partition, in the thread that serves clients.
+ * Minimum pause between rounds, in ms, regardless of the config: each round scans all partitions on
+ * the thread that serves clients.
  */
 const leastOfRoundMs = 50
 
-/** Resolves when the time that `durationMs` says has passed; rejects as `Clock.sleep`. */
+/** Resolves once `durationMs()` has elapsed. Rejects like `Clock.sleep`. */
 export async function pause(
   clock: Clock,
   durationMs: () => number,

@@ -6,11 +6,11 @@ import { numberOf } from './config/topic-config.ts'
 import { maxConfiguredFrameBytes, noRoomBytes } from './limits.ts'
 
 export interface SizeLimits {
-  /** Of one request of a client. */
+  /** The limit for one client request. */
   readonly requestBytes: number
-  /** Of the records in one Fetch response; a first batch that is larger is still returned. */
+  /** The limit for the records in one Fetch response. A larger first batch is still returned. */
   readonly fetchBytes: number
-  /** What a follower requests from one leader, in total and for each partition. */
+  /** The limits for a follower's fetch from one leader, in total and per partition. */
   readonly replicaFetch: { readonly maxBytes: number; readonly partitionMaxBytes: number }
   readonly fetchSessionSlots: number
 }

@@ -54,7 +54,7 @@ export class InlineLauncher implements Launcher {
       ready: () => Promise.race([opened.ready(), failure.promise]),
       async setFaults(list) {
         faults.set(list)
-        opened.lookAtDisk()
+        opened.checkDiskSpace()
       },
     }
   }

@@ -59,7 +59,7 @@ export async function runNode(
     if (message.kind === 'stop') void stop(message.how)
     else if (message.kind === 'faults') {
       faults.set(message.faults)
-      broker.lookAtDisk()
+      broker.checkDiskSpace()
       parent.say({ kind: 'faulty' })
     } else if (!isStopping) parent.say({ kind: 'report', report: nodeReport(broker) })
   })

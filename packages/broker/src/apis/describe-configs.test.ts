@@ -39,7 +39,7 @@ for (const apiVersion of versionsOf(describeConfigs)) {
       ],
     })
     const documentation = find('retention.ms')?.documentation ?? ''
-    expect(documentation.includes('Records may be so old')).toBe(apiVersion >= 3)
+    expect(documentation.includes('Age after which records')).toBe(apiVersion >= 3)
     expect(find('max.message.bytes')).toMatchObject({ value: '77', configSource: 4 })
   })
 

@@ -1,6 +1,6 @@
-// What compaction does to batches: notes the keys of new ones, and takes out of all what later
-// records make needless. It opens and compresses records, so that it runs in threads of its own;
-// see pooled-cleaner.ts. Under simulation the same functions run in place.
+// The record-level work of compaction: indexes the keys of dirty batches, and removes superseded
+// records from all batches. It decompresses and compresses records, so it runs in a worker thread
+// (see pooled-cleaner.ts). Under simulation the same functions run inline.
 
 import {
   type BatchHeader,
@@ -22,27 +22,27 @@ import { KeyOffsets } from './key-offsets.ts'
  */
 const maxDeleteHorizonMs = 2 ** 52
 
-/** Batches, back to back, and the memory of a KeyOffsets. */
+/** Concatenated batches, and the backing memory of a KeyOffsets table. */
 export interface NoteKeysTask {
   readonly batches: Uint8Array
   readonly keys: ArrayBufferLike
 }
 
 export interface CleanTask extends NoteKeysTask {
-  /** For each batch whether it stays though it has no record left. */
+  /** For each batch, whether to keep its header even if no record remains. */
   readonly isNeeded: readonly boolean[]
   readonly wallMs: number
-  /** How long tombstones stay after the first time that they were compacted. */
+  /** How long tombstones are retained after their first compaction. */
   readonly deleteRetentionMs: number
 }
 
-/** What became of a batch; with bytes: that. */
+/** The result for one batch: unchanged, removed, or its rewritten bytes. */
 export type Cleaned = 'same' | 'gone' | Uint8Array
 
-/** Does the work, here or elsewhere. */
+/** Runs compaction tasks, inline or in a worker thread. */
 export interface Cleaner extends AsyncDisposable {
   noteKeys(task: NoteKeysTask): Promise<void>
-  /** An outcome for each batch. */
+  /** Resolves with one result per batch. */
   clean(task: CleanTask): Promise<readonly Cleaned[]>
 }
 
@@ -120,7 +120,7 @@ function isOutdated(
   return latest !== undefined && latest > baseOffset + offsetDelta
 }
 
-/** What a producer wrote that cannot be opened has no keys; it stays as it is. */
+/** Returns undefined for an unreadable batch, which contributes no keys and is left unchanged. */
 function ifReadable<T>(work: () => T): T | undefined {
   try {
     return work()

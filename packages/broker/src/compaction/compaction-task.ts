@@ -1,5 +1,5 @@
-// Compacts the logs of this broker, one after the other, the one with most to gain first. Every
-// replica does that by itself: offsets stay, so leaders and followers still understand each other.
+// Compacts this broker's logs one at a time, highest dirty ratio first. Each replica compacts
+// independently: offsets do not change, so replication is unaffected.
 
 import { assert, concatBytes } from '@klamm/base'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
@@ -17,11 +17,11 @@ import type { Cleaned, Cleaner } from './cleaner.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
 export interface CompactionSettings {
-  /** log.cleaner.enable, and room on the disk for what is stored anew. */
+  /** log.cleaner.enable is set, and the disk has space for the rewritten batches. */
   readonly isEnabled: boolean
-  /** log.cleaner.backoff.ms: between two looks whether there is anything to do. */
+  /** log.cleaner.backoff.ms: the interval between checks for logs to compact. */
   readonly backoffMs: number
-  /** log.cleaner.dedupe.buffer.size: for the keys of one pass. */
+  /** log.cleaner.dedupe.buffer.size: the memory for the keys of one pass. */
   readonly keyBytes: number
   /** log.cleaner.io.max.bytes.per.second */
   readonly maxBytesPerSecond: number
@@ -30,20 +30,20 @@ export interface CompactionSettings {
 export interface CompactionOptions {
   readonly clock: Clock
   readonly log: Logger
-  /** All replicas that are in service. */
+  /** All online replicas. */
   readonly partitions: Iterable<Partition> & {
     get(topicId: string, partitionIndex: number): Partition | undefined
   }
   readonly cleaner: Cleaner
-  /** They may change at any time. */
+  /** The current settings, which may change at any time. */
   readonly settings: () => CompactionSettings
   readonly onFailure: (error: unknown) => void
 }
 
-/** Read, cleaned and written at once. */
+/** Bytes that are read, cleaned and written in one step. */
 const pieceBytes = 1024 * 1024
 
-/** Batches that follow each other in a log. */
+/** Consecutive batches of a log. */
 interface Piece {
   readonly infos: readonly BatchInfo[]
   readonly batches: readonly Uint8Array[]
@@ -75,7 +75,7 @@ export class CompactionTask implements AsyncDisposable {
     const { clock, settings } = this.#options
     for (;;) {
       await pause(clock, () => settings().backoffMs, signal)
-      /** Those that changed under our hands wait for the next round. */
+      /** Partitions that changed during compaction wait for the next round. */
       const leftAlone = new Set<Partition>()
       for (;;) {
         const next = this.#dirtiest(leftAlone)
@@ -118,8 +118,8 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * False when the log was cut off or went meanwhile, or compaction is not wanted any more: what is
-   * done is right, the rest is not.
+   * Returns false if the log was truncated or removed meanwhile, or compaction was disabled. The
+   * finished part stays valid and the rest is abandoned.
    */
   async #compact(
     partition: Partition,
@@ -164,7 +164,7 @@ export class CompactionTask implements AsyncDisposable {
     return true
   }
 
-  /** Leaves the disk to others for a while. */
+  /** Throttles compaction I/O. */
   async #rest({ batches }: Piece, signal: AbortSignal): Promise<void> {
     const { clock, settings } = this.#options
     let bytes = 0
@@ -174,10 +174,10 @@ export class CompactionTask implements AsyncDisposable {
   }
 }
 
-/** Undefined: the log is damaged. */
+/** Returns undefined if the log is corrupt. */
 function pieceOf(partition: Partition, from: number, endOffset: number): Piece | undefined {
   const { log } = partition
-  // Retention may have been faster.
+  // Retention may have advanced the log start offset.
   const offset = Math.max(from, log.logStartOffset)
   if (offset >= endOffset) return { infos: [], batches: [], nextOffset: endOffset }
   const found = partition.read(offset, pieceBytes, endOffset, true)
@@ -188,7 +188,7 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
   return { infos: [...log.batches(offset, nextOffset)], batches, nextOffset }
 }
 
-/** The last batch of a piece stays in any case: the store wants a piece to end where it did. */
+/** Always keeps the last batch: the store requires a replaced range to keep its end offset. */
 function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
   return infos.map(
     ({ baseOffset }, i) =>
@@ -196,7 +196,7 @@ function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boo
   )
 }
 
-/** False when the log is not what it was. */
+/** Returns false if the log changed in the meantime. */
 async function replaceBy(
   { log }: Partition,
   { infos, batches }: Piece,
@@ -204,12 +204,12 @@ async function replaceBy(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // The batch after one that goes is stored again, for the store wants to know what follows.
+  // Also rewrite the batch after a removed one: the store needs to know what follows.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
     const [header, bytes] = [infos[first + i], batches[first + i]]
-    assert(header !== undefined && bytes !== undefined, 'what was cleaned is a batch of the piece')
+    assert(header !== undefined && bytes !== undefined, 'each result must match a batch')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
     // If no remaining record has a timestamp, the batch keeps its age.

@@ -1,42 +1,39 @@
-// For every key of a part of a log, where its last record is. Keys are told apart by 128 bits of a
-// hash, as Kafka does, in a table of numbers that threads can share.
+// Maps each key in a part of a log to the offset of its last record. As in Kafka, keys are
+// identified by a 128-bit hash. The table is a typed array that threads can share.
 
 import { hash } from 'node:crypto'
 import { assert } from '@klamm/base'
 
-/** Four words of the hash, two of the offset. */
+/** Four words for the hash, two for the offset. */
 const slotWords = 6
 const slotBytes = slotWords * 4
 const offsetWord = 4
 
-/** Fuller than this it takes long to find a free slot. */
+/** Above this load factor, probing for a free slot gets slow. */
 const maxLoad = 0.75
 
-/**
- * Always true: a slot is free when both words of its offset are 0, since offsets are kept as the
- * next one.
- */
+/** Invariant: a slot is free if both offset words are 0, since offsets are stored plus one. */
 export class KeyOffsets {
   readonly #words: Uint32Array
   readonly #slotCount: number
 
-  /** `memory` is zeros, or what another table has left in it. */
+  /** `memory` must be zeroed, or hold the contents of another table. */
   constructor(memory: ArrayBufferLike) {
     this.#words = new Uint32Array(memory)
     this.#slotCount = Math.floor(this.#words.length / slotWords)
   }
 
-  /** Memory for so many keys. */
+  /** The memory needed for `keyCount` keys. */
   static bytesFor(keyCount: number): number {
     return Math.ceil((keyCount + 1) / maxLoad) * slotBytes
   }
 
-  /** How many keys fit so much memory. */
+  /** The number of keys that fit in `bytes`. */
   static countIn(bytes: number): number {
     return Math.max(1, Math.floor(Math.floor(bytes / slotBytes) * maxLoad) - 1)
   }
 
-  /** The record at `offset` has this key. Later offsets win. */
+  /** Records that `key` occurs at `offset`. The highest offset wins. */
   note(key: Uint8Array, offset: number): void {
     const at = this.#find(key, true)
     if (offset + 1 > this.#offsetAt(at)) {
@@ -45,13 +42,13 @@ export class KeyOffsets {
     }
   }
 
-  /** Of the last record noted with this key. */
+  /** The highest offset recorded for this key. */
   latest(key: Uint8Array): number | undefined {
     const next = this.#offsetAt(this.#find(key, false))
     return next === 0 ? undefined : next - 1
   }
 
-  /** Where the slot of a key begins, or the free one that it would have. */
+  /** The word index of the key's slot, or of the free slot that it would take. */
   #find(key: Uint8Array, isNew: boolean): number {
     const words = this.#words
     const digest = hash('sha256', key, 'buffer')
@@ -69,7 +66,7 @@ export class KeyOffsets {
       }
       slot = slot + 1 === this.#slotCount ? 0 : slot + 1
     }
-    assert(false, 'there is room for all keys')
+    assert(false, 'the key table must have a free slot')
     return 0
   }
 

@@ -1,4 +1,4 @@
-// The cleaner in a thread of its own, so that compaction does not hold up the broker's event loop.
+// Runs the cleaner in a worker thread, so that compaction does not block the broker's event loop.
 
 import { siblingUrl } from '@klamm/base/node'
 import { WorkerThread } from '../worker-thread.ts'

@@ -1,16 +1,16 @@
-// Addresses of clients as an operator writes them.
+// Parses the client addresses in broker configs.
 
 import ipaddr from 'ipaddr.js'
 import { listOf } from './definition.ts'
 
-/** The address in the form in which connections are counted; undefined when it is none. */
+/** The normalized address used to count connections; undefined if `text` is not an IP address. */
 export function addressOf(text: string): string | undefined {
   const isAddress = ipaddr.IPv4.isValidFourPartDecimal(text) || ipaddr.IPv6.isValid(text)
-  // Of 10.0.0.1 and ::ffff:10.0.0.1, which are the same, the first.
+  // Normalizes ::ffff:10.0.0.1 to 10.0.0.1.
   return isAddress ? ipaddr.process(text).toString() : undefined
 }
 
-/** `127.0.0.1:100,::1:200`. What is no such pair is passed over. */
+/** Parses a list like `127.0.0.1:100,::1:200`, skipping invalid entries. */
 export function connectionsByAddress(text: string): ReadonlyMap<string, number> {
   const counts = new Map<string, number>()
   for (const pair of listOf(text)) {
@@ -22,15 +22,15 @@ export function connectionsByAddress(text: string): ReadonlyMap<string, number> 
   return counts
 }
 
-/** From where anybody may connect, as allowed.connections has it. */
+/** One entry of allowed.connections. */
 export interface AllowedSource {
-  /** An address, a block of them, or `*`. */
+  /** An IP address, a CIDR block, or `*`. */
   readonly from: string
-  /** Of the broker; undefined: any. */
+  /** The broker's port; undefined for any. */
   readonly port: number | undefined
 }
 
-/** `10.0.0.0/8:9092` or `10.0.0.7:*`; undefined when it is no such pair. */
+/** Parses `10.0.0.0/8:9092` or `10.0.0.7:*`; undefined if invalid. */
 export function allowedSource(pair: string): AllowedSource | undefined {
   const end = pair.lastIndexOf(':')
   const from = pair.slice(0, Math.max(0, end))
@@ -41,10 +41,10 @@ export function allowedSource(pair: string): AllowedSource | undefined {
   return isPort ? { from, port: Number(port) } : undefined
 }
 
-/** With a value that lets nobody in, nobody could connect any more to take it back. */
+/** An invalid value could lock out all clients, including the one that would revert it. */
 export function problemWithSource(pair: string): string | undefined {
   return allowedSource(pair) === undefined
-    ? `${pair} is not like 10.0.0.0/8:9092, or 10.0.0.7:* for all ports`
+    ? `an entry must look like 10.0.0.0/8:9092, or 10.0.0.7:* for all ports, got ${pair}`
     : undefined
 }
 
@@ -55,12 +55,12 @@ function isBlock(text: string): boolean {
 const perAddress = 'max.connections.per.ip'
 const overrides = 'max.connections.per.ip.overrides'
 
-/** Why these configs of a broker cannot hold together; undefined when they can. */
+/** Returns an error message if these broker configs conflict, else undefined. */
 export function conflictOf(value: (name: string) => string | undefined): string | undefined {
   if (Number(value(perAddress) ?? 1) > 0) return undefined
-  // Whoever wanted to take it back could not connect either.
+  // Otherwise no client could connect to revert the change.
   const counts = [...connectionsByAddress(value(overrides) ?? '').values()]
   return counts.some(count => count > 0)
     ? undefined
-    : `${perAddress} can be 0 only if ${overrides} lets somebody in`
+    : `${perAddress} can be 0 only if ${overrides} allows at least one address`
 }

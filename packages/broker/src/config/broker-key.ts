@@ -9,7 +9,7 @@ export interface BrokerKey {
   readonly base: string
   /** As written; undefined without a prefix. */
   readonly listener: string | undefined
-  /** What holds for this form of the name, which can differ from what holds for `base`. */
+  /** The definition for this form of the name, which can differ from that of `base`. */
   readonly definition: ConfigDefinition
 }
 

@@ -1,5 +1,5 @@
-// What a config is: its type, its default, which values it takes and who may change it when. The
-// tables of this folder are lists of these.
+// The definition of a config: its type, default, valid values and update mode. The tables in this
+// folder consist of these.
 
 export type ConfigType =
   | 'boolean'
@@ -41,27 +41,27 @@ export interface ConfigDefinition {
   readonly min?: number
   /** Inclusive. */
   readonly max?: number
-  /** A number outside [min, max] that is valid all the same. */
+  /** A special value that is valid although it is outside [min, max]. */
   readonly alsoAllowed?: number
-  /** The values there are; of a list, its elements. */
+  /** The valid values; for a list, the valid elements. */
   readonly oneOf?: readonly string[]
   readonly ignoreCase?: boolean
   /** A list or string that must not be empty. */
   readonly nonEmpty?: boolean
   /** A list of `partition:broker`, or `*`. */
   readonly throttledReplicas?: boolean
-  /** Of a list: why this cannot be one of its elements; undefined when it can. */
+  /** For a list: returns an error message for an invalid element, else undefined. */
   readonly problemWithElement?: (element: string) => string | undefined
   /** Accepted and described, but no code reads it. */
   readonly ignored?: true
   readonly rejected?: Rejection
-  /** The described value is one that Klamm fills in, so it is true although it cannot be set. */
+  /** Klamm fills in the described value, so it is accurate although it cannot be set. */
   readonly derived?: true
   /** For broker configs. */
   readonly update?: UpdateMode
   /** With `clusterOnly`: Kafka accepts a value for one broker, so it is stored, without effect. */
   readonly storedPerBroker?: true
-  /** For topic configs: broker configs that hold the value for topics without one. */
+  /** For topic configs: the broker configs that provide the default. */
   readonly synonyms?: readonly string[]
   readonly doc?: string
 }
@@ -70,7 +70,7 @@ export interface ConfigTable {
   readonly [name: string]: ConfigDefinition
 }
 
-/** Rows by name: tables are keyed by our own constants, look-ups by whatever a client sends. */
+/** Merges tables into a Map, which is safe for lookups by client-supplied names. */
 export function definitionsOf(...tables: readonly ConfigTable[]): Map<string, ConfigDefinition> {
   const definitions = new Map<string, ConfigDefinition>()
   for (const table of tables) {
@@ -101,7 +101,7 @@ export function isSecret(definition: ConfigDefinition): boolean {
   return definition.type === 'password'
 }
 
-/** A value or name from a user as an error message quotes it. */
+/** Shortens user input for quoting in an error message. */
 export function excerpt(text: string): string {
   return text.length > maxExcerptLength ? `${text.slice(0, maxExcerptLength)}...` : text
 }
@@ -114,11 +114,11 @@ const bounds = {
   long: [-(2n ** 63n), 2n ** 63n - 1n],
 } as const
 
-/** Why `value` is not one of this config, for the client to read; undefined when it is. */
+/** Returns an error message for the client if `value` is invalid, else undefined. */
 export function problemWith(definition: ConfigDefinition, value: string): string | undefined {
   switch (definition.type) {
     case 'boolean':
-      return /^(true|false)$/i.test(value.trim()) ? undefined : 'expected true or false'
+      return /^(true|false)$/i.test(value.trim()) ? undefined : 'must be true or false'
     case 'short':
     case 'int':
     case 'long':
@@ -143,16 +143,16 @@ function problemWithInteger(
   type: keyof typeof bounds,
   text: string,
 ): string | undefined {
-  if (!/^[+-]?\d{1,30}$/.test(text)) return `expected a whole number (${type})`
+  if (!/^[+-]?\d{1,30}$/.test(text)) return `must be an integer (${type})`
   const value = BigInt(text.startsWith('+') ? text.slice(1) : text)
   const [lowest, highest] = bounds[type]
-  if (value < lowest || value > highest) return `expected a whole number (${type})`
+  if (value < lowest || value > highest) return `must be an integer (${type})`
   return problemWithRange(definition, Number(value))
 }
 
 function problemWithDouble(definition: ConfigDefinition, text: string): string | undefined {
   const isNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)
-  return isNumber ? problemWithRange(definition, Number(text)) : 'expected a number'
+  return isNumber ? problemWithRange(definition, Number(text)) : 'must be a number'
 }
 
 function problemWithRange(definition: ConfigDefinition, value: number): string | undefined {
@@ -167,7 +167,7 @@ function problemWithList(
   definition: ConfigDefinition,
   elements: readonly string[],
 ): string | undefined {
-  if (elements.includes('')) return 'has an empty element'
+  if (elements.includes('')) return 'must not have an empty element'
   if (definition.nonEmpty === true && elements.length === 0) return 'must not be empty'
   if (definition.throttledReplicas === true) return problemWithThrottled(elements)
   const { oneOf, problemWithElement } = definition
@@ -175,7 +175,7 @@ function problemWithList(
     return elements.map(problemWithElement).find(problem => problem !== undefined)
   }
   if (oneOf === undefined) return undefined
-  if (new Set(elements).size < elements.length) return 'has an element twice'
+  if (new Set(elements).size < elements.length) return 'must not have duplicate elements'
   const isKnown = elements.every(element => oneOf.includes(element))
   return isKnown ? undefined : `its elements must be among ${oneOf.join(', ')}`
 }
@@ -183,7 +183,7 @@ function problemWithList(
 function problemWithThrottled(elements: readonly string[]): string | undefined {
   if (elements.length === 1 && elements[0] === '*') return undefined
   const isValid = elements.every(element => /^\d+:\d+$/.test(element))
-  return isValid ? undefined : 'expected * or a list of partition:broker'
+  return isValid ? undefined : 'must be * or a list of partition:broker'
 }
 
 function problemWithText(definition: ConfigDefinition, text: string): string | undefined {

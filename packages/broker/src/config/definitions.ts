@@ -1,4 +1,4 @@
-// Every config there is, by the kind of thing it belongs to.
+// All config definitions, by resource type.
 
 import { groupsConfigs } from './broker/groups.ts'
 import { logConfigs } from './broker/log.ts'
@@ -17,7 +17,7 @@ type Definitions = ReadonlyMap<string, ConfigDefinition>
 
 export const topicDefinitions: Definitions = definitionsOf(topicConfigs)
 
-/** What a broker can be started with. */
+/** The configs that a broker can be started with. */
 export const staticBrokerDefinitions: Definitions = definitionsOf(
   groupsConfigs,
   logConfigs,
@@ -29,7 +29,7 @@ export const staticBrokerDefinitions: Definitions = definitionsOf(
   transactionsConfigs,
 )
 
-/** The same and what can only be set at run time. */
+/** The static configs plus the dynamic-only ones. */
 export const brokerDefinitions: Definitions = new Map([
   ...staticBrokerDefinitions,
   ...definitionsOf(throttleConfigs),

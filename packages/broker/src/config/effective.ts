@@ -1,5 +1,5 @@
-// Which value of a config holds, and where it comes from: set for the topic or the broker, set for
-// all brokers, given at start, or the default.
+// Resolves the effective value of a config and its source: dynamic topic or broker config, dynamic
+// cluster default, static config, or built-in default.
 
 import { present } from '@klamm/base'
 import { brokerKey } from './broker-key.ts'
@@ -37,13 +37,13 @@ export interface ConfigSynonym {
 
 export interface ConfigEntry {
   readonly name: string
-  /** Undefined: null. A password is never shown. */
+  /** Undefined for a null value. Passwords are always hidden. */
   readonly value: string | undefined
   readonly source: ConfigSource
   readonly type: ConfigType
   readonly isReadOnly: boolean
   readonly isSensitive: boolean
-  /** Everything that could have given the value, the one that does first. */
+  /** All sources that have a value, in order of precedence. */
   readonly synonyms: readonly ConfigSynonym[]
   readonly doc: string | undefined
 }
@@ -51,7 +51,7 @@ export interface ConfigEntry {
 /** The documentation of a config starts with this if the described value has no effect. */
 export const noEffectNote = 'No effect in Klamm'
 
-/** Broker configs that say the same in another unit, in milliseconds. */
+/** Broker configs that use a unit other than ms, with that unit in ms. */
 const unitsMs: ReadonlyMap<string, number> = new Map([
   ['log.roll.hours', 3_600_000],
   ['log.roll.jitter.hours', 3_600_000],
@@ -59,7 +59,7 @@ const unitsMs: ReadonlyMap<string, number> = new Map([
   ['log.retention.hours', 3_600_000],
 ])
 
-/** The value of a broker config, and where it comes from; undefined: null. */
+/** The effective value of a broker config; undefined for null. */
 export function brokerValue(name: string, layers: BrokerLayers): string | undefined {
   return (
     layers.broker.get(name) ??
@@ -69,7 +69,9 @@ export function brokerValue(name: string, layers: BrokerLayers): string | undefi
   )
 }
 
-/** The value of a config of a topic; `values` is what was set for it. Undefined: null. */
+/**
+ * The effective value of a topic config, or undefined for null. `values`: the topic's overrides.
+ */
 export function topicValue(
   name: string,
   values: ReadonlyMap<string, string>,
@@ -91,7 +93,7 @@ export function topicEntries(
   layers: BrokerLayers,
 ): ConfigEntry[] {
   return [...topicDefinitions.keys()].sort().map(name => {
-    const definition = present(topicDefinitions.get(name), 'every name has a definition')
+    const definition = present(topicDefinitions.get(name), 'every config must have a definition')
     const synonyms: ConfigSynonym[] = []
     const own = values.get(name)
     if (own !== undefined) synonyms.push({ name, value: own, source: 'dynamicTopic' })
@@ -117,15 +119,15 @@ export function brokerEntries(layers: BrokerLayers): ConfigEntry[] {
 }
 
 /**
- * Every config of a group, sorted by name; `values` is what was set for it. The broker config for
- * groups without a value of their own, where there is one, has the same name behind `group.`.
+ * Every config of a group, sorted by name; `values` has the group's overrides. The broker config
+ * that provides the default, if any, has the same name with the prefix `group.`.
  */
 export function groupEntries(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
 ): ConfigEntry[] {
   return [...groupDefinitions.keys()].sort().map(name => {
-    const definition = present(groupDefinitions.get(name), 'every name has a definition')
+    const definition = present(groupDefinitions.get(name), 'every config must have a definition')
     const synonyms: ConfigSynonym[] = []
     const own = values.get(name)
     if (own !== undefined) synonyms.push({ name, value: own, source: 'group' })
@@ -136,7 +138,7 @@ export function groupEntries(
   })
 }
 
-/** What is set at run time for all brokers, sorted by name. */
+/** The dynamic cluster-wide defaults, sorted by name. */
 export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>): ConfigEntry[] {
   return [...brokerDefault.keys()].sort().flatMap(name => {
     const definition = brokerKey(name)?.definition
@@ -150,7 +152,7 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
   })
 }
 
-/** Tools take this as "can be set to any valid value". */
+/** Tools assume that a config that is not read-only accepts any valid value. */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }

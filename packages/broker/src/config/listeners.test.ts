@@ -29,13 +29,13 @@ test('names, protocols and what clients are told', () => {
 
 test.each([
   [{}, 'at least one'],
-  [{ listeners: '127.0.0.1:9092' }, "'127.0.0.1:9092' is not NAME://host:port"],
+  [{ listeners: '127.0.0.1:9092' }, "must be NAME://host:port, got '127.0.0.1:9092'"],
   [{ listeners: 'SSL://127.1:9093' }, 'as in 127.0.0.1:9093'],
   [{ listeners: 'SSL://a:1', 'advertised.listeners': 'SSL://9093:9093' }, 'write 127.0.0.1:9093'],
-  [{ listeners: 'SSL://a:70000' }, 'is not NAME://host:port'],
+  [{ listeners: 'SSL://a:70000' }, 'must be NAME://host:port'],
   [{ listeners: 'SSL://a:1,ssl://a:2' }, 'SSL appears more than once'],
-  [{ listeners: 'EXTERNAL://a:1' }, 'does not say what EXTERNAL speaks'],
-  [{ listeners: 'SSL://a:1', 'advertised.listeners': 'X://a:1' }, 'X is none of the listeners'],
+  [{ listeners: 'EXTERNAL://a:1' }, 'must have a valid protocol for EXTERNAL'],
+  [{ listeners: 'SSL://a:1', 'advertised.listeners': 'X://a:1' }, 'X must also be in listeners'],
 ] as [Record<string, string>, string][])('%j: %s', (config, problem) => {
   expect(plan(config)).toContain(problem)
 })

@@ -1,5 +1,5 @@
-// The listeners of a broker, as Kafka's configs say them: `listeners`, `advertised.listeners` and
-// `listener.security.protocol.map`, and configs of a single one, `listener.name.<name>.<config>`.
+// Parses a broker's listeners from Kafka's configs: `listeners`, `advertised.listeners`,
+// `listener.security.protocol.map`, and the per-listener `listener.name.<name>.<config>`.
 
 import { hostProblem } from '@klamm/base'
 import { listOf } from './definition.ts'
@@ -13,10 +13,10 @@ export type SecurityProtocol = (typeof securityProtocols)[number]
 export interface ListenerPlan {
   readonly name: string
   readonly protocol: SecurityProtocol
-  /** An empty one stands for all addresses. */
+  /** Empty means all interfaces. */
   readonly host: string
   readonly port: number
-  /** What clients are told instead. */
+  /** The address advertised to clients, if configured. */
   readonly advertised: { readonly host: string; readonly port: number } | undefined
 }
 
@@ -26,32 +26,33 @@ interface Endpoint {
   readonly port: number
 }
 
-/** The listeners; or what is wrong with these configs, for the operator to read. */
+/** Returns the listeners, or an error message for the operator. */
 export function planListeners(
   config: ReadonlyMap<string, string>,
 ): readonly ListenerPlan[] | string {
   const endpoints = endpointsOf('listeners', config)
-  const allTold = endpointsOf('advertised.listeners', config)
+  const allAdvertised = endpointsOf('advertised.listeners', config)
   if (typeof endpoints === 'string') return endpoints
-  if (typeof allTold === 'string') return allTold
-  if (endpoints.length === 0) return 'listeners: at least one is needed'
-  const unknown = allTold.find(({ name }) => endpoints.every(each => each.name !== name))
-  if (unknown !== undefined) return `advertised.listeners: ${unknown.name} is none of the listeners`
+  if (typeof allAdvertised === 'string') return allAdvertised
+  if (endpoints.length === 0) return 'listeners must have at least one entry'
+  const unknown = allAdvertised.find(({ name }) => endpoints.every(each => each.name !== name))
+  if (unknown !== undefined)
+    return `advertised.listeners: ${unknown.name} must also be in listeners`
   const protocols = protocolsOf(config)
   const plans: ListenerPlan[] = []
   for (const endpoint of endpoints) {
     const protocol = securityProtocols.find(known => known === protocols.get(endpoint.name))
     if (protocol === undefined) {
-      return `listener.security.protocol.map: it does not say what ${endpoint.name} speaks`
+      return `listener.security.protocol.map must have a valid protocol for ${endpoint.name}`
     }
-    const told = allTold.find(({ name }) => name === endpoint.name)
-    const advertised = told && { host: told.host, port: told.port }
+    const entry = allAdvertised.find(({ name }) => name === endpoint.name)
+    const advertised = entry && { host: entry.host, port: entry.port }
     plans.push({ ...endpoint, protocol, advertised })
   }
   return plans
 }
 
-/** The value for one listener: its own, or that for all of them. */
+/** A config's value for one listener: its override, else the broker-wide value. */
 export function listenerValue(
   config: ReadonlyMap<string, string>,
   listener: string,
@@ -69,7 +70,8 @@ function endpointsOf(
   for (const text of listOf(values.get(config) ?? '')) {
     const match = /^([A-Za-z0-9_-]+):\/\/(?:\[([^\]]*)\]|([^:[\]]*)):(\d{1,5})$/.exec(text)
     const port = Number(match?.[4])
-    if (match === null || port > 65_535) return `${config}: '${text}' is not NAME://host:port`
+    if (match === null || port > 65_535)
+      return `${config}: an entry must be NAME://host:port, got '${text}'`
     const [, name = '', v6, host = v6 ?? ''] = match
     const problem = host === '' ? undefined : hostProblem(host, port)
     if (problem !== undefined) return `${config}: invalid address '${text}': ${problem}`

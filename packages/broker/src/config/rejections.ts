@@ -65,7 +65,7 @@ export const rejections = {
   jaas: {
     instead:
       'users and login modules are not read from JAAS. Create users with users, --users or klamm user',
-    // Kafka needs a line that names its own module for each mechanism; that alone promises nothing.
+    // Kafka requires an entry naming its own login module per mechanism; that alone is harmless.
     onlyIf:
       /\buser_|\bunsecuredValidator|(?:^|;)\s*(?!org\.apache\.kafka\.common\.security\.)[^\s;]/,
   },

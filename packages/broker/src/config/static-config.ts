@@ -1,4 +1,4 @@
-// What a broker may be started with, for whoever checks it before there is a broker.
+// Validation of static broker configs, for callers that check them before starting a broker.
 
 export { conflictOf } from './addresses.ts'
 export { excerpt } from './definition.ts'
@@ -20,7 +20,9 @@ export function generalName(name: string): string {
   return brokerKey(name)?.base ?? name
 }
 
-/** Why the value cannot be; undefined when it can, and for a name that does not exist. */
+/**
+ * Returns an error message for an invalid value; undefined if it is valid or the name is unknown.
+ */
 export function staticConfigProblem(name: string, value: string): string | undefined {
   const definition = staticBrokerDefinitions.get(generalName(name))
   return definition === undefined ? undefined : problemWith(definition, value)
@@ -53,10 +55,10 @@ export function topicConfigNames(): readonly string[] {
   return [...topicDefinitions.keys()]
 }
 
-/** Why a topic cannot have it; undefined when it can. */
+/** Returns an error message for an invalid topic config, else undefined. */
 export function topicConfigProblem(name: string, value: string): string | undefined {
   const definition = topicDefinitions.get(name)
-  return definition === undefined ? 'there is no such config' : problemWith(definition, value)
+  return definition === undefined ? 'unknown topic config' : problemWith(definition, value)
 }
 
 export function isIgnoredTopicConfig(name: string): boolean {

@@ -1,4 +1,4 @@
-// The configs of a topic that a broker acts on, with their types.
+// The topic configs that a broker acts on, parsed into typed values.
 
 import { present } from '@klamm/base'
 import { listOf } from './definition.ts'
@@ -9,23 +9,23 @@ const compressionTypes = ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', '
 
 export type CompressionType = (typeof compressionTypes)[number]
 
-/** Effective values: what was set for the topic, else for the brokers, else the default. */
+/** Effective values: the topic's override, else the broker config, else the default. */
 export interface TopicConfig {
-  /** `cleanup.policy` has compact. */
+  /** `cleanup.policy` includes compact. */
   readonly isCompacted: boolean
-  /** `cleanup.policy` has delete: retention applies. */
+  /** `cleanup.policy` includes delete: retention applies. */
   readonly isDeleted: boolean
   readonly compressionType: CompressionType
-  /** Of the codec; undefined: its default. */
+  /** Undefined for the codec's default level. */
   readonly compressionLevel: number | undefined
   readonly validatesRecords: boolean
-  /** Of one record in a compressed batch. */
+  /** The size limit for one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly deleteRetentionMs: number
   readonly maxCompactionLagMs: number
   readonly minCompactionLagMs: number
   readonly minCleanableDirtyRatio: number
-  /** Of one record batch. */
+  /** The size limit for one record batch. */
   readonly maxMessageBytes: number
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime'
   readonly messageTimestampBeforeMaxMs: number
@@ -41,16 +41,15 @@ export interface TopicConfig {
 }
 
 /**
- * `values` is what was set for the topic. Times and sizes beyond what a number holds exactly become
- * the greatest one that it does: the same for every use they have. Values were validated when they
- * were set.
+ * `values` has the topic's overrides, which were validated when set. Times and sizes beyond
+ * Number.MAX_SAFE_INTEGER are clamped to it, which makes no practical difference.
  */
 export function topicConfig(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
 ): TopicConfig {
   const text = (name: TopicConfigName) =>
-    present(topicValue(name, values, layers), 'these configs have defaults')
+    present(topicValue(name, values, layers), 'these configs must have defaults')
   const number = (name: TopicConfigName) => numberOf(text(name))
   const policies = listOf(text('cleanup.policy'))
   const compression = text('compression.type')
@@ -83,7 +82,7 @@ export function topicConfig(
   }
 }
 
-/** The number a config value stands for, see `topicConfig` about great ones. */
+/** Parses a numeric config value, clamped to the safe integer range. */
 export function numberOf(value: string): number {
   const number = Number(value.trim())
   return Math.max(Math.min(number, Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER)

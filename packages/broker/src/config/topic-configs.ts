@@ -1,6 +1,5 @@
-// Configs of topics. Names, types and defaults are Kafka's, except for record.validation.enable.
-// `synonyms` are the broker configs that hold the value when a topic has none of its own, the first
-// one set wins.
+// Topic configs. Names, types and defaults are Kafka's, except for record.validation.enable.
+// `synonyms` are the broker configs that provide the default; the first one that is set wins.
 
 import type { ConfigTable } from './definition.ts'
 import { rejections } from './rejections.ts'
@@ -36,7 +35,7 @@ export const topicConfigs = {
     default: 'producer',
     oneOf: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
     synonyms: ['compression.type'],
-    doc: 'How batches are stored. With producer they stay as they came.',
+    doc: 'How batches are stored. With producer they keep the codec of the producer.',
   },
   'compression.zstd.level': {
     type: 'int',
@@ -51,7 +50,7 @@ export const topicConfigs = {
     default: '86400000',
     min: 0,
     synonyms: ['log.cleaner.delete.retention.ms'],
-    doc: 'How long the mark of a deleted key is kept by compaction, so that readers can see it.',
+    doc: 'How long compaction retains tombstones, so that consumers can see them.',
   },
   'errors.deadletterqueue.group.enable': {
     type: 'boolean',
@@ -108,7 +107,7 @@ export const topicConfigs = {
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.bytes'],
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'local.retention.ms': {
@@ -116,7 +115,7 @@ export const topicConfigs = {
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.ms'],
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'max.compaction.lag.ms': {
@@ -124,7 +123,7 @@ export const topicConfigs = {
     default: '9223372036854775807',
     min: 1,
     synonyms: ['log.cleaner.max.compaction.lag.ms'],
-    doc: 'A record is compacted after so long at the latest.',
+    doc: 'Maximum time until a record becomes eligible for compaction.',
   },
   'max.decompressed.message.bytes': {
     type: 'int',
@@ -175,14 +174,14 @@ export const topicConfigs = {
     default: '0',
     min: 0,
     synonyms: ['log.cleaner.min.compaction.lag.ms'],
-    doc: 'A record stays uncompacted at least so long.',
+    doc: 'Minimum time that a record stays uncompacted.',
   },
   'min.insync.replicas': {
     type: 'int',
     default: '1',
     min: 1,
     synonyms: ['min.insync.replicas'],
-    doc: 'With fewer replicas in sync nothing is acknowledged to producers that ask for acks=all.',
+    doc: 'Minimum number of in-sync replicas for a write with acks=all to succeed.',
   },
   preallocate: {
     type: 'boolean',
@@ -202,7 +201,7 @@ export const topicConfigs = {
     default: '-1',
     min: -1,
     synonyms: ['log.remote.copy.lag.bytes'],
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'remote.copy.lag.ms': {
@@ -210,39 +209,39 @@ export const topicConfigs = {
     default: '0',
     min: -1,
     synonyms: ['log.remote.copy.lag.ms'],
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'remote.log.copy.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'remote.log.delete.on.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     ignored: true,
   },
   'remote.storage.enable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Of tiered storage, which is not offered.',
+    doc: 'For tiered storage, which is not supported.',
     rejected: rejections.tieredStorage,
   },
   'retention.bytes': {
     type: 'long',
     default: '-1',
     synonyms: ['log.retention.bytes'],
-    doc: 'A partition may hold so much before its oldest records are dropped; -1 is no limit.',
+    doc: 'Size of a partition above which its oldest records are deleted; -1 is no limit.',
   },
   'retention.ms': {
     type: 'long',
     default: '604800000',
     min: -1,
     synonyms: ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-    doc: 'Records may be so old before they are dropped; -1 is no limit.',
+    doc: 'Age after which records are deleted; -1 is no limit.',
   },
   'segment.bytes': {
     type: 'int',

@@ -1,8 +1,8 @@
-// How many brokers vote on the metadata.
+// The number of voters in the metadata quorum.
 
 /**
- * An odd number, because an even one tolerates no more losses than the odd one below it, and five
- * at most, because every vote costs a round trip.
+ * Odd, because an even count tolerates no more failures than the odd count below it. At most five,
+ * because every vote costs a round trip.
  */
 export function voterCount(brokers: number): number {
   if (brokers >= 5) return 5

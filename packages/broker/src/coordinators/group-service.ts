@@ -142,7 +142,13 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     const newMemberId = `${groupInstanceId ?? clientId}-${this.#uuid()}`
     return this.#runNamed(
       groupId,
-      ticket => ({ kind: 'join', request, newMemberId, ticket, roomBytes: this.#roomBytes }),
+      ticket => ({
+        kind: 'join',
+        request,
+        newMemberId,
+        ticket,
+        availableBytes: this.#availableBytes,
+      }),
       signal,
     )
   }
@@ -150,7 +156,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply> {
     return this.#runNamed(
       request.groupId,
-      ticket => ({ kind: 'sync', request, ticket, roomBytes: this.#roomBytes }),
+      ticket => ({ kind: 'sync', request, ticket, availableBytes: this.#availableBytes }),
       signal,
     )
   }
@@ -172,7 +178,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply> {
     return this.#run(
       request.groupId,
-      ticket => ({ kind: 'commitOffsets', request, ticket, roomBytes: this.#roomBytes }),
+      ticket => ({ kind: 'commitOffsets', request, ticket, availableBytes: this.#availableBytes }),
       signal,
     )
   }
@@ -259,7 +265,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   }
 
   /** The remaining memory budget for client-supplied group data. */
-  get #roomBytes(): number {
+  get #availableBytes(): number {
     let heldBytes = 0
     for (const { heldBytes: bytes } of this.#machines.values()) heldBytes += bytes
     return Math.max(0, maxGroupsBytes - heldBytes)

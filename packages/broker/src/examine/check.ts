@@ -1,4 +1,4 @@
-// Reads everything that a data directory holds and says what of it is damaged.
+// Reads a whole data directory and reports any corruption.
 
 import { StorageError } from '@klamm/base/env'
 import { storedBatches } from '../storage/stored-batch.ts'
@@ -6,17 +6,17 @@ import { StoredData, type StoredReplica } from './stored-data.ts'
 
 export interface DirectoryReport {
   readonly path: string
-  /** Undefined: it cannot be told whose it is. */
+  /** Undefined if the directory's identity cannot be read. */
   readonly brokerId: number | undefined
   readonly clusterId: string | undefined
   readonly partitions: number
-  /** That were read and are what was appended. */
+  /** Number of batches that were read and found intact. */
   readonly batches: number
   readonly bytes: number
   readonly problems: readonly DirectoryProblem[]
 }
 
-/** Of a partition when it has one; offsets are inclusive, and missing when they are not known. */
+/** Names a partition if the problem concerns one. Offsets are inclusive, and absent if unknown. */
 export interface DirectoryProblem {
   readonly topic?: string
   readonly partition?: number
@@ -26,13 +26,13 @@ export interface DirectoryProblem {
 }
 
 export interface CheckOptions {
-  /** So many of so many partitions were read. */
+  /** Called after each partition with the number checked so far and the total. */
   readonly onProgress?: (done: number, total: number) => void
 }
 
 /**
- * Nothing is changed: a broker that starts on the directory deals with what is told here. Rejects
- * with StorageError `inUse` while one runs, and `foreign` when it is no data directory.
+ * Read-only: a broker started on the directory handles the reported problems. Rejects with
+ * StorageError `inUse` while a broker is running, and `foreign` if this is not a data directory.
  */
 export async function checkDataDirectory(
   path: string,
@@ -53,7 +53,7 @@ export async function checkDataDirectory(
   return { path, brokerId, clusterId, partitions, batches, bytes, problems }
 }
 
-/** Offsets that follow each other. */
+/** A range of consecutive offsets. */
 interface Span {
   readonly first: number
   last: number
@@ -74,7 +74,7 @@ function checkReplica({ segments }: StoredData, replica: StoredReplica) {
       addTo(damaged, index.baseOffset(n), index.lastOffset(n))
     }
   }
-  // What compaction took away is missing, too, but only a log that is wrong as a whole has gaps.
+  // Compaction also leaves gaps, so report them only for a log that failed recovery.
   const missing = error === undefined ? [] : gapsOf(replica)
   const of = (spans: readonly Span[], message: string): DirectoryProblem[] =>
     spans.map(({ first, last }) => {

@@ -1,4 +1,4 @@
-// The batches of a data directory, one after the other, as they are stored.
+// Lists the batches of a data directory as they are stored.
 
 import { StorageError } from '@klamm/base/env'
 import {
@@ -14,10 +14,10 @@ import { storedBatches } from '../storage/stored-batch.ts'
 import { StoredData, type StoredReplica } from './stored-data.ts'
 
 export interface DumpOptions {
-  /** By name, or by id where the metadata cannot be read; all of them when left out. */
+  /** The topic's name, or its id if the metadata is unreadable. Default: all topics. */
   readonly topic?: string | undefined
   readonly partition?: number | undefined
-  /** Begins with the batch that holds this offset. */
+  /** Starts with the batch that contains this offset. */
   readonly offset?: number | undefined
   readonly withRecords?: boolean | undefined
 }
@@ -25,29 +25,29 @@ export interface DumpOptions {
 export interface DumpedBatch {
   readonly topic: string
   readonly partition: number
-  /** Inclusive, as `lastOffset`. */
+  /** Inclusive, like `lastOffset`. */
   readonly firstOffset: number
   readonly lastOffset: number
   readonly recordCount: number
   readonly sizeInBytes: number
   readonly maxTimestamp: number
   readonly leaderEpoch: number
-  /** -1, as `baseSequence`, without idempotence. */
+  /** -1 without idempotence, like `baseSequence`. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
-  /** Undefined: there is no such one. */
+  /** Undefined for an unknown codec. */
   readonly compression: CompressionName | undefined
-  /** Holds the end of a transaction. */
+  /** Whether the batch holds a transaction marker. */
   readonly isControl: boolean
   readonly segment: string
-  /** What is stored is not what was appended; the rest is what the index says. */
+  /** The stored bytes are corrupt. The other fields come from the index. */
   readonly isDamaged: boolean
-  /** When they were asked for, and can be read. */
+  /** Present if `withRecords` is set and the records are readable. */
   readonly records?: readonly StoredRecord[]
 }
 
-/** By topic, partition and offset. Rejects as `checkDataDirectory`. */
+/** Yields batches ordered by topic, partition and offset. Rejects like `checkDataDirectory`. */
 export async function* dumpLog(
   path: string,
   options: DumpOptions = {},
@@ -104,7 +104,7 @@ function ifIntact(read: () => Uint8Array | undefined): Uint8Array | undefined {
   }
 }
 
-/** Undefined: a producer wrote something that nobody can open. */
+/** Returns undefined if the producer wrote malformed records. */
 function recordsOf(batch: Uint8Array): readonly StoredRecord[] | undefined {
   try {
     return [...readRecords(batch)]

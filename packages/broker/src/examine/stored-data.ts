@@ -1,5 +1,5 @@
-// All that a data directory holds, opened for reading while no broker runs. Whatever is damaged is
-// told in a sentence and left out.
+// The contents of a data directory, opened read-only while no broker runs. Corrupt parts are
+// skipped and described in `damages`.
 
 import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
 import { MetadataImage } from '../metadata/index.ts'
@@ -12,23 +12,23 @@ import { openRaftStore } from '../storage/raft-store.ts'
 import { type RecoveredLog, recover } from '../storage/recovery.ts'
 import { Segments, segmentIds } from '../storage/segments.ts'
 
-/** The log of one replica, with the name of its topic, or the id when that is not known. */
+/** The log of one replica. `topic` is the topic's name, or its id if the name is unknown. */
 export interface StoredReplica extends RecoveredLog {
   readonly topic: string
   readonly partition: number
 }
 
-/** Recovery asks for the size that segments have; it only matters to those that are made. */
+/** Recovery takes an expected segment size, which matters only for new segments. */
 const expectedBytes = 0
 
 export class StoredData implements AsyncDisposable {
   readonly path: string
   readonly segments: Segments
-  /** Undefined: it cannot be read. */
+  /** Undefined if unreadable. */
   readonly meta: Meta | undefined
-  /** By topic and partition. */
+  /** Sorted by topic and partition. */
   readonly replicas: readonly StoredReplica[]
-  /** What is damaged besides single logs. */
+  /** Descriptions of corruption that is not specific to one log. */
   readonly damages: readonly string[]
   readonly #engine: StorageEngine
 
@@ -47,7 +47,7 @@ export class StoredData implements AsyncDisposable {
     const recovered = recover(segmentIds(engine), this.segments, () => undefined, minEndSequence)
     const lost = recovered.damagedSegments.map(({ error }) => error.message)
     if (recovered.lostTail !== undefined) {
-      lost.push('the newest commits are missing: any partition may lack its end')
+      lost.push('the newest commits are missing: any partition may have lost its latest records')
     }
     this.damages = [...damages, ...lost]
     this.replicas = recovered.logs.map(log => named(log, metadata)).sort(byName)
@@ -75,7 +75,7 @@ export class StoredData implements AsyncDisposable {
   }
 }
 
-/** Undefined when it is damaged, which is noted. */
+/** Returns undefined, and adds to `damages`, if the data is corrupt. */
 async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T | undefined> {
   try {
     return await read()
@@ -86,7 +86,7 @@ async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T
   }
 }
 
-/** By all entries there are: the last ones may not be committed, which is good enough for names. */
+/** Applies all entries, even uncommitted ones, which is good enough for resolving topic names. */
 async function metadataIn(engine: StorageEngine, meta: Meta | undefined): Promise<MetadataImage> {
   const store = openRaftStore(engine, raftEnvironment(meta?.facts ?? new Map()))
   try {

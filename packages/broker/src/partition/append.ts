@@ -32,7 +32,7 @@ export interface AppendOptions {
 export interface Appended {
   readonly error: 'NONE'
   readonly baseOffset: number
-  /** Exclusive: the answer waits for this to be committed, or durable. */
+  /** Exclusive. The response waits until this offset is committed, or durable. */
   readonly endOffset: number
   /** -1 with CreateTime. */
   readonly logAppendTimeMs: number
@@ -41,7 +41,7 @@ export interface Appended {
 export interface NotAppended {
   readonly error: Exclude<ErrorName, 'NONE'>
   readonly message: string
-  /** Records at fault, when it is known. */
+  /** The invalid records, if known. */
   readonly recordErrors: readonly RecordError[]
 }
 
@@ -55,7 +55,7 @@ export interface Admitted {
   readonly options: AppendOptions
   readonly batch: Uint8Array
   readonly header: BatchHeader
-  /** As the topic was configured when the batch arrived. */
+  /** From the topic config at the time the batch arrived. */
   readonly isLogAppendTime: boolean
   /** Undefined: the records are trusted. */
   readonly task: ValidateTask | undefined
@@ -69,8 +69,8 @@ export const unvalidated = {
 } as const
 
 /**
- * All steps at once, whatever they cost: for batches that the broker has built itself. The bytes
- * are changed in place and kept.
+ * Validates and appends synchronously, without a cost limit: for batches that the broker built
+ * itself. The bytes are modified in place and retained.
  */
 export function appendProduced(
   partition: Partition,
@@ -86,7 +86,11 @@ export function appendProduced(
 function validateAndAppend(admitted: Admitted): AppendOutcome {
   const { task, options } = admitted
   const validated = task === undefined ? unvalidated : runRecordTask(task).outcome
-  return appendAdmitted(admitted, present(validated, 'there is no cost limit'), options.wallMs)
+  return appendAdmitted(
+    admitted,
+    present(validated, 'an unlimited task must have an outcome'),
+    options.wallMs,
+  )
 }
 
 export function admitBatch(
@@ -108,10 +112,10 @@ export function admitBatch(
   const { origin, wallMs, zstdIsAllowed } = options
   const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
   if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
-  const header = present(headers[0], 'an accepted append has a batch')
+  const header = present(headers[0], 'an accepted append must have a batch')
   if (origin === 'client' && isTransactionalBatch(header)) {
-    // There are no transactions yet that could end: it would stay open for ever.
-    return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not offered')
+    // Transactions are not implemented, so this one would stay open forever.
+    return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not supported')
   }
   if (!verifyCrcs(batch, headers)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
   const rules = verdict.validation
@@ -145,14 +149,14 @@ export function appendAdmitted(
   else if (maxTimestamp !== undefined) stampCreateTime(batch, header, maxTimestamp)
   const baseOffset = partition.log.logEndOffset
   const endOffset = baseOffset + header.recordCount
-  assert(Number.isSafeInteger(endOffset), 'offsets are exact')
+  assert(Number.isSafeInteger(endOffset), 'offsets must be safe integers')
   partition.log.append(batch, patchBatchStart(batch, baseOffset, leader.leaderEpoch))
   partition.leaderAppended(leader)
   partition.traffic.appended(header.recordCount, batch.byteLength)
   return { error: 'NONE', baseOffset, endOffset, logAppendTimeMs: isLogAppendTime ? wallMs : -1 }
 }
 
-const notLeader = refused('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
+const notLeader = refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the partition leader')
 
 function problemWithLeader(
   partition: Partition,
@@ -166,7 +170,9 @@ function problemWithLeader(
   return refusal === undefined ? undefined : refused('KAFKA_STORAGE_ERROR', refusal)
 }
 
-/** Undefined: append it. A retry is answered with what the first try was given (IDEM-2). */
+/**
+ * Returns undefined if the batch should be appended. A retry gets its original offsets (IDEM-2).
+ */
 function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome | undefined {
   if (header.producerId < 0) return undefined
   const batch = {
@@ -191,12 +197,12 @@ function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome
     case 'error':
       return refused(
         verdict.error,
-        `producer ${header.producerId}, sequence ${header.baseSequence}`,
+        `rejected the batch of producer ${header.producerId}, sequence ${header.baseSequence}`,
       )
   }
 }
 
 function refused(error: ErrorName, message: string): NotAppended {
-  if (error === 'NONE') throw new RangeError('a refusal has an error')
+  if (error === 'NONE') throw new RangeError('a rejection must have an error code')
   return { error, message, recordErrors: [] }
 }

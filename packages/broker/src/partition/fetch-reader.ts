@@ -1,5 +1,5 @@
-// Answers the partitions of one Fetch request: reads what the plan allows, and waits for more when
-// there is too little. Consumers and followers alike.
+// Serves the partitions of one Fetch request from a consumer or follower: reads what the read plan
+// allows, and waits if there is too little data.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -19,7 +19,7 @@ import type { Located, PartitionLookup } from './lookup.ts'
 import type { ParkedFetches } from './parked-fetches.ts'
 import type { Partition } from './partition.ts'
 
-/** What the response says of one partition. */
+/** The response data for one partition. */
 export interface FetchedData {
   readonly located: Located
   readonly error: ErrorName
@@ -31,30 +31,30 @@ export interface FetchedData {
   /** Whole batches as stored; empty: none. */
   readonly chunks: readonly Uint8Array[]
   readonly sizeInBytes: number
-  /** The consumer is to read from this broker instead (KIP-392); -1: from this one. */
+  /** The broker that the consumer should read from instead (KIP-392); -1 for this one. */
   readonly preferredReadReplica: number
 }
 
 export interface FollowerId {
   readonly replicaId: number
   readonly brokerEpoch: number
-  /** Whether its disk takes more records. */
+  /** Whether the follower has free disk space. */
   readonly hasRoom: boolean
 }
 
-/** Memory that many answers share, as AnswerMemory has it. */
+/** The memory budget shared by all responses; implemented by AnswerMemory. */
 export interface ReadMemory {
-  /** Bytes that one more answer may have; 0: one batch; undefined: none at the moment. */
+  /** Bytes available for another response. 0 allows one batch; undefined allows nothing for now. */
   readonly room: number | undefined
-  /** So many were read for an answer that leaves at once. */
+  /** Accounts for bytes read for a response that is about to be sent. */
   read(bytes: number): void
-  /** Calls `run` once when there may be room again. Returns what stops it from that. */
+  /** Calls `run` once when memory may be available again. Returns a function that cancels this. */
   whenRoom(run: () => void): () => void
 }
 
-/** What holds up followers that catch up, as ReplicaThrottle does. */
+/** Throttles followers that are catching up; implemented by ReplicaThrottle. */
 export interface CopyThrottle {
-  /** For how long the replica is to get nothing of the partition, in ms; 0: it may have some. */
+  /** How long to withhold the partition's data from the replica, in ms; 0 if not throttled. */
   waitMs(partition: Partition, replicaId: number): number
   copied(partition: Partition, replicaId: number, bytes: number): void
 }
@@ -64,24 +64,24 @@ export interface FetchReaderOptions {
   readonly lookup: PartitionLookup
   /** See `BrokerServices`. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
-  /** Why the topic must not be read, as things are now; undefined: it may. */
+  /** The error if reading the topic is currently denied, else undefined. */
   readonly refusal: (topicName: string) => ErrorName | undefined
   readonly partitions: readonly FetchPartition[]
   readonly limits: ReadPlanOptions
   readonly maxWaitMs: number
   /** Undefined: a consumer. */
   readonly follower: FollowerId | undefined
-  /** Of followers. */
+  /** Applies to followers only. */
   readonly throttle: CopyThrottle
   /** Where a follower's fetch waits. */
   readonly parkedFetches: ParkedFetches
-  /** A consumer that does not know of reading from followers (KIP-392) must find the leader. */
+  /** Set for consumers that do not support follower fetching (KIP-392). */
   readonly leaderOnly: boolean
   /** The zone of a consumer that wants to read from a replica near it. */
   readonly nearZone:
     | { readonly name: string; readonly zoneOf: ReadonlyMap<number, string> }
     | undefined
-  /** Undefined: as much as the limits say. */
+  /** If undefined, only `limits` applies. */
   readonly memory: ReadMemory | undefined
   readonly signal: AbortSignal
 }
@@ -89,32 +89,32 @@ export interface FetchReaderOptions {
 interface Reading {
   readonly request: FetchPartition
   readonly located: Located
-  /** Decided on arrival: what a follower's fetch is answered with instead of data. */
+  /** The error or diverging epoch to return to a follower instead of data. Decided on arrival. */
   readonly verdict: { readonly error: ErrorName; readonly end: EpochEnd | undefined } | undefined
 }
 
 export class FetchReader {
   readonly #options: FetchReaderOptions
   readonly #readings: readonly Reading[]
-  /** The follower does not want to wait any more, or there is news for it. */
+  /** The follower asked to end the wait, or there is an update for it. */
   #isReleased = false
-  /** After how long there may be more for a follower that was held up. */
+  /** Time until a throttled follower may receive data again. */
   #heldUpMs = Number.POSITIVE_INFINITY
 
-  /** Takes note of a follower's progress at once. */
+  /** Records a follower's progress immediately. */
   constructor(options: FetchReaderOptions) {
     this.#options = options
     this.#readings = options.partitions.map(request => this.#begin(request))
   }
 
-  /** One answer per partition asked for, in order. */
+  /** Resolves with one result per requested partition, in order. */
   async answer(): Promise<readonly FetchedData[]> {
     const { clock, signal, confirmNotFenced } = this.#options
     const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     let isCertain: boolean | undefined
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs()
-      // While it waits nothing is held of what was read.
+      // Data already read is not retained while waiting.
       const data = this.#dataUnless(remainingMs > 0, isCertain)
       if (data === 'too little') await this.#news(Math.min(remainingMs, this.#heldUpMs))
       else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
@@ -141,7 +141,7 @@ export class FetchReader {
     return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutDoubt))
   }
 
-  /** Followers know the epoch of their leader, and find out themselves. */
+  /** Only for consumers: followers send the leader epoch and detect a stale leader themselves. */
   #isInDoubt(data: readonly FetchedData[]): boolean {
     return this.#options.follower === undefined && data.some(isOutOfRange)
   }
@@ -242,11 +242,11 @@ export class FetchReader {
   }
 
   /**
-   * Told of an error, many clients would go on asking this broker for minutes, and KafkaJS would
-   * begin anew: whom to read from they do as they are told (KIP-392).
+   * Redirects via the preferred read replica (KIP-392), which clients obey. After an error many
+   * would keep fetching from this broker for minutes, and KafkaJS would reset its offset.
    */
   #sentToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
-    // Others may lead by now than when the fetch came.
+    // The leader may have changed since the fetch arrived.
     const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
     const leader = located.image?.leader ?? noLeader
     if (leader === noLeader || leader === partition.brokerId) {
@@ -277,7 +277,7 @@ export class FetchReader {
     return preferred
   }
 
-  /** Then the answer leaves at once, and has it. */
+  /** If true, the response is sent immediately and carries the new high watermark. */
   #owesHighWatermark(partition: Partition | undefined): boolean {
     const { follower } = this.#options
     if (follower === undefined || partition?.leader === undefined) return false
@@ -292,7 +292,7 @@ export class FetchReader {
     partition.leader?.highWatermarkSent(follower.replicaId, partition.highWatermark)
   }
 
-  /** Resolves when one of the partitions has news, the time is up, or nobody waits any more. */
+  /** Resolves when a partition has an update, the timeout expires, or the request is aborted. */
   #news(timeoutMs: number): Promise<void> {
     const { clock, signal, follower, parkedFetches, memory } = this.#options
     const who = follower === undefined ? 'consumer' : 'follower'
@@ -332,9 +332,9 @@ function isOutOfRange({ error }: FetchedData): boolean {
 }
 
 /**
- * Whoever hears that an offset is out of range begins anew elsewhere, and may commit that. A leader
- * that is cut off only thinks so of what its successor has. Clients that know the leader's epoch
- * would find out (KIP-320); to all others it is not the leader, and does not know who is.
+ * A client that receives OFFSET_OUT_OF_RANGE resets its offset and may commit the result. But an
+ * isolated leader may only lack records that the new leader has, and only clients that track leader
+ * epochs would notice (KIP-320). So return NOT_LEADER_OR_FOLLOWER, with no leader hint.
  */
 function withoutDoubt(data: FetchedData): FetchedData {
   if (!isOutOfRange(data)) return data
@@ -342,7 +342,7 @@ function withoutDoubt(data: FetchedData): FetchedData {
   return { ...data, error: 'NOT_LEADER_OR_FOLLOWER', located }
 }
 
-/** Whoever waits for more than there is room for would wait in vain. */
+/** Also lowers minBytes: a fetch could never collect more than the available memory. */
 function smaller(limits: ReadPlanOptions, room: number): ReadPlanOptions {
   return { ...limits, maxBytes: room, minBytes: Math.min(limits.minBytes, Math.max(1, room)) }
 }
@@ -368,7 +368,7 @@ function nothing(located: Located, error: ErrorName, end?: EpochEnd): FetchedDat
   }
 }
 
-/** Tells nothing of the partition, not even that it is elsewhere. */
+/** Reveals nothing about the partition, not even that it is on another broker. */
 function refused(located: Located, error: ErrorName): FetchedData {
   return { ...nothing(located, error), logStartOffset: -1 }
 }

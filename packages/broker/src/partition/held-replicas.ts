@@ -1,7 +1,7 @@
-// Replicas whose log cannot be vouched for: batches are missing or damaged, or its end may be. Each
-// is held, which means that it is neither opened nor written to, until the controller has taken
-// note that this broker has lost it, and a later leader tells what it has to hold. What is damaged
-// thus stays as it is for as long as nobody else has it.
+// Quarantines replicas whose log has missing or corrupt batches, or may have lost its tail. A held
+// replica is neither opened nor written until the controller has recorded the loss and a leader of
+// a later epoch exists to replicate from. So a corrupt log is preserved for as long as no other
+// replica has the data.
 
 import type { Logger } from '@klamm/base/env'
 import { type LocalPartition, noLeader } from '../metadata/index.ts'
@@ -11,17 +11,15 @@ import { logIdOf, type ReplicaId } from './replica-id.ts'
 export interface HeldReplicasOptions {
   readonly store: SegmentStore
   readonly log: Logger
-  /** Tells the controller; resolves when it has taken note. */
+  /** Reports the loss to the controller; resolves once the controller has recorded it. */
   readonly report: (replicas: readonly ReplicaId[]) => Promise<void>
-  /** They may be opened, if their partition has a leader again. */
+  /** Called after the report. The replicas may be opened once their partitions have a leader. */
   readonly onReported: (replicas: readonly ReplicaId[]) => void
   readonly onFailure: (error: unknown) => void
 }
 
 interface Held extends ReplicaId {
-  /**
-   * In which the loss was found. What the metadata say up to it may rest on what this replica had.
-   */
+  /** The epoch in which the loss was found. Metadata up to this epoch may rely on the lost data. */
   readonly leaderEpoch: number
   isReported: boolean
 }
@@ -51,13 +49,13 @@ export class HeldReplicas {
     return true
   }
 
-  /** From now on the replica is held. `report` comes after, for all found at the same time. */
+  /** Holds the replica. Call `report` afterwards, once for all losses found together. */
   hold({ topicId, topicName, partitionIndex }: Lost, leaderEpoch: number, error: Error): void {
     const held = { topicId, partitionIndex, leaderEpoch, isReported: false }
     this.#held.set(logIdOf(held), held)
     this.#unsent.push(held)
     this.#options.log.error(
-      'a replica is lost: it is not served, and filled from its leader anew',
+      'replica is corrupt or incomplete: offline until it is re-replicated from the leader',
       {
         topic: topicName,
         partition: partitionIndex,
@@ -79,10 +77,7 @@ export class HeldReplicas {
       .catch(onFailure)
   }
 
-  /**
-   * Whether the replica has to be left alone still. When not, it is not held any more, and what was
-   * damaged of it is gone.
-   */
+  /** Whether the replica must stay held. If not, releases it and deletes its corrupt log. */
   keeps({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
     const { store, log, onFailure } = this.#options
     const id = logIdOf({ topicId, partitionIndex })
@@ -97,11 +92,11 @@ export class HeldReplicas {
     if (partition.leaderEpoch <= held.leaderEpoch) return true
     this.#held.delete(id)
     if (store.corruptLogs.has(id)) store.deleteLog(id).catch(onFailure)
-    log.info('a lost replica begins anew', where)
+    log.info('re-replicating a lost replica from the leader', where)
     return false
   }
 
-  /** The replica is none of this broker's any more. */
+  /** Call when the replica is no longer assigned to this broker. */
   forget(replica: ReplicaId): void {
     this.#held.delete(logIdOf(replica))
   }

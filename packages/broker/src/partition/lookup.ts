@@ -1,11 +1,11 @@
-// From what a request names (a topic by name or by id, and an index) to the partition on this
-// broker, or to the right error.
+// Resolves a request's topic (name or id) and partition index to the local partition, or to the
+// appropriate error.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
 import type { Partition } from './partition.ts'
 
-/** `partition` is undefined when the broker has no replica that could answer. */
+/** `partition` is undefined if this broker has no usable replica. */
 export interface Located {
   readonly topic: TopicImage | undefined
   readonly image: PartitionImage | undefined
@@ -26,7 +26,7 @@ export class PartitionLookup {
     this.#options = options
   }
 
-  /** By id when there is one (the zero id is nobody's), else by name. */
+  /** Looks up by id if one is given (the zero id matches no topic), otherwise by name. */
   find(topicId: string | undefined, name: string | undefined, partitionIndex: number): Located {
     const { topics } = this.#options.image()
     const byId = topicId !== undefined

@@ -1,30 +1,30 @@
-// Who waits until an offset of a partition is reached: acks=all for the high watermark.
+// Callbacks waiting for a partition to reach an offset, such as acks=all for the high watermark.
 
 import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** So many that gave up are not worth clearing away. */
+/** Up to this many cancelled waiters are not worth purging. */
 const keptAbandoned = 16
 
 interface Waiter {
   readonly offset: number
-  /** Undefined once it was called or given up. */
+  /** Undefined once called or cancelled. */
   done: ((error: ErrorName) => void) | undefined
 }
 
 export class OffsetWaiters {
   readonly #heap = new Heap<Waiter>()
-  /** Waiters in the heap that have given up. */
+  /** Number of cancelled waiters still in the heap. */
   #abandoned = 0
 
-  /** Those that gave up and were not cleared away yet included. */
+  /** Includes cancelled waiters that have not been purged yet. */
   get size(): number {
     return this.#heap.size
   }
 
   /**
-   * Calls `done('NONE')` when the offset (exclusive end) is reached, or with an error when it never
-   * will be. The function returned gives up waiting.
+   * Calls `done('NONE')` when the offset (exclusive end) is reached, or with an error if it never
+   * will be. Returns a function that cancels the wait.
    */
   add(offset: number, done: (error: ErrorName) => void): () => void {
     const waiter: Waiter = { offset, done }
@@ -33,7 +33,7 @@ export class OffsetWaiters {
       if (waiter.done === undefined) return
       waiter.done = undefined
       this.#abandoned += 1
-      this.#clearAway()
+      this.#purge()
     }
   }
 
@@ -46,7 +46,7 @@ export class OffsetWaiters {
     }
   }
 
-  /** Nobody will reach these offsets here: the leadership is gone, or the log. */
+  /** Fails all waiters, because the leadership or the log is gone. */
   fail(error: ErrorName): void {
     for (let waiter = this.#heap.pop(); waiter !== undefined; waiter = this.#heap.pop()) {
       this.#tell(waiter, error)
@@ -61,9 +61,9 @@ export class OffsetWaiters {
   }
 
   /**
-   * Offsets may not be reached for long while retries come and go; each is moved once on average.
+   * Purges cancelled waiters, which retries pile up while an offset stalls. Amortized O(1) each.
    */
-  #clearAway(): void {
+  #purge(): void {
     if (this.#abandoned <= keptAbandoned || this.#abandoned * 2 <= this.#heap.size) return
     this.#heap.retain(({ done }) => done !== undefined)
     this.#abandoned = 0

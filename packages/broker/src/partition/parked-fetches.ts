@@ -1,12 +1,12 @@
-// Fetches of followers that wait on this broker for news. A follower has one under way at a time,
-// and in the meantime may come to follow other partitions, or be ready to ask for one again: then
-// it wants the answer now, whatever it is, to ask for all of them.
+// Follower fetches waiting on this broker for data. A follower has one fetch in flight at a time.
+// If it gains partitions meanwhile, or one becomes ready again, it asks for an immediate response
+// so that it can send a fetch that includes them.
 
 export class ParkedFetches {
-  /** What ends the waiting, by the id of the follower. */
+  /** Release callbacks by follower id. */
   readonly #parked = new Map<number, Set<() => void>>()
 
-  /** `release` is called when the follower wants its answer. The function returned ends that. */
+  /** Calls `release` when the follower asks for its response. Returns a function to unregister. */
   park(replicaId: number, release: () => void): () => void {
     let parked = this.#parked.get(replicaId)
     if (parked === undefined) {
@@ -17,7 +17,7 @@ export class ParkedFetches {
     return () => parked.delete(release)
   }
 
-  /** All that wait for this follower are answered with what there is. */
+  /** Completes all parked fetches of this follower with the data available. */
   release(replicaId: number): void {
     for (const release of [...(this.#parked.get(replicaId) ?? [])]) release()
   }

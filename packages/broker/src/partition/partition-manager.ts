@@ -1,5 +1,5 @@
-// All partitions of this broker. A metadata publisher: opens, leads, follows and deletes
-// replicas as the metadata say, and sets aside those whose log cannot be vouched for.
+// All partitions of this broker. As a metadata publisher it opens, leads, follows and deletes
+// replicas according to the metadata, and quarantines those with a corrupt or incomplete log.
 
 import type { Clock, Logger, StorageError, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -33,7 +33,7 @@ export interface PartitionManagerOptions {
   readonly refusal: PartitionOptions['refusal']
   readonly propose: PartitionOptions['propose']
   readonly reportLosses: HeldReplicasOptions['report']
-  /** Follow these from now on; a partition in a new leader epoch is another. */
+  /** Starts following a partition. Called again for each new leader epoch. */
   readonly follow: (partition: Partition, leaderId: number, leaderEpoch: number) => void
   readonly unfollow: (partition: Partition) => void
   /** Leadership of an internal partition begins or ends. */
@@ -41,7 +41,7 @@ export interface PartitionManagerOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** How often leaders look for followers that have fallen behind, as a share of the time allowed. */
+/** How many times per replica.lag.time.max.ms leaders check for lagging followers. */
 const ticksPerLagTime = 2
 
 export class PartitionManager implements MetadataPublisher, AsyncDisposable {
@@ -53,12 +53,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   readonly #held: HeldReplicas
   readonly #deletedTopics = new DeletedTopics()
   readonly #traffics = new TopicTraffics()
-  /** By the name of the topic, for all of its partitions; as `#image` has them. */
+  /** Topic configs by topic name, computed from `#image`. */
   readonly #configs = new Map<string, TopicConfig>()
   #image: MetadataImage | undefined
   #brokers: BrokersView = { brokerEpoch: -1, eligible: new Map() }
   #isRegistered = false
-  /** Another process has the id of this broker, until this one registers again. */
+  /** Another process has registered with this broker's id. Reset when this one registers again. */
   #isReplaced = false
   #isSettled = false
   #timer: Timer | undefined
@@ -77,15 +77,17 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Whether the controller knows what this broker lost before it started. It must not lead anything
-   * before.
+   * Whether the controller knows of all data that this broker lost before it started. The broker
+   * must not lead any partition until then.
    */
   get mayServe(): boolean {
     const { corruptLogs, lostTail } = this.#options.store
     return this.#isSettled || (corruptLogs.size === 0 && lostTail === undefined)
   }
 
-  /** Of this incarnation, as the metadata have it; -1 before, and then it has no partitions. */
+  /**
+   * This incarnation's epoch in the metadata. -1 until it is registered and can have partitions.
+   */
   get brokerEpoch(): number {
     return this.#brokers.brokerEpoch
   }
@@ -94,12 +96,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     return this.#partitions.get(topicId)?.get(partitionIndex)
   }
 
-  /** What clients have sent to and taken from each topic here, since the broker started. */
+  /** Bytes and records produced to and fetched from each topic since the broker started. */
   traffic(): readonly (TopicCounts & { readonly topic: string })[] {
     return this.#traffics.counts(topicId => this.#image?.topics.byId(topicId)?.name)
   }
 
-  /** Another array whenever a partition came or went. */
+  /** Returns a new array whenever a partition was added or removed. */
   get all(): readonly Partition[] {
     this.#all ??= [...this.#partitions.values()].flatMap(byIndex => [...byIndex.values()])
     return this.#all
@@ -113,8 +115,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     const { brokerId, incarnationId } = this.#options
     this.#deletedTopics.update(latest)
     const me = latest.after.cluster.broker(brokerId)
-    // What the metadata say of an earlier incarnation of this broker is not for this one: it may
-    // have lost the tail that it led with. One that was forgotten while it runs leads no more.
+    // Ignore metadata about an earlier incarnation: this one may have lost the log tail that it led
+    // with. A broker that is unregistered while running still applies updates, to stop leading.
     const isMine = me === undefined ? this.#isRegistered : me.incarnationId === incarnationId
     if (!isMine) {
       if (this.#isRegistered) this.#replaced()
@@ -133,7 +135,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
     if (changes.configs.length > 0 || isFirst) this.#updateConfigs()
     this.#apply(changes)
-    // What has not changed was given up all the same.
+    // Unchanged partitions were stopped too, so reassign all of them.
     if (wasReplaced) this.#apply(everything(latest))
     if (!isFirst) return
     this.#settle()
@@ -152,7 +154,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** Another process is this broker now: what the metadata say of the id is said of that one. */
+  /** Another process has taken this broker's id, so the metadata no longer refers to this one. */
   #replaced(): void {
     if (this.#isReplaced) return
     this.#isReplaced = true
@@ -160,7 +162,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     for (const partition of this) this.#demote(partition)
   }
 
-  /** Metadata that were not for this incarnation may have come in between. */
+  /** Includes updates that were skipped because they were for another incarnation. */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
     if (this.#image === undefined) return everything(latest)
     return this.#image === latest.before ? latest : changesBetween(this.#image, latest.after)
@@ -182,7 +184,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     else this.#follow(change)
   }
 
-  /** What the store cannot vouch for, as the first metadata for this incarnation name it. */
+  /** Holds the replicas with corrupt or incomplete logs, on this incarnation's first metadata. */
   #holdLost(changes: MetadataChanges): void {
     const { store, brokerId } = this.#options
     const { corruptLogs, lostTail } = store
@@ -194,7 +196,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** The log of a replica gave something else than was appended: it is out of service at once. */
+  /** Takes a replica offline immediately after a read found corrupt data. */
   #damaged(partition: Partition, error: StorageError): void {
     const { store } = this.#options
     const { topicId, partitionIndex } = partition
@@ -218,8 +220,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Once the controller knows of what was lost. A store that has lost its end must not be written
-   * to before: the loss could not be found again.
+   * Deletes stray logs once the controller knows of all losses. A store that lost its tail must not
+   * be written before then, or the loss could not be detected again.
    */
   #settle(): void {
     if (this.#isSettled || !this.#held.areReported) return
@@ -286,13 +288,13 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #delete(topicId: string, partitionIndex: number): void {
     const { store, onFailure } = this.#options
     const partition = this.get(topicId, partitionIndex)
-    // Not "unknown", which tells producers that nothing was stored: it may only have moved.
+    // Not "unknown partition", which implies that nothing was stored: it may only have moved.
     if (partition !== undefined) this.#remove(partition, 'NOT_LEADER_OR_FOLLOWER')
     this.#held.forget({ topicId, partitionIndex })
     store.deleteLog(logIdOf({ topicId, partitionIndex })).catch(onFailure)
   }
 
-  /** It is not served any more. Whoever waits for it is told `error`. */
+  /** Stops serving the partition, and fails its pending requests with `error`. */
   #remove(partition: Partition, error: ErrorName): void {
     const { unfollow, onLeadership } = this.#options
     const { topicId, partitionIndex } = partition
@@ -306,7 +308,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     if (wasLeading) onLeadership(partition, false)
   }
 
-  /** Logs of partitions that were deleted, or given to others, while this broker was away. */
+  /** Deletes the logs of partitions that were deleted or reassigned while this broker was down. */
   #deleteStrays(): void {
     const { store, onFailure, log } = this.#options
     for (const id of store.logIds()) {
@@ -314,7 +316,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       const replica = { topicId: id.slice(0, dash), partitionIndex: Number(id.slice(dash + 1)) }
       if (this.get(replica.topicId, replica.partitionIndex) !== undefined) continue
       if (this.#held.has(replica)) continue
-      log.info('deleting the log of a replica that is not here any more', { id })
+      log.info('deleting the log of a replica that is no longer assigned to this broker', { id })
       store.deleteLog(id).catch(onFailure)
     }
   }
@@ -352,12 +354,12 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     return numberOf(brokerValue('replica.lag.time.max.ms', this.#layers()) ?? '30000')
   }
 
-  /** So that what was committed is known again after a restart. */
+  /** Checkpoints the high watermarks, so that they survive a restart. */
   #checkpoint(): void {
     try {
       for (const partition of this) partition.checkpoint()
     } catch (error) {
-      // The store has failed, and says so.
+      // The store has failed; its error gives the cause.
       this.#options.onFailure(error)
     }
   }
@@ -381,7 +383,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 }
 
-/** As if everything had just appeared: the first metadata that are for this incarnation. */
+/** Presents every topic as newly created, as for this incarnation's first metadata. */
 function everything({ after }: MetadataChanges): MetadataChanges {
   const topics = [...after.topics.values()]
     .map(topic => ({ topicId: topic.id, before: undefined, after: topic }))

@@ -1,5 +1,5 @@
-// One replica on this broker: the log and what is derived from it, and the machine of the role it
-// has at the moment. Performs what the machines decide; decides nothing itself.
+// One replica on this broker: its log, the state derived from it, and the state machine of its
+// current role. It executes the state machines' decisions and makes none itself.
 
 import { assert } from '@klamm/base'
 import { type Clock, type Logger, StorageError } from '@klamm/base/env'
@@ -36,27 +36,27 @@ export interface PartitionOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly replicaLagTimeMaxMs: number
-  /** Of the topic: its partitions here share it. */
+  /** Shared by all local partitions of the topic. */
   readonly traffic: TopicTraffic
-  /** Why an append has to wait for the disk, for the client to read; undefined: it has not. */
+  /** Returns the message for the client if the disk cannot take an append, else undefined. */
   readonly refusal: DiskWatch['refusal']
-  /** Sends an AlterPartition; its answer comes back through `isrAnswered`. */
+  /** Sends an AlterPartition request and passes the response to `leader`. */
   readonly propose: (partition: Partition, leader: PartitionLeader, proposal: IsrProposal) => void
-  /** The log gave something else than was appended to it: nothing of it may be served any more. */
+  /** Called when a read finds corrupt data. The log must no longer be served. */
   readonly onDamage: (partition: Partition, error: StorageError) => void
 }
 
-/** What the metadata say of the brokers, as leaders need it. */
+/** The broker metadata that leaders need. */
 export interface BrokersView {
   /** Epoch of this incarnation of this broker. */
   readonly brokerEpoch: number
   readonly eligible: ReadonlyMap<number, number>
 }
 
-/** Where the durable end of the log stands for an answer: see `whenCommitted`, `whenDurable`. */
+/** The callback of `whenCommitted`, `whenDurable` and `whenDeleted`. */
 export type Answer = (error: ErrorName) => void
 
-/** There may be more to answer; `hasNews`: there is something to tell even without records. */
+/** Wakes a parked fetch. `hasNews`: it should respond even if there are no records. */
 export type Wake = (hasNews: boolean) => void
 
 export class Partition {
@@ -75,9 +75,9 @@ export class Partition {
   #highWatermark: number
   readonly #committed = new OffsetWaiters()
   readonly #durable = new OffsetWaiters()
-  /** Who waits until records are deleted on all live replicas. */
+  /** Requests waiting until records are deleted on all live replicas. */
   readonly #deleted = new OffsetWaiters()
-  /** Parked fetches of followers: woken by every append, and told when the log begins later. */
+  /** Parked follower fetches: woken by every append, and when the log start offset advances. */
   readonly #followersWaiting = new Set<Wake>()
   /** Parked fetches of consumers: woken when the high watermark rises. */
   readonly #consumersWaiting = new Set<Wake>()
@@ -92,7 +92,7 @@ export class Partition {
     this.traffic = options.traffic
     this.#options = options
     this.#config = options.config
-    // Nothing is known to be committed until a leader says so.
+    // No records are known to be committed until a leader provides a high watermark.
     this.#highWatermark = options.log.logStartOffset
     this.log.onDurable(end => this.#becameDurable(end))
   }
@@ -115,7 +115,7 @@ export class Partition {
     return this.log.logEndOffset > 0 || this.#options.isRecreated === true
   }
 
-  /** The machine while this broker leads the partition. */
+  /** The leader state machine, while this broker leads the partition. */
   get leader(): PartitionLeader | undefined {
     return this.#leader
   }
@@ -147,7 +147,7 @@ export class Partition {
     }
   }
 
-  /** This broker leads from now on, or leads on with a changed ISR. */
+  /** Becomes the leader, or applies an ISR change in the current leader epoch. */
   lead(partition: PartitionImage, brokers: BrokersView): void {
     const { leader: current } = this
     if (current !== undefined && current.leaderEpoch === partition.leaderEpoch) {
@@ -157,7 +157,7 @@ export class Partition {
     }
     if (current !== undefined && current.leaderEpoch > partition.leaderEpoch) return
     this.#leave('NOT_LEADER_OR_FOLLOWER')
-    // After a restart less may be known: with an ISR that is too small nothing could be read.
+    // Start from the checkpoint: after a restart with a small ISR, nothing would be readable.
     this.#highWatermark = Math.max(this.#highWatermark, this.log.checkpointedHighWatermark)
     const { clock, brokerId, replicaLagTimeMaxMs, logger } = this.#options
     const leader = new PartitionLeader({
@@ -172,18 +172,18 @@ export class Partition {
       nowMs: clock.monotonicMs(),
     })
     this.#leader = leader
-    logger.info('leads', { ...this.#name(), epoch: leader.leaderEpoch })
+    logger.info('became partition leader', { ...this.#name(), epoch: leader.leaderEpoch })
     this.#perform(leader)
   }
 
-  /** Somebody else leads. True when that is a new leader epoch. */
+  /** Becomes a follower. Returns true if the leader epoch is new. */
   follow(partition: PartitionImage): boolean {
     const { leaderEpoch, isr, elr, leaderRecoveryState } = partition
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leave('NOT_LEADER_OR_FOLLOWER')
-    // Who was away during an unclean election may find the partition recovered since. Whatever is
-    // committed is held by others: by those in sync, or eligible to be.
+    // A replica that was down during an unclean election may find the partition already recovered.
+    // Outside the ISR and ELR it may truncate freely: their members hold all committed records.
     const isCountedOn = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
@@ -194,7 +194,7 @@ export class Partition {
     return true
   }
 
-  /** Nobody leads, or this replica is about to go. */
+  /** Call when the partition has no leader, or before this replica is removed. */
   stop(error: ErrorName): void {
     this.#leave(error)
   }
@@ -221,7 +221,7 @@ export class Partition {
     this.#perform(leader)
   }
 
-  /** Notes in the store how far the log is committed. */
+  /** Checkpoints the high watermark in the store. */
   checkpoint(): void {
     const { durableEndOffset, checkpointedHighWatermark } = this.log
     const known = Math.max(this.#highWatermark, checkpointedHighWatermark)
@@ -229,8 +229,8 @@ export class Partition {
   }
 
   /**
-   * Whole batches, see PartitionLog. Undefined when the log turns out to be damaged: the replica is
-   * out of service then, and KAFKA_STORAGE_ERROR is what to answer.
+   * Reads whole batches; see PartitionLog. Returns undefined if the log is corrupt: the replica is
+   * then offline, and the caller should respond with KAFKA_STORAGE_ERROR.
    */
   read(
     fromOffset: number,
@@ -247,24 +247,24 @@ export class Partition {
     }
   }
 
-  /** A consumer has got its answer. */
+  /** Records a fetch response sent to a consumer. */
   consumed(error: ErrorName, sizeInBytes: number, nowMs: number): void {
     this.#consumedMs = nowMs
     this.traffic.fetched(error, sizeInBytes)
   }
 
-  /** Does what the leader machine asks for. Call it after every input. */
+  /** Executes the leader state machine's effects. Call it after every input. */
   performLeader(leader: PartitionLeader): void {
     if (leader === this.#leader) this.#perform(leader)
   }
 
-  /** Batches have been appended by this leader: followers may have them. */
+  /** Call after the leader appends. Wakes parked follower fetches. */
   leaderAppended(leader: PartitionLeader): void {
     leader.appended(this.log.logEndOffset)
     wake(this.#followersWaiting)
   }
 
-  /** This leader deletes what is before `offset`: it is committed, and followers do the same. */
+  /** Advances the log start to `offset`, which must be committed. Followers do the same. */
   startAt(leader: PartitionLeader, offset: number): void {
     if (offset <= this.log.logStartOffset) return
     leader.logStartAdvanced(offset)
@@ -272,14 +272,14 @@ export class Partition {
     wake(this.#followersWaiting, true)
   }
 
-  /** Does what the follower machine asks for. Call it after every input. */
+  /** Executes the follower state machine's effects. Call it after every input. */
   performFollower(follower: PartitionFollower): void {
     if (follower !== this.#follower) return
     for (const effect of follower.takeEffects()) {
       if (effect.kind === 'highWatermarkAdvanced') this.#highWatermarkIs(effect.highWatermark)
       else this.log.advanceStart(effect.logStartOffset)
     }
-    // A truncation may have lowered it, where loss was accepted.
+    // A truncation after accepted data loss may have lowered it.
     this.#highWatermark = follower.highWatermark
   }
 
@@ -291,8 +291,8 @@ export class Partition {
   }
 
   /**
-   * Answers when everything before `endOffset` is committed and may be acknowledged, or with the
-   * error when that will not happen here. The function returned gives up waiting.
+   * Calls `answer` when all records before `endOffset` are committed and may be acknowledged, or
+   * with an error if that cannot happen on this broker. Returns a function that cancels the wait.
    */
   whenCommitted(endOffset: number, answer: Answer): () => void {
     const leader = this.#leader
@@ -302,7 +302,7 @@ export class Partition {
         return
       }
       const result = leader.commitResult(endOffset)
-      assert(result !== 'waiting', 'who was woken is committed')
+      assert(result !== 'waiting', 'a woken waiter must have a committed offset')
       answer(result)
     }
     if (leader === undefined) settle('NOT_LEADER_OR_FOLLOWER')
@@ -311,7 +311,7 @@ export class Partition {
     return () => undefined
   }
 
-  /** Answers when everything before `endOffset` is durable on this broker. */
+  /** Calls `answer` when all records before `endOffset` are durable on this broker. */
   whenDurable(endOffset: number, answer: Answer): () => void {
     if (this.log.durableEndOffset < endOffset) return this.#durable.add(endOffset, answer)
     answer('NONE')
@@ -319,8 +319,9 @@ export class Partition {
   }
 
   /**
-   * Answers when no replica that may lead has anything before `offset` any more, also after a
-   * crash. Below min.insync.replicas one that is away may lead again (KIP-966): that has to wait.
+   * Calls `answer` when every potential leader has durably deleted the records before `offset`.
+   * Waits while the ISR is below min.insync.replicas: an offline replica could be elected
+   * (KIP-966).
    */
   whenDeleted(offset: number, answer: Answer): () => void {
     if (this.#leader === undefined) {
@@ -332,7 +333,7 @@ export class Partition {
     return giveUp
   }
 
-  /** Calls `run` at every event that may give a parked fetch more to answer. */
+  /** Calls `run` on every event that may give a parked fetch more data. */
   subscribe(who: 'follower' | 'consumer', run: Wake): () => void {
     const waiting = who === 'follower' ? this.#followersWaiting : this.#consumersWaiting
     waiting.add(run)
@@ -371,7 +372,7 @@ export class Partition {
   #highWatermarkIs(highWatermark: number): void {
     this.#highWatermark = highWatermark
     const unreadMs = this.#options.clock.monotonicMs() - this.#consumedMs
-    // The replicas in sync have it; those that catch up read from the disk.
+    // The ISR has these records; replicas that are catching up read them from disk.
     if (!expectsConsumers(this.#consumersWaiting.size, unreadMs)) this.log.uncache(highWatermark)
     this.#committed.reached(highWatermark)
     wake(this.#consumersWaiting)
@@ -380,7 +381,7 @@ export class Partition {
   #leave(error: ErrorName): void {
     this.#leader = undefined
     this.#follower = undefined
-    // A log may have been cut below it, where loss was accepted, or have begun anew behind it.
+    // The log may have been truncated below the high watermark, or restarted above it.
     const { logStartOffset, logEndOffset } = this.log
     this.#highWatermark = Math.min(Math.max(this.#highWatermark, logStartOffset), logEndOffset)
     this.#committed.fail(error)
@@ -392,7 +393,7 @@ export class Partition {
 
   #offsets(): LogOffsets {
     const { logStartOffset, logEndOffset } = this.log
-    // One that begins inside of its first batch has nothing durable until that batch is.
+    // If the log starts inside its first batch, nothing is durable until that batch is.
     const durableEndOffset = Math.max(this.log.durableEndOffset, logStartOffset)
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }
@@ -402,7 +403,7 @@ export class Partition {
   }
 }
 
-/** Whoever is woken may subscribe again or leave meanwhile. */
+/** Iterates over a copy, because a callback may subscribe or unsubscribe. */
 function wake(waiting: ReadonlySet<Wake>, hasNews = false): void {
   if (waiting.size === 0) return
   for (const run of [...waiting]) run(hasNews)

@@ -1,11 +1,11 @@
-// How the parts of a broker name one of its replicas to each other.
+// Identifies a replica within a broker.
 
 export interface ReplicaId {
   readonly topicId: string
   readonly partitionIndex: number
 }
 
-/** Under which the store has its log; also its `key`, by which fetchers find it. */
+/** The id of the replica's log in the store. Also the `key` by which fetchers look it up. */
 export function logIdOf({ topicId, partitionIndex }: ReplicaId): string {
   return `${topicId}-${partitionIndex}`
 }

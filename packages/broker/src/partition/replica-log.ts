@@ -1,5 +1,5 @@
-// The log of one replica together with what is derived from it: where leader epochs begin, and what
-// each idempotent producer may send next. Both are functions of the log and change with it.
+// The log of one replica and the state derived from it: the leader epoch cache and the producer
+// state. Both are updated together with the log.
 
 import type { Clock } from '@klamm/base/env'
 import {
@@ -18,11 +18,11 @@ import {
 import type { BatchInfo, PartitionLog, ReadResult, StoredBatch } from '../storage/segment-store.ts'
 
 export class ReplicaLog {
-  /** Wall time; no batch that was in the log then has been appended later. */
+  /** Wall time of opening: an upper bound on the append time of the batches present then. */
   readonly openedMs: number
   readonly #log: PartitionLog
   readonly #clock: Clock
-  /** One object for the life of the log: machines hold on to it. */
+  /** One object for the life of the log, because the state machines keep a reference to it. */
   readonly #epochs: EpochCache
   #producers: ProducerStates
   #onDurable: (durableEndOffset: number) => void = () => undefined
@@ -65,7 +65,7 @@ export class ReplicaLog {
     return this.#log.cleanEndOffset
   }
 
-  /** How often something was cut off at the end: what was read before may not be there any more. */
+  /** Number of truncations and restarts. If it changes, data read earlier may be gone. */
   get cutCount(): number {
     return this.#cutCount
   }
@@ -74,7 +74,7 @@ export class ReplicaLog {
     return this.#log.sizeBytes
   }
 
-  /** Read only for others. */
+  /** Callers must not modify it. */
   get epochs(): EpochCache {
     return this.#epochs
   }
@@ -83,7 +83,7 @@ export class ReplicaLog {
     return this.#producers
   }
 
-  /** Who hears of every growth of the durable end or start. One listener. */
+  /** Sets the single listener that is called when the durable end or start offset advances. */
   onDurable(listener: (durableEndOffset: number) => void): void {
     this.#onDurable = listener
   }
@@ -119,7 +119,7 @@ export class ReplicaLog {
     return this.#log.batchWithMaxTimestamp(endOffset)
   }
 
-  /** The log ends at `toOffset` at once; resolves when that is durable. */
+  /** Truncates the log to `toOffset` immediately; resolves when that is durable. */
   truncate(toOffset: number): Promise<void> {
     this.#cutCount += 1
     const done = this.#log.truncate(toOffset)
@@ -128,7 +128,7 @@ export class ReplicaLog {
     return done
   }
 
-  /** The log is empty and begins at `offset`; resolves when that is durable. */
+  /** Empties the log and starts it at `offset`; resolves when that is durable. */
   restart(offset: number): Promise<void> {
     this.#cutCount += 1
     const done = this.#log.restart(offset)
@@ -137,7 +137,7 @@ export class ReplicaLog {
     return done
   }
 
-  /** Records before `offset` are gone for readers; their space is given back later. */
+  /** Hides the records before `offset` from readers. Their space is reclaimed later. */
   advanceStart(offset: number): void {
     if (offset <= this.logStartOffset) return
     void this.#log.setLogStartOffset(offset, this.#producedBefore(offset))
@@ -160,8 +160,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Base offsets of batches whose headers say where an epoch begins, or what a producer has sent:
-   * compaction leaves them, if need be without records.
+   * Base offsets of the batches whose headers mark the start of an epoch or hold producer state.
+   * Compaction keeps these headers, without records if necessary.
    */
   neededHeaders(): ReadonlySet<number> {
     const offsets = new Set<number>()
@@ -192,14 +192,14 @@ export class ReplicaLog {
     return new Set(lastOffsets.values())
   }
 
-  /** Forgets producers that have not been here for so long. */
+  /** Removes producers that have been idle for `expirationMs`. */
   expireProducers(expirationMs: number): void {
     this.#producers.expire(this.#clock.wallMs(), expirationMs)
   }
 
-  /** Resolves when `durableStartOffset` is the present start, or a later one. */
+  /** Resolves when `durableStartOffset` reaches the current log start offset. */
   whenStartDurable(): Promise<void> {
-    // What changes nothing is durable with the last change.
+    // A no-op change resolves when the last real change is durable.
     return this.#log.setLogStartOffset(this.logStartOffset)
   }
 
@@ -221,8 +221,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Batches before `offset` that producers are known by: a retry must be recognized, and the next
-   * batch accepted, after a restart as well (IDEM-2).
+   * The batches before `offset` that hold producer state. They are needed to detect a retry and
+   * accept the next batch after a restart (IDEM-2).
    */
   #producedBefore(offset: number): number[] {
     const offsets: number[] = []

@@ -1,5 +1,5 @@
-// Deletes the oldest records of the partitions that are led here: at intervals what is too old or
-// too much, and at once what a client asks for. Followers do the same when they hear of it.
+// Deletes the oldest records of the partitions that this broker leads: periodically for time and
+// size retention, and immediately for DeleteRecords. Followers adopt the new log start offset.
 
 import { type Clock, TaskScope } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -10,7 +10,7 @@ import type { Partition } from './partition.ts'
 
 export interface RetentionOptions {
   readonly clock: Clock
-  /** All replicas that are in service. */
+  /** All online replicas. */
   readonly partitions: Iterable<Partition>
   /** log.retention.check.interval.ms, which may change. */
   readonly checkIntervalMs: () => number
@@ -19,7 +19,7 @@ export interface RetentionOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Batches looked at in one stretch: some ms of the event loop. */
+/** Batches scanned per step, which blocks the event loop for a few ms. */
 const stepBatches = 20_000
 
 export class Retention implements AsyncDisposable {
@@ -54,7 +54,7 @@ export class Retention implements AsyncDisposable {
   }
 }
 
-/** Lets go of what is too old or too much; true when there may be more of it. */
+/** Applies retention to one partition. Returns true if more records may be due for deletion. */
 function retain(partition: Partition, wallMs: number): boolean {
   const { leader, log, config, highWatermark } = partition
   if (leader === undefined || !config.isDeleted) return false
@@ -80,18 +80,18 @@ function retain(partition: Partition, wallMs: number): boolean {
 }
 
 export type Deletion =
-  /** Records before `offset` are going: see `Partition.whenDeleted`. */
+  /** Records before `offset` are being deleted; see `Partition.whenDeleted`. */
   | { readonly error: 'NONE'; readonly leader: PartitionLeader; readonly offset: number }
   | { readonly error: Exclude<ErrorName, 'NONE'> }
 
-/** In place of an offset: everything that is committed. */
+/** The special offset that deletes all committed records. */
 const committedOffset = -1
 
-/** Deletes the records before an offset, as a client wants it (KIP-107). */
+/** Deletes the records before an offset, for a DeleteRecords request (KIP-107). */
 export function deleteRecords(partition: Partition, requested: number): Deletion {
   const { leader, config, highWatermark } = partition
   if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
-  // Compaction alone promises to keep the last record of every key.
+  // A compact-only topic guarantees that the last record of every key is kept.
   if (config.isCompacted && !config.isDeleted) return { error: 'POLICY_VIOLATION' }
   // A new leader may not know yet how much is committed (KIP-207).
   const maybeCommitted = Math.max(highWatermark, leader.leaderEpochStartOffset)

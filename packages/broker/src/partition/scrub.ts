@@ -1,23 +1,23 @@
-// Reads all logs again and again, slowly, so that damage on the disk is found while others still
-// have what is damaged, and not when they are gone and it is needed.
+// The background scrubber: slowly rereads all logs, so that disk corruption is detected while other
+// replicas still have the data.
 
 import { type Clock, TaskScope } from '@klamm/base/env'
 import type { Partition } from './partition.ts'
 
 export interface ScrubOptions {
   readonly clock: Clock
-  /** All replicas that are in service. */
+  /** All online replicas. */
   readonly partitions: Iterable<Partition> & {
     get(topicId: string, partitionIndex: number): Partition | undefined
   }
   readonly onFailure: (error: unknown) => void
 }
 
-/** Read at once: reading stops the event loop, for longer when the disk has to be asked. */
+/** Bytes per read. A read blocks the event loop, for longer on a page cache miss. */
 const stepBytes = 128 * 1024
-/** Between two reads, in ms: about 12 MiB/s, of what a disk gives and of what a core checks. */
+/** Pause between reads, in ms. Limits disk reads and checksumming to about 12 MiB/s. */
 const stepPauseMs = 10
-/** Between two rounds, and before the first one, in ms. */
+/** Pauses between rounds and before the first round, in ms. */
 const roundPauseMs = 3_600_000
 const firstPauseMs = 1_000
 
@@ -44,23 +44,23 @@ export class Scrub implements AsyncDisposable {
     const { clock, partitions } = this.#options
     await clock.sleep(firstPauseMs, signal)
     for (;;) {
-      // What is written meanwhile is fresh, and waits for the next round.
+      // Records written during a round are checked in the next one.
       const round = Array.from(partitions, each => [each, each.log.durableEndOffset] as const)
       for (const [partition, end] of round) await this.#check(partition, end, signal)
-      // A broker has no replicas in service until it is let serve, which may take its time.
+      // A broker has no online replicas until it is unfenced, which may take a while.
       await clock.sleep(round.length === 0 ? firstPauseMs : roundPauseMs, signal)
     }
   }
 
-  /** What is found damaged goes out of service, as after any other read. */
+  /** A replica found corrupt goes offline, as after any other read. */
   async #check(partition: Partition, end: number, signal: AbortSignal): Promise<void> {
     const { clock, partitions } = this.#options
     const { topicId, partitionIndex, log } = partition
     let offset = log.logStartOffset
     while (partitions.get(topicId, partitionIndex) === partition) {
-      // Retention or a truncation may have been faster.
+      // Retention or a truncation may have moved the log start offset.
       offset = Math.max(offset, log.logStartOffset)
-      // It may have been cut off.
+      // The log may have been truncated.
       const endOffset = Math.min(end, log.durableEndOffset)
       if (offset >= endOffset) return
       const result = partition.read(offset, stepBytes, endOffset, true)

@@ -28,12 +28,12 @@ export interface ValidateTask {
   readonly rules: RecordRules
   readonly recompressTo: CompressionName | undefined
   readonly compressionLevel: number | undefined
-  /** Limit of the recompressed batch. */
+  /** The size limit for the recompressed batch. */
   readonly maxMessageBytes: number
 }
 
 export interface Validated {
-  /** Of the records; see ValidRecords. */
+  /** The greatest record timestamp; see ValidRecords. */
   readonly maxTimestamp: number | bigint
   readonly recompressed: Uint8Array | undefined
 }
@@ -164,7 +164,7 @@ class CostMeter {
     this.#maxCostBytes = maxCostBytes
   }
 
-  /** False, and nothing is spent, if that would exceed the limit. */
+  /** Returns false, and spends nothing, if the cost would exceed the limit. */
   spend(costBytes: number): boolean {
     if (this.costBytes + costBytes > this.#maxCostBytes) return false
     this.costBytes += costBytes

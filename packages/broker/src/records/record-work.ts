@@ -14,7 +14,7 @@ import {
 } from './record-tasks.ts'
 import type { RecordWorker } from './record-worker.ts'
 
-/** What one request may still use. */
+/** The remaining time and decompression allowance of one request. */
 export interface RequestBudget {
   readonly connectionId: number
   readonly deadlineMs: number
@@ -41,7 +41,7 @@ export class RecordWork implements AsyncDisposable {
     })
   }
 
-  /** For a new request. `extraBytes` raises the budget in proportion to the request's size. */
+  /** Creates a request's budget. `extraBytes` raises it in proportion to the request's size. */
   budget(connectionId: number, extraBytes: number): RequestBudget {
     return {
       connectionId,
@@ -50,7 +50,7 @@ export class RecordWork implements AsyncDisposable {
     }
   }
 
-  /** False when this iteration of the event loop has done its share; see `nextIteration`. */
+  /** False once this event loop iteration has used up its allowance; see `nextIteration`. */
   get mayRunInline(): boolean {
     return this.#inlineBytes >= inlineRecordBytes.perTask
   }
@@ -58,7 +58,7 @@ export class RecordWork implements AsyncDisposable {
   /** Counts other work on the event loop, such as reading a batch, against the allowance. */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
-    // Light traffic sets a timer only now and then.
+    // The threshold keeps light traffic from setting a timer in every iteration.
     if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.ask()
   }
 
@@ -122,7 +122,7 @@ export class RecordWork implements AsyncDisposable {
     try {
       const { outcome, decompressedBytes } = await this.#worker.run(task)
       budget.remainingBytes -= decompressedBytes
-      return present(outcome, 'a task without a cost limit has an outcome')
+      return present(outcome, 'an unlimited task must have an outcome')
     } catch (error) {
       if (!this.#isStopped) this.#log.error('the record worker failed', { error })
       return retryLater('the record worker of the broker failed')

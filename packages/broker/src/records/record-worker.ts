@@ -1,4 +1,4 @@
-// Where record tasks run that are too expensive for the event loop.
+// Runs record tasks that are too expensive for the event loop.
 
 import type { Clock } from '@klamm/base/env'
 import { siblingUrl } from '@klamm/base/node'

@@ -1,5 +1,5 @@
-// What a produced batch must satisfy before it gets offsets, judged by its header, and which rules
-// its records must follow. The driver checks the CRC and the records.
+// Validates the header of a produced batch before offsets are assigned, and selects the rules for
+// its records. The driver checks the CRC and the records.
 
 import {
   type BatchHeader,
@@ -19,9 +19,9 @@ import type { ErrorName } from '@klamm/protocol/errors'
  */
 const trustedAgeMs = 3_600_000
 
-/** The configs of a topic that concern an append. */
+/** The topic configs that affect an append. */
 export interface AppendRules {
-  /** max.message.bytes, of a client's batch as a whole. */
+  /** max.message.bytes: the size limit for a whole client batch. */
   readonly maxMessageBytes: number
   readonly messageTimestampType: 'CreateTime' | 'LogAppendTime'
   /** message.timestamp.before.max.ms: how far in the past, in ms. */
@@ -29,19 +29,19 @@ export interface AppendRules {
   /** message.timestamp.after.max.ms: how far in the future, in ms. */
   readonly messageTimestampAfterMaxMs: number
   readonly compressionType: 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
-  /** cleanup.policy has compact: every record needs a key. */
+  /** cleanup.policy includes compact: every record needs a key. */
   readonly isCompacted: boolean
   /** record.validation.enable */
   readonly validatesRecords: boolean
-  /** max.decompressed.message.bytes: of one record in a compressed batch. */
+  /** max.decompressed.message.bytes: the size limit for one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
 }
 
 export interface AppendContext {
   readonly rules: AppendRules
   /**
-   * A coordinator may write control batches, transactional ones without sequences, and larger ones
-   * than clients: a large group could never form, and what cannot be deleted would stay for ever.
+   * A coordinator may write control batches and transactional batches without sequences, and may
+   * exceed max.message.bytes: otherwise a large group could neither form nor be deleted.
    */
   readonly origin: 'client' | 'coordinator'
   readonly wallMs: number
@@ -70,13 +70,13 @@ export interface AcceptedAppend {
 export interface RejectedAppend {
   readonly kind: 'rejected'
   readonly error: ErrorName
-  /** For humans; goes back with Produce v8 and later. */
+  /** Returned to the client in Produce v8 and later. */
   readonly message: string
 }
 
 /**
- * Judges what one partition of a Produce request carries: exactly one batch per partition since
- * Produce v3. `headers` has one for each batch found in the records.
+ * Validates the data for one partition of a Produce request, which must be exactly one batch since
+ * Produce v3. `headers` has one entry per batch found in the records.
  */
 export function validateAppend(
   headers: readonly BatchHeader[],
@@ -84,7 +84,10 @@ export function validateAppend(
 ): AcceptedAppend | RejectedAppend {
   const [header] = headers
   if (header === undefined || headers.length > 1) {
-    return rejected('INVALID_RECORD', `one batch per partition is expected, not ${headers.length}`)
+    return rejected(
+      'INVALID_RECORD',
+      `a partition must have exactly one batch, got ${headers.length}`,
+    )
   }
   const problem =
     problemWithShape(header) ??
@@ -95,19 +98,20 @@ export function validateAppend(
   return problem ?? { kind: 'accepted', validation: recordValidation(header, context) }
 }
 
-/** What no batch may be like, whatever the topic: claims of a client about its bytes. */
+/** Checks the header fields that must be valid regardless of the topic's config. */
 function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
   const { magic, recordCount, lastOffsetDelta } = header
   if (magic !== 2) return rejected('INVALID_RECORD', `batch format ${magic} is not supported`)
-  if (recordCount <= 0) return rejected('INVALID_RECORD', `${recordCount} records in a batch`)
+  if (recordCount <= 0)
+    return rejected('INVALID_RECORD', `a batch must have records, got a count of ${recordCount}`)
   if (lastOffsetDelta !== recordCount - 1) {
-    const message = `${recordCount} records cannot end at offset delta ${lastOffsetDelta}`
+    const message = `the last offset delta must be ${recordCount - 1}, got ${lastOffsetDelta}`
     return rejected('INVALID_RECORD', message)
   }
   return undefined
 }
 
-/** Holds without validation too; otherwise a few bytes could use up the offsets of a partition. */
+/** Checked even with validation off: otherwise a few bytes could exhaust a partition's offsets. */
 function problemWithCount(header: BatchHeader): RejectedAppend | undefined {
   const { recordCount, sizeInBytes } = header
   if (recordCount <= maxRecordCountOf(header)) return undefined
@@ -125,17 +129,18 @@ function problemWithOrigin(
     return rejected('MESSAGE_TOO_LARGE', message)
   }
   if (isControlBatch(header)) {
-    return rejected('INVALID_RECORD', 'clients do not write control batches')
+    return rejected('INVALID_RECORD', 'clients must not write control batches')
   }
   if ((attributes & batchAttribute.deleteHorizon) !== 0) {
-    return rejected('INVALID_RECORD', 'clients do not set delete horizons')
+    return rejected('INVALID_RECORD', 'clients must not set a delete horizon')
   }
   if (producerId < 0) {
     const isPlain = producerId === -1 && !isTransactionalBatch(header)
-    return isPlain ? undefined : rejected('INVALID_RECORD', `producer id ${producerId}`)
+    return isPlain ? undefined : rejected('INVALID_RECORD', `invalid producer id ${producerId}`)
   }
-  if (producerEpoch < 0) return rejected('INVALID_RECORD', `producer epoch ${producerEpoch}`)
-  if (baseSequence < 0) return rejected('INVALID_RECORD', `base sequence ${baseSequence}`)
+  if (producerEpoch < 0)
+    return rejected('INVALID_RECORD', `invalid producer epoch ${producerEpoch}`)
+  if (baseSequence < 0) return rejected('INVALID_RECORD', `invalid base sequence ${baseSequence}`)
   return undefined
 }
 
@@ -148,7 +153,7 @@ function problemWithCompression(
     return rejected('UNSUPPORTED_COMPRESSION_TYPE', 'unknown compression type')
   }
   if (compression === 'zstd' && !zstdIsAllowed) {
-    return rejected('UNSUPPORTED_COMPRESSION_TYPE', 'zstd needs Produce v7')
+    return rejected('UNSUPPORTED_COMPRESSION_TYPE', 'zstd requires Produce v7 or later')
   }
   return undefined
 }

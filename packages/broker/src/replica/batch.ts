@@ -1,11 +1,11 @@
-// What the state of producers and transactions is made of: batches and markers as they lie in the
-// log, told by their headers. The machines of this folder never see records.
+// The inputs of producer and transaction state: the header fields of batches and markers in the
+// log. The state machines in this folder never read records.
 
-/** What the producer state of a log is made of: one data batch as it lies in the log. */
+/** A data batch in the log, reduced to the fields that producer state needs. */
 export interface LoggedBatch {
   readonly producerId: number
   readonly producerEpoch: number
-  /** -1: without sequences, as the records of a coordinator in a transaction. */
+  /** -1 if the batch has no sequences, like a coordinator's transactional records. */
   readonly baseSequence: number
   readonly baseOffset: number
   /** Inclusive. */
@@ -14,7 +14,7 @@ export interface LoggedBatch {
   readonly isTransactional: boolean
 }
 
-/** A commit or abort marker as it lies in the log (one control record in a batch of its own). */
+/** A commit or abort marker in the log (one control record in its own batch). */
 export interface LoggedMarker {
   readonly producerId: number
   readonly producerEpoch: number

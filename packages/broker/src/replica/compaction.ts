@@ -1,34 +1,34 @@
-// Whether a log is to be compacted, and up to where. As in Kafka, the newest part stays as it is,
-// and a log waits until enough has come that was never compacted.
+// Decides whether to compact a log, and up to which offset. As in Kafka, the newest part is never
+// compacted, and compaction waits until enough of the log is dirty.
 
 import { maxRecordCountOf } from '@klamm/protocol/batch-header'
 import { batchTimeOf } from './append-time.ts'
 
-/** A timestamp further in the future than this, in ms, says nothing about the age of its batch. */
+/** A timestamp further in the future than this, in ms, is ignored when computing a batch's age. */
 const maxClockSkewMs = 3_600_000
 
 export interface CompactionLimits {
-  /** Records stay as they are at least so long. */
+  /** Minimum time that a record stays uncompacted. */
   readonly minCompactionLagMs: number
-  /** Nothing waits longer than this for its compaction. */
+  /** Maximum time that a record stays ineligible for compaction. */
   readonly maxCompactionLagMs: number
   /** How much of the log must be uncompacted. */
   readonly minCleanableDirtyRatio: number
-  /** The newest records stay as they are: up to so many bytes, and for so long. */
+  /** The size and age limits of the newest part of the log, which is not compacted. */
   readonly segmentBytes: number
   readonly segmentMs: number
 }
 
 export interface CompactableLog {
   readonly logStartOffset: number
-  /** Everything before it was compacted; may lie before the start. */
+  /** Records before this offset have been compacted. May be below the log start offset. */
   readonly cleanEndOffset: number
-  /** What is at or after it is not committed, or not decided. */
+  /** Records from this offset on are uncommitted or in an undecided transaction. */
   readonly lastStableOffset: number
   readonly sizeBytes: number
   /** Wall time at which the log was opened. */
   readonly openedMs: number
-  /** Of all batches that end before an offset. */
+  /** Total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number
   /** Batches with a record in [from, to), in order. */
   batches(from: number, to: number): Iterable<CompactableBatch>
@@ -45,19 +45,19 @@ export interface CompactableBatch {
 }
 
 export interface CompactionPlan {
-  /** The first offset whose records may make older ones needless. */
+  /** The first offset whose records may supersede older ones. */
   readonly dirtyOffset: number
   /** Exclusive. Nothing at or after it is touched. */
   readonly endOffset: number
-  /** Records from `dirtyOffset` on. */
+  /** Number of records from `dirtyOffset` on. */
   readonly recordCount: number
   /** Share of the bytes up to the end that were never compacted. */
   readonly dirtyRatio: number
 }
 
 /**
- * Undefined: there is nothing to do yet. At most `maxRecords` are compacted at once, but a batch in
- * any case.
+ * Returns undefined if no compaction is due. A plan covers at most `maxRecords` records, but always
+ * at least one batch.
  */
 export function compactionPlan(
   log: CompactableLog,
@@ -68,7 +68,7 @@ export function compactionPlan(
   const dirtyOffset = Math.max(log.cleanEndOffset, log.logStartOffset)
   let [endOffset, dirtyBytes, recordCount] = [dirtyOffset, 0, 0]
   let isOverdue = false
-  // A batch of unknown age counts as old, unless that could break the promise of a minimum lag.
+  // A batch of unknown age counts as old, unless that could violate min.compaction.lag.ms.
   const unknownTimeMs = wallMs - log.openedMs < limits.minCompactionLagMs ? log.openedMs : -1
   let cleanBytes: number | undefined
   for (const batch of log.batches(dirtyOffset, log.lastStableOffset)) {
@@ -76,16 +76,16 @@ export function compactionPlan(
     const ageMs = wallMs - (batchTimeOf(batch) ?? unknownTimeMs)
     const isYoung =
       ageMs >= -maxClockSkewMs && ageMs < limits.segmentMs && ageMs <= limits.maxCompactionLagMs
-    // Most logs are small, and end here without another look.
+    // Fast path: most logs are small and exit here.
     if (isYoung && log.sizeBytes <= limits.segmentBytes) break
     cleanBytes ??= log.bytesBefore(dirtyOffset)
     const bytesFromHere = log.sizeBytes - cleanBytes - dirtyBytes
     if (isYoung && bytesFromHere <= limits.segmentBytes) break
     const isProtected = limits.minCompactionLagMs > 0 && ageMs < limits.minCompactionLagMs
     if (isProtected || lastOffset >= log.lastStableOffset) break
-    // The last batch of a log tells how far it goes, to followers and consumers.
+    // Keep the last batch: followers and consumers learn the log's end from it.
     if (bytesFromHere <= sizeInBytes) break
-    // The count sizes the table of keys. A batch whose count cannot be true has no readable keys.
+    // The count sizes the key table. A batch with an impossible count has no readable keys.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
     if (recordCount > 0 && recordCount + keyCount > maxRecords) break
     isOverdue ||= ageMs > limits.maxCompactionLagMs

@@ -1,4 +1,5 @@
-// One-line text forms of the machines and what they hand out, for scripts, logs and the console.
+// One-line text forms of the state machines and their outputs, for test scripts, logs and the
+// console.
 
 import type { EpochCache } from './epoch-cache.ts'
 import type { IsrProposal } from './isr-state.ts'

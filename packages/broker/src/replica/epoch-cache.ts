@@ -1,6 +1,6 @@
-// Leader epoch to start offset, for one log: where the records of each leader begin. It is a
-// function of the batches in the log, nothing else, so it can be rebuilt at any time; an epoch in
-// which nothing was written is not in it (see `truncation.ts` for how a leader answers for those).
+// The leader epoch cache of one log: maps each epoch to its start offset. It is derived only from
+// the batches in the log, so it can be rebuilt at any time. An epoch without records has no entry
+// (see `truncation.ts` for how a leader responds for those).
 
 import { assert } from '@klamm/base'
 
@@ -10,17 +10,15 @@ export interface EpochEntry {
   readonly startOffset: number
 }
 
-/** Where an epoch ends in some log. */
+/** The end offset of an epoch in a log. */
 export interface EpochEnd {
-  /** The greatest epoch of that log that is not greater than the one asked for. */
+  /** The greatest epoch in that log that is not greater than the requested one. */
   readonly leaderEpoch: number
   /** Exclusive. */
   readonly endOffset: number
 }
 
-/**
- * Always true: epochs and start offsets both rise strictly from entry to entry.
- */
+/** Invariant: epochs and start offsets both increase strictly from entry to entry. */
 export class EpochCache {
   #entries: EpochEntry[] = []
   #epochBeforeStart: number | undefined
@@ -28,35 +26,37 @@ export class EpochCache {
   constructor(entries: readonly EpochEntry[] = [], epochBeforeStart?: number) {
     this.#epochBeforeStart = epochBeforeStart
     for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset)
-    assert(this.#entries.length === entries.length, 'entries of an epoch cache are in order')
+    assert(this.#entries.length === entries.length, 'epoch cache entries must be in order')
   }
 
   get entries(): readonly EpochEntry[] {
     return this.#entries
   }
 
-  /** Of the last record; undefined for a log that has none. */
+  /** The epoch of the last record; undefined if the log is empty. */
   get latestEpoch(): number | undefined {
     return this.#entries.at(-1)?.epoch
   }
 
   /**
-   * Of the last record that was deleted at the start of the log; undefined when none was, or when
-   * the cache was built from a log that had lost it. It lets a follower whose log ends where the
-   * leader's begins be recognized.
+   * The epoch of the last record deleted from the start of the log; undefined if none was deleted,
+   * or if the cache was rebuilt after the deletion. It lets the leader validate a follower whose
+   * log ends exactly at the leader's log start offset.
    */
   get epochBeforeStart(): number | undefined {
     return this.#epochBeforeStart
   }
 
-  /** A batch of `epoch` was appended at `startOffset`; true when its epoch is new here. */
+  /**
+   * Records that a batch of `epoch` was appended at `startOffset`. Returns true for a new epoch.
+   */
   assign(epoch: number, startOffset: number): boolean {
-    assert(epoch >= 0 && startOffset >= 0, 'epochs and offsets are not negative')
+    assert(epoch >= 0 && startOffset >= 0, 'epochs and offsets must not be negative')
     const last = this.#entries.at(-1)
     if (last !== undefined) {
       if (last.epoch === epoch) return false
-      assert(epoch > last.epoch, 'leader epochs of a log do not fall', () => this.#with(epoch))
-      assert(startOffset > last.startOffset, 'an epoch begins after the one before it')
+      assert(epoch > last.epoch, 'leader epochs must not decrease', () => this.#with(epoch))
+      assert(startOffset > last.startOffset, 'epoch start offsets must increase')
     }
     this.#entries.push({ epoch, startOffset })
     return true
@@ -68,9 +68,9 @@ export class EpochCache {
   }
 
   /**
-   * Where `epoch` ends in this log, as OffsetForLeaderEpoch answers (KIP-279): for an epoch that is
-   * not here, the end of the greatest smaller one; undefined when `epoch` is greater than all here.
-   * For an epoch smaller than all here, the end is where the first one begins.
+   * The end offset of `epoch` in this log, as returned by OffsetForLeaderEpoch (KIP-279). For an
+   * epoch without an entry, the end of the greatest smaller one; undefined if `epoch` is greater
+   * than all entries. For an epoch smaller than all entries, the first entry's start offset.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | undefined {
     const entries = this.#entries
@@ -84,7 +84,7 @@ export class EpochCache {
     return { leaderEpoch: floor?.epoch ?? epoch, endOffset: next.startOffset }
   }
 
-  /** Records from `endOffset` on are gone. */
+  /** Removes the entries that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     const entries = this.#entries
     while (entries.length > 0 && (entries.at(-1) as EpochEntry).startOffset >= endOffset) {
@@ -93,8 +93,8 @@ export class EpochCache {
   }
 
   /**
-   * Records before `startOffset` are gone: the epoch they ended with now begins at `startOffset`.
-   * `logEndOffset` tells a log that has become empty.
+   * Removes the entries before `startOffset`; the epoch that spans it now starts at `startOffset`.
+   * `logEndOffset` is used to detect a log that has become empty.
    */
   truncateFromStart(startOffset: number, logEndOffset: number): void {
     const [first] = this.#entries
@@ -109,15 +109,15 @@ export class EpochCache {
     this.#entries = kept
   }
 
-  /** Nothing is known any more: the log starts anew somewhere else. */
+  /** Removes all entries, when the log is reset to a new start offset. */
   clear(): void {
     this.#entries = []
     this.#epochBeforeStart = undefined
   }
 
   /**
-   * Whether both are of the same records. What is known of deleted ones does not count: neither the
-   * epoch before the start, nor whether the first epoch begins there or with its first record.
+   * Whether both caches describe the same records. Information about deleted records is ignored:
+   * the epoch before the log start, and the start offset of the first epoch.
    */
   equals(other: EpochCache): boolean {
     const [a, b] = [this.#entries, other.#entries]
@@ -142,8 +142,8 @@ export class EpochCache {
 }
 
 /**
- * The cache of a log with these batches, in offset order: the reference for every live cache. The
- * first batch may begin before the log does.
+ * Builds the cache from a log's batches, in offset order; every live cache must equal the result.
+ * The first batch may begin before the log start offset.
  */
 export function epochCacheOf(
   batches: Iterable<{ readonly baseOffset: number; readonly partitionLeaderEpoch: number }>,

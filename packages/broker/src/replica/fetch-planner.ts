@@ -1,6 +1,6 @@
-// A follower's fetches from one leader: which partitions are asked for next, in which order, which
-// ones wait after an error. One request is in flight; what a fetch session shortens it to is
-// decided in `fetch-session-client.ts`.
+// Plans a follower's fetches from one leader: which partitions to fetch next, in which order, and
+// which back off after an error. One request is in flight at a time; `fetch-session-client.ts`
+// turns it into an incremental request.
 
 import { assert, present } from '@klamm/base'
 import type { FollowerFetch } from './partition-follower.ts'
@@ -8,7 +8,7 @@ import type { FollowerFetch } from './partition-follower.ts'
 export interface FollowedPartition {
   readonly topicId: string
   readonly partitionIndex: number
-  /** Both in one, made once: a string that is made anew is slow to look up. */
+  /** Topic id and partition index combined. Built once, since a new string is slow to look up. */
   readonly key: string
 }
 
@@ -17,34 +17,36 @@ export interface PlannedFetch extends FollowedPartition {
 }
 
 /**
- * - `busy`: its last answer is being worked off (appended, flushed, truncated);
- * - `fetching`: part of every request;
- * - `delayed`: waits after an error, or to catch up more slowly.
+ * The state of a partition:
+ *
+ * - `busy`: its last response is being processed (appended, flushed, truncated);
+ * - `fetching`: included in every request;
+ * - `delayed`: backing off after an error, or throttled.
  */
 export type FetchState = 'busy' | 'fetching' | 'delayed'
 
 export interface FetchPlan {
-  /** Those fed least recently first; empty: nothing to ask now. */
+  /** Least recently served first. Empty if there is nothing to fetch now. */
   readonly partitions: readonly PlannedFetch[]
   readonly maxBytes: number
   readonly partitionMaxBytes: number
-  /** With no partitions: when to ask for a plan again, if nothing happens before. */
+  /** If there are no partitions: when to plan again, unless an event occurs first. */
   readonly wakeAtMs: number | undefined
 }
 
 export interface FetchPlannerOptions {
-  /** replica.fetch.response.max.bytes: of one response. */
+  /** replica.fetch.response.max.bytes: the limit for a whole response. */
   readonly maxBytes: number
-  /** replica.fetch.max.bytes: of one partition in a response. */
+  /** replica.fetch.max.bytes: the limit for one partition in a response. */
   readonly partitionMaxBytes: number
-  /** replica.fetch.backoff.ms: after an error, of a partition or of the whole request. */
+  /** replica.fetch.backoff.ms: the delay after a partition error or a failed request. */
   readonly backoffMs: number
-  /** Partitions of one request; the others come with the next ones. */
+  /** Maximum partitions per request; the rest go into later requests. */
   readonly maxPartitions: number
   /**
-   * How long a request waits for busy partitions. One left out is not asked for until the request
-   * without it is answered, which takes the leader up to its max wait when it has no news; so a
-   * request is worth delaying by a flush, but not by a slow truncation. Default 100.
+   * How long a request waits for busy partitions. An omitted partition is not fetched until the
+   * request completes, which takes up to the max wait if the leader has no data. So it pays to
+   * delay a request for a flush, but not for a slow truncation. Default 100.
    */
   readonly busyWaitMs?: number
 }
@@ -55,19 +57,19 @@ interface Entry {
   readonly partition: FollowedPartition
   readonly leaderEpoch: number
   state: FetchState
-  /** What to ask; undefined until the follower knows. */
+  /** The next fetch; undefined until the follower provides it. */
   fetch: FollowerFetch | undefined
-  /** When busy: since when, undefined until a plan was made. When delayed: until when. */
+  /** If busy: the start time, undefined until the next plan. If delayed: the end of the delay. */
   atMs: number | undefined
 }
 
 /**
- * Always true: at most one plan is in flight; a partition is asked for in one leader epoch at a
- * time, and what comes late for an earlier one changes nothing.
+ * Invariants: at most one plan is in flight; a partition is fetched in one leader epoch at a time,
+ * and late results for an earlier epoch are ignored.
  */
 export class FetchPlanner {
   readonly #options: FetchPlannerOptions
-  /** In the order in which they are asked for. */
+  /** In fetch order. */
   readonly #entries = new Map<string, Entry>()
   #inFlight: FetchPlan | undefined
   #notBeforeMs = Number.NEGATIVE_INFINITY
@@ -106,8 +108,8 @@ export class FetchPlanner {
   }
 
   /**
-   * What to ask next of this partition (`PartitionFollower.nextFetch`). It goes to the end of the
-   * queue: partitions take turns when a response cannot hold what all of them miss.
+   * Sets the partition's next fetch (`PartitionFollower.nextFetch`) and moves it to the end of the
+   * queue, so that partitions rotate when one response cannot hold the data for all of them.
    */
   ready(partition: FollowedPartition, fetch: FollowerFetch): void {
     const { key } = partition
@@ -120,10 +122,7 @@ export class FetchPlanner {
     this.#entries.set(key, entry)
   }
 
-  /**
-   * The partition waits before it is asked for again: after an error, then by the back-off, or
-   * because it is to catch up more slowly.
-   */
+  /** Delays the partition's next fetch: by the backoff after an error, or by a throttle delay. */
   delayed(partition: FollowedPartition, nowMs: number, delayMs = this.#options.backoffMs): void {
     const entry = this.#entries.get(partition.key)
     if (entry === undefined) return
@@ -131,7 +130,7 @@ export class FetchPlanner {
     entry.atMs = nowMs + delayMs
   }
 
-  /** What to send now; nothing while a request is in flight. */
+  /** The request to send now; empty while a request is in flight. */
   next(nowMs: number): FetchPlan {
     if (this.#inFlight !== undefined) return this.#nothing(undefined)
     if (nowMs < this.#notBeforeMs) return this.#nothing(this.#notBeforeMs)
@@ -156,11 +155,9 @@ export class FetchPlanner {
     return this.#inFlight
   }
 
-  /**
-   * The answer is here. Its partitions are busy until `ready` or `delayed` is told of each.
-   */
+  /** Handles a response. Its partitions stay busy until `ready` or `delayed` is called for each. */
   completed(plan: FetchPlan): void {
-    assert(plan === this.#inFlight, 'the plan in flight is completed')
+    assert(plan === this.#inFlight, 'the completed plan must be the one in flight')
     this.#inFlight = undefined
     for (const { key, fetch } of plan.partitions) {
       const entry = this.#entries.get(key)
@@ -171,9 +168,9 @@ export class FetchPlanner {
     }
   }
 
-  /** There is no answer: all partitions ask the same again after the back-off. */
+  /** Handles a failed request: all partitions retry the same fetch after the backoff. */
   failed(plan: FetchPlan, nowMs: number): void {
-    assert(plan === this.#inFlight, 'the plan in flight fails')
+    assert(plan === this.#inFlight, 'the failed plan must be the one in flight')
     this.#inFlight = undefined
     this.#notBeforeMs = nowMs + this.#options.backoffMs
   }
@@ -189,7 +186,7 @@ export class FetchPlanner {
     entry.atMs = undefined
   }
 
-  /** Until when a request waits for it; undefined: no longer. */
+  /** Until when a request waits for this busy partition; undefined once that time has passed. */
   #busyUntilMs(entry: Entry, nowMs: number): number | undefined {
     entry.atMs ??= nowMs
     const untilMs = entry.atMs + (this.#options.busyWaitMs ?? defaultBusyWaitMs)
@@ -199,7 +196,7 @@ export class FetchPlanner {
 
 function planned({ partition, fetch }: Entry): PlannedFetch {
   const { topicId, partitionIndex, key } = partition
-  const known = present(fetch, 'a partition that is fetched knows what to ask')
+  const known = present(fetch, 'a fetching partition must have a next fetch')
   return { topicId, partitionIndex, key, fetch: known }
 }
 

@@ -1,5 +1,5 @@
-// The fetch sessions of one broker: which one a request belongs to, which partitions it is about,
-// what its response tells, and who makes room when the slots are used up (KIP-227).
+// The fetch sessions of one broker (KIP-227): finds the session of a request, the partitions to
+// read and to include in the response, and the session to evict when all slots are taken.
 
 import { assert, type Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -18,15 +18,15 @@ import {
 export interface SessionRequest {
   /** 0: none. */
   readonly sessionId: number
-  /** 0: full, opens a session; -1: full, closes it; else the one that the session expects. */
+  /** 0: full fetch, opens a session; -1: full fetch, closes it; otherwise the expected epoch. */
   readonly sessionEpoch: number
   /** Fetch v13 and later. */
   readonly usesTopicIds: boolean
-  /** Sessions of followers push out those of consumers when slots are rare. */
+  /** Follower sessions evict consumer sessions when slots are scarce. */
   readonly isFollower: boolean
-  /** Principal: nobody uses the session of another one, whatever id is guessed. */
+  /** The principal. A client cannot use another principal's session, even if it guesses the id. */
   readonly owner: string
-  /** By which it came. */
+  /** The connection on which the request arrived. */
   readonly connection: Connection
   readonly partitions: readonly FetchPartition[]
   readonly forgotten: readonly SessionPartition[]
@@ -36,18 +36,18 @@ export interface FetchSessionCacheOptions {
   /** max.incremental.fetch.session.cache.slots; 0 switches sessions off. */
   readonly maxSlots: number
   /**
-   * Partitions in all sessions of clients, which name what they like. Who would bring more goes on
-   * without a session.
+   * Limit on the partitions in all client sessions, since clients can name arbitrary partitions. A
+   * client that would exceed it continues without a session.
    */
   readonly maxPartitions: number
-  /** A session not used for so long makes room for any other. Kafka: 120,000. */
+  /** A session idle for this long can be evicted by any new one. Kafka: 120,000. */
   readonly evictionMs: number
   readonly random: Random
 }
 
-/** How a response begins, and which partitions it tells of. */
+/** The top-level fields of a response, and the partitions it includes. */
 export interface FetchAnswer {
-  /** Of the response as a whole; then it has no partitions. */
+  /** The top-level error. If set, the response has no partitions. */
   readonly error: ErrorName
   /** 0: no session. */
   readonly sessionId: number
@@ -57,25 +57,23 @@ export interface FetchAnswer {
 
 /** One fetch in progress. */
 export interface FetchContext {
-  /** Why the request as a whole fails; then there are no partitions. */
+  /** The top-level error. If set, there are no partitions. */
   readonly error: ErrorName
-  /** What to read, in this order. */
+  /** The partitions to read, in this order. */
   readonly partitions: readonly FetchPartition[]
   /**
-   * Decides what the response tells, right before it is sent and once: `answers[i]` is for
-   * `partitions[i]`.
+   * Selects the partitions to include in the response. Call it once, right before sending;
+   * `answers[i]` belongs to `partitions[i]`.
    */
   respond(answers: readonly PartitionAnswer[], nowMs: number): FetchAnswer
 }
 
-/**
- * Always true: at most `maxSlots` sessions; ids are unpredictable and positive.
- */
+/** Invariants: at most `maxSlots` sessions; ids are unpredictable and positive. */
 export class FetchSessionCache {
   readonly #options: FetchSessionCacheOptions
   /** Least recently used first. */
   readonly #sessions = new Map<number, FetchSession>()
-  /** In all sessions of clients together. */
+  /** Total number of partitions in client sessions. */
   #clientPartitions = 0
   #evictions = 0
 
@@ -87,7 +85,7 @@ export class FetchSessionCache {
     return this.#sessions.size
   }
 
-  /** Sessions that were pushed out so far. */
+  /** Number of sessions evicted so far. */
   get evictions(): number {
     return this.#evictions
   }
@@ -96,14 +94,14 @@ export class FetchSessionCache {
     return this.#sessions.get(sessionId)
   }
 
-  /** A Fetch request has arrived. */
+  /** Creates the context for an incoming Fetch request. */
   begin(request: SessionRequest, nowMs: number): FetchContext {
     const { sessionEpoch } = request
     if (sessionEpoch === initialEpoch || sessionEpoch === finalEpoch) {
-      // A full request ends the session that it names.
+      // A full request closes the session that it names.
       const ended = this.#owned(request)
       if (ended !== undefined) this.#remove(ended)
-      return new WholeFetch(request.partitions, answeredMs =>
+      return new FullFetch(request.partitions, answeredMs =>
         sessionEpoch === initialEpoch ? this.#open(request, answeredMs) : undefined,
       )
     }
@@ -120,12 +118,12 @@ export class FetchSessionCache {
     }
     if (session.size === 0) {
       this.#remove(session)
-      return new WholeFetch([], () => undefined)
+      return new FullFetch([], () => undefined)
     }
     session.advanceEpoch()
     session.connection = request.connection
     this.#touch(session, nowMs)
-    return new SessionFetch(session)
+    return new IncrementalFetch(session)
   }
 
   #owned({ sessionId, owner }: SessionRequest): FetchSession | undefined {
@@ -181,10 +179,11 @@ export class FetchSessionCache {
   }
 
   /**
-   * Makes room for a new session: one goes that is stale, or whose client has gone. Else the least
-   * valuable one that is old enough to have been of use, or that is a consumer's when a follower
-   * asks, if it is not worth more than the new one. Followers are worth more than consumers, many
-   * partitions more than few.
+   * Frees a slot for a new session. Evicts a session that is stale or whose client has
+   * disconnected. Otherwise evicts the least valuable candidate, unless it is worth more than the
+   * new session. Candidates are sessions older than `evictionMs`, and consumer sessions if a
+   * follower is asking. Followers are worth more than consumers, large sessions more than small
+   * ones.
    */
   #evictFor(request: SessionRequest, nowMs: number): boolean {
     const { evictionMs } = this.#options
@@ -221,8 +220,8 @@ function isWorthLess(a: Worth, b: Worth): boolean {
   return a.isFollower === b.isFollower ? a.size < b.size : b.isFollower
 }
 
-/** Not part of a session yet: tells of all its partitions, and may open one. */
-class WholeFetch implements FetchContext {
+/** A full fetch: the response includes all partitions, and may open a session. */
+class FullFetch implements FetchContext {
   readonly error = 'NONE'
   readonly partitions: readonly FetchPartition[]
   readonly #open: (nowMs: number) => FetchSession | undefined
@@ -236,7 +235,7 @@ class WholeFetch implements FetchContext {
   }
 
   respond(answers: readonly PartitionAnswer[], nowMs: number): FetchAnswer {
-    assert(answers.length === this.partitions.length, 'every partition of a fetch is answered')
+    assert(answers.length === this.partitions.length, 'every fetched partition must have a result')
     const session = this.#open(nowMs)
     const included: number[] = []
     for (let i = 0; i < answers.length; i++) {
@@ -247,13 +246,13 @@ class WholeFetch implements FetchContext {
   }
 }
 
-/** Tells what has changed since the last response of its session. */
-class SessionFetch implements FetchContext {
+/** An incremental fetch: the response includes only changes since the session's last response. */
+class IncrementalFetch implements FetchContext {
   readonly error = 'NONE'
   readonly partitions: readonly FetchPartition[]
   readonly #keys: readonly string[]
   readonly #session: FetchSession
-  /** Another one when the response is due means that the request was sent twice. */
+  /** If the session's epoch differs at response time, the request was sent twice. */
   readonly #epoch: number
 
   constructor(session: FetchSession) {
@@ -264,7 +263,7 @@ class SessionFetch implements FetchContext {
   }
 
   respond(answers: readonly PartitionAnswer[]): FetchAnswer {
-    assert(answers.length === this.partitions.length, 'every partition of a fetch is answered')
+    assert(answers.length === this.partitions.length, 'every fetched partition must have a result')
     const { id: sessionId, epoch } = this.#session
     if (epoch !== this.#epoch) {
       return { error: 'INVALID_FETCH_SESSION_EPOCH', sessionId, included: [] }

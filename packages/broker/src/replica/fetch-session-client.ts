@@ -1,12 +1,12 @@
-// The asking side of a fetch session (KIP-227): shortens a follower's requests to what has changed
-// since the last one that the leader has answered.
+// The client side of a fetch session (KIP-227): reduces a follower's request to the changes since
+// the last request that the leader responded to.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { FollowedPartition, PlannedFetch } from './fetch-planner.ts'
 import { initialEpoch, nextSessionEpoch, noSession } from './fetch-session.ts'
 import type { FollowerFetch } from './partition-follower.ts'
 
-/** What to send: with a full request all partitions, with an incremental one the changed ones. */
+/** A full request has all partitions, an incremental request only the changed ones. */
 export interface SessionFetchRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
@@ -15,22 +15,21 @@ export interface SessionFetchRequest {
 }
 
 /**
- * One per connection to a leader. Requests alternate with their outcomes: `request`, then
- * `answered` or `failed`.
+ * One instance per connection to a leader. Each `request` is followed by `answered` or `failed`.
  *
- * Always true: with a session, what the leader has noted is what was sent since it was opened.
+ * Invariant: the leader's session state reflects all requests sent since the session was opened.
  */
 export class FetchSessionClient {
   #sessionId = noSession
   #sessionEpoch = initialEpoch
-  /** What the leader's session has, if it has one. */
+  /** The partitions in the leader's session, if there is one. */
   #known = new Map<string, PlannedFetch>()
 
   get sessionId(): number {
     return this.#sessionId
   }
 
-  /** The request that asks for these partitions and no others. */
+  /** Builds the request that fetches exactly these partitions. */
   request(wanted: readonly PlannedFetch[]): SessionFetchRequest {
     const isFull = this.#sessionEpoch === initialEpoch
     const next = new Map<string, PlannedFetch>()
@@ -56,19 +55,19 @@ export class FetchSessionClient {
     }
   }
 
-  /** The response as a whole. Partitions that an incremental one leaves out have not changed. */
+  /** Handles the top-level response. Partitions omitted from an incremental one are unchanged. */
   answered(error: ErrorName, sessionId: number): void {
     if (error === 'NONE' && sessionId !== noSession) {
       this.#sessionId = sessionId
       this.#sessionEpoch = nextSessionEpoch(this.#sessionEpoch)
       return
     }
-    // The leader gave us no session or has lost it: the next request tells everything.
+    // The leader created no session or lost it: the next request is a full fetch.
     if (error === 'NONE' || error === 'FETCH_SESSION_ID_NOT_FOUND') this.#sessionId = noSession
     this.#sessionEpoch = initialEpoch
   }
 
-  /** No response: the leader may or may not have noted the request. */
+  /** Handles a failed request, which the leader may or may not have applied. */
   failed(): void {
     this.#sessionEpoch = initialEpoch
   }

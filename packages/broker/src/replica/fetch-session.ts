@@ -1,11 +1,11 @@
-// Incremental fetch sessions (KIP-227): what a client has asked for and been told, so that requests
-// and responses carry only what has changed. The cache of them is in `fetch-session-cache.ts`.
+// An incremental fetch session (KIP-227): remembers a client's last request and response for each
+// partition, so that both carry only changes. The cache is in `fetch-session-cache.ts`.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
- * A partition as a fetch names it: by topic id (v13 on) or by topic name (before), one or the other
- * throughout a session.
+ * Identifies a partition in a fetch: by topic id (v13 and later) or by topic name. A session uses
+ * the same form throughout.
  */
 export interface SessionPartition {
   /** Undefined below v13. */
@@ -15,19 +15,19 @@ export interface SessionPartition {
   readonly partitionIndex: number
 }
 
-/** What is asked of one partition. */
+/** The fetch parameters for one partition. */
 export interface FetchPartition extends SessionPartition {
   readonly fetchOffset: number
   readonly partitionMaxBytes: number
-  /** -1: not told. */
+  /** -1 if absent. */
   readonly currentLeaderEpoch: number
-  /** -1: not told. */
+  /** -1 if absent. */
   readonly lastFetchedEpoch: number
-  /** Of a follower's log; -1 from consumers. */
+  /** The follower's log start offset; -1 for consumers. */
   readonly logStartOffset: number
 }
 
-/** What a response would say of one partition, as far as sessions care. */
+/** The fields of a partition's response that sessions track. */
 export interface PartitionAnswer {
   readonly error: ErrorName
   readonly highWatermark: number
@@ -55,7 +55,7 @@ export function sessionKey(partition: SessionPartition): string {
   return `${partition.partitionIndex} ${partition.topicId ?? partition.topicName}`
 }
 
-/** One partition of a session: what was asked last, what was answered last. */
+/** One partition of a session: its last request and its last response. */
 class CachedPartition {
   request: FetchPartition
   #highWatermark = -1
@@ -66,7 +66,7 @@ class CachedPartition {
     this.request = request
   }
 
-  /** Whether an incremental response has to tell this; remembers it as told. */
+  /** Whether an incremental response must include the partition. Records the values as sent. */
   tell(answer: PartitionAnswer): boolean {
     const hasNews =
       answer.sizeInBytes > 0 ||
@@ -76,7 +76,7 @@ class CachedPartition {
       answer.preferredReadReplica >= 0 ||
       answer.hasDivergingEpoch ||
       answer.error !== 'NONE'
-    // After an error the partition is told again as soon as it is well.
+    // After an error, include the partition again as soon as it recovers.
     this.#highWatermark = answer.error === 'NONE' ? answer.highWatermark : -1
     this.#lastStableOffset = answer.lastStableOffset
     this.#logStartOffset = answer.logStartOffset
@@ -99,8 +99,8 @@ export interface SessionOptions {
 }
 
 /**
- * Always true: the order of partitions is the order in which they are read next; those that have
- * just had data are last, so that a few busy ones do not starve the others.
+ * Invariant: partitions are kept in read order. Those that just returned data move to the end, so
+ * that a few busy partitions do not starve the others.
  */
 export class FetchSession {
   readonly id: number
@@ -109,9 +109,9 @@ export class FetchSession {
   readonly usesTopicIds: boolean
   readonly createdMs: number
   lastUsedMs: number
-  /** By which it was last used; a client that has connected again may go on with it. */
+  /** The connection last used. A client that reconnects can continue the session. */
   connection: Connection
-  /** Of the request that is expected next. */
+  /** The epoch expected in the next request. */
   #epoch = nextSessionEpoch(initialEpoch)
   readonly #partitions = new Map<string, CachedPartition>()
 
@@ -133,7 +133,7 @@ export class FetchSession {
     return this.#partitions.size
   }
 
-  /** What a request with the expected epoch adds, changes and takes away. */
+  /** Applies the added, changed and forgotten partitions of an incremental request. */
   update(partitions: readonly FetchPartition[], forgotten: readonly SessionPartition[]): void {
     for (const partition of partitions) {
       const key = sessionKey(partition)
@@ -154,12 +154,12 @@ export class FetchSession {
     return requests
   }
 
-  /** Of `requests`, in the same order. */
+  /** The keys of `requests`, in the same order. */
   keys(): string[] {
     return [...this.#partitions.keys()]
   }
 
-  /** Whether the response has to tell this of the partition; see `CachedPartition`. */
+  /** Whether the response must include the partition; see `CachedPartition`. */
   tell(key: string, answer: PartitionAnswer): boolean {
     const cached = this.#partitions.get(key)
     // Forgotten by a later request while this one was waiting.

@@ -1,29 +1,31 @@
-// How long a follower's fetch waits at its leader for news. Records end the wait at once; but a
-// request that ends without any has passed over all of its partitions, on both sides, for nothing.
+// How long a follower's fetch waits at the leader. New records end the wait immediately. A request
+// that returns no records still costs both sides a scan of all its partitions.
 
 import type { PartitionLeader } from './partition-leader.ts'
 
-/** What wakes no fetch is heard so much later: a high watermark, a chance to join the ISR. */
+/**
+ * Bounds the delay of events that wake no fetch: a new high watermark, a chance to join the ISR.
+ */
 export const usualWaitMs = 500
 const longestWaitMs = 3_000
 
-/** An estimate of how many it takes for the passing to cost more than the request itself. */
+/** Estimated partition count at which the scan costs more than the request itself. */
 const manyPartitions = 50
 
-/** What a follower asks for that has had no news of these partitions for `quietMs`. */
+/** The max wait that a follower requests after receiving no data for `quietMs`. */
 export function wantedWaitMs(
   { asked, followed }: { readonly asked: number; readonly followed: number },
   quietMs: number,
 ): number {
-  // Those that are left out, as for a throttle, have to wait until this request is answered.
+  // Omitted partitions, such as throttled ones, have to wait until this request completes.
   if (asked < manyPartitions || asked < followed) return usualWaitMs
-  // A usual wait comes first: at its end it hears that the last records are committed.
+  // Use one normal wait first: its response reports that the last records are committed.
   return quietMs < usualWaitMs ? usualWaitMs : longestWaitMs
 }
 
 /**
- * Nothing is under way that the follower would only hear of, or tell, by asking again. Its log
- * begins at `followersStart`; without a `leader` this broker does not lead.
+ * Whether the follower is idle: neither side has a pending change that needs another fetch.
+ * `followersStart` is the follower's log start offset; `leader` is undefined on a non-leader.
  */
 export function isAtRest(
   leader: PartitionLeader | undefined,
@@ -35,8 +37,8 @@ export function isAtRest(
 }
 
 /**
- * The most that a leader grants while a follower is at rest. When records come, the
- * follower counts as behind since it asked: that must leave it nearly all of that time.
+ * The longest wait that a leader grants an idle follower. When records arrive, the follower's lag
+ * counts from the start of its fetch, so the wait must be a small part of the allowed lag.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(usualWaitMs, replicaLagTimeMaxMs / 10)

@@ -1,11 +1,11 @@
-// What a leader knows of one follower: how far it has come, and whether it keeps up.
+// The leader's view of one follower: its offsets, and whether it is caught up.
 
 import { assert } from '@klamm/base'
 
-/** How long a follower whose disk is full is waited for, in ms: room may come back at once. */
+/** The lag allowed for a follower with a full disk, in ms: space may be freed shortly. */
 const noRoomLagMs = 5_000
 
-/** One fetch of a follower that was found to agree with the leader's log up to its offset. */
+/** A fetch from a follower whose log matches the leader's up to the fetch offset. */
 export interface FetchedState {
   /** Incarnation of the follower that sent the fetch. */
   readonly brokerEpoch: number
@@ -18,8 +18,8 @@ export interface FetchedState {
 }
 
 /**
- * Always true: nothing is known (-1) until the first fetch in the leader epoch, whatever the
- * replica had in an earlier one.
+ * Invariant: all values are unknown (-1) until the first fetch in this leader epoch, regardless of
+ * the replica's state in earlier epochs.
  */
 export class FollowerProgress {
   readonly brokerId: number
@@ -32,10 +32,10 @@ export class FollowerProgress {
   #hasRoom = true
   /** The high watermark in the last response; see `PartitionLeader.highWatermarkSent`. */
   lastSentHighWatermark = -1
-  /** Consumers were sent to it: what is committed has to be visible there soon. */
+  /** Consumers were redirected to this follower, so it needs a new high watermark promptly. */
   hasConsumers = false
 
-  /** A member of the ISR gets the benefit of the doubt from `caughtUpMs` on. */
+  /** An ISR member is assumed to have been caught up at `caughtUpMs`. */
   constructor(brokerId: number, caughtUpMs: number | undefined) {
     this.brokerId = brokerId
     this.#lastCaughtUpMs = caughtUpMs ?? Number.NEGATIVE_INFINITY
@@ -46,7 +46,7 @@ export class FollowerProgress {
     return this.#brokerEpoch
   }
 
-  /** Exclusive end of what the follower durably holds; -1: unknown. */
+  /** The follower's durable log end offset; -1 if unknown. */
   get logEndOffset(): number {
     return this.#logEndOffset
   }
@@ -64,22 +64,22 @@ export class FollowerProgress {
     return this.#lastFetchMs
   }
 
-  /** Whether it could take more records when it last fetched. */
+  /** Whether the follower had free disk space at its last fetch. */
   get hasRoom(): boolean {
     return this.#hasRoom
   }
 
   fetched(fetch: FetchedState): void {
     const { brokerEpoch, fetchOffset, leaderEndOffset, nowMs } = fetch
-    assert(brokerEpoch >= this.#brokerEpoch, 'fetches of past incarnations are not counted')
-    // Under load the end moves on while a fetch travels. Who now has what was the end at its last
-    // fetch was caught up then.
+    assert(brokerEpoch >= this.#brokerEpoch, "a follower's broker epoch must not decrease")
+    // Under load the log end advances while a fetch is in transit. A follower that has reached the
+    // log end offset as of its previous fetch was caught up at that time.
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs
     else if (this.hasFetched && fetchOffset >= this.#lastFetchLeaderEndOffset) {
       this.#lastCaughtUpMs = this.#lastFetchMs
     }
     this.#brokerEpoch = brokerEpoch
-    // May go back: the follower truncated, or a new incarnation came back with less.
+    // May decrease: the follower truncated, or restarted with a shorter log.
     this.#logEndOffset = fetchOffset
     this.#logStartOffset = fetch.logStartOffset
     this.#lastFetchMs = nowMs
@@ -87,14 +87,14 @@ export class FollowerProgress {
     this.#lastFetchLeaderEndOffset = leaderEndOffset
   }
 
-  /** The controller has taken it out of the ISR: it is only waited for once it has everything. */
+  /** The controller removed the follower from the ISR: do not wait for it until it catches up. */
   expelled(): void {
     this.#lastCaughtUpMs = Number.NEGATIVE_INFINITY
   }
 
   /**
-   * Whether it had all that the leader had, at some time within the last `maxLagMs`; less when it
-   * cannot catch up.
+   * Whether the follower had all of the leader's records at some time in the last `maxLagMs`. The
+   * limit is shorter if its disk is full.
    */
   isCaughtUp(leaderEndOffset: number, nowMs: number, maxLagMs: number): boolean {
     const limitMs = this.#hasRoom ? maxLagMs : Math.min(maxLagMs, noRoomLagMs)

@@ -1,5 +1,5 @@
-// The decisions about the replicas of a partition: leading, following, appending, reading. Pure: no
-// I/O, no clock, no randomness of its own.
+// The decision logic for partition replicas: leading, following, appending, reading. Pure: no I/O,
+// no clock, no randomness of its own.
 
 export * from './append-time.ts'
 export * from './append-validator.ts'

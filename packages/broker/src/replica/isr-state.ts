@@ -1,5 +1,5 @@
-// The in-sync replicas of a partition as its leader sees them: what the controller has committed,
-// and what was proposed and may or may not have been committed.
+// The leader's view of a partition's ISR: the state committed by the controller, and the pending
+// proposal, which may or may not have been committed.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -7,41 +7,41 @@ import type { ErrorName } from '@klamm/protocol/errors'
 /** The state of a partition that the controller has committed. */
 export interface PartitionState {
   readonly leaderEpoch: number
-  /** Rises by one with every change of the partition. */
+  /** Incremented on every change to the partition. */
   readonly partitionEpoch: number
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
 }
 
-/** An AlterPartition to send. Its answer comes back as `isrCommitted` or `isrProposalFailed`. */
+/** An AlterPartition to send. Report the result via `isrCommitted` or `isrProposalFailed`. */
 export interface IsrProposal {
   readonly kind: 'proposeIsr'
   readonly isr: readonly IsrMember[]
   readonly leaderEpoch: number
-  /** Of the state that the proposal was made on. */
+  /** The partition epoch that the proposal is based on. */
   readonly partitionEpoch: number
-  /** How long to wait before sending: 0 but for a retry. */
+  /** Delay before sending: 0 except for a retry. */
   readonly delayMs: number
 }
 
 export interface IsrMember {
   readonly brokerId: number
-  /** Incarnation that was seen to be in sync; -1: a member of the ISR that has not fetched yet. */
+  /** The incarnation seen to be in sync; -1 for an ISR member that has not fetched yet. */
   readonly brokerEpoch: number
 }
 
-/** The controller's answer to a proposal it accepted. */
+/** The controller's response to an accepted proposal. */
 export type CommittedIsr = Pick<PartitionState, 'leaderEpoch' | 'partitionEpoch' | 'isr'>
 
-/** `UNKNOWN` stands for no answer: timeout, connection lost. */
+/** `UNKNOWN` means no response: a timeout or a lost connection. */
 export type ProposalError = ErrorName | 'UNKNOWN'
 
 const firstRetryDelayMs = 50
 const maxRetryDelayMs = 1000
 
 /**
- * The controller looked at the proposal, knows the partition in the state that it was made on, and
- * did not apply it. Only then may the members it would have added be forgotten.
+ * Errors that prove that the controller did not apply the proposal, although its partition state
+ * matched. Only then may the leader stop counting the members that the proposal would add.
  */
 const withdrawing: ReadonlySet<ProposalError> = new Set([
   'INELIGIBLE_REPLICA',
@@ -49,9 +49,9 @@ const withdrawing: ReadonlySet<ProposalError> = new Set([
 ])
 
 /**
- * The controller has another state of the partition than the one that the proposal was made on; it
- * may be the proposal itself, committed by an attempt whose answer was lost. The metadata will
- * tell.
+ * Errors that mean that the controller's partition state differs from the proposal's base. That
+ * state may be the proposal itself, committed by an attempt whose response was lost. The next
+ * metadata update resolves this.
  */
 const superseding: ReadonlySet<ProposalError> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -63,8 +63,8 @@ const superseding: ReadonlySet<ProposalError> = new Set([
 ])
 
 /**
- * Always true: at most one proposal is pending; the maximal ISR is the committed one and the
- * pending one together; partition epochs do not fall.
+ * Invariants: at most one proposal is pending; the maximal ISR is the union of the committed and
+ * the pending ISR; partition epochs never decrease.
  */
 export class IsrState {
   #committed: PartitionState
@@ -89,16 +89,18 @@ export class IsrState {
   }
 
   proposed(proposal: IsrProposal): void {
-    assert(this.#pending === undefined, 'one ISR proposal at a time')
+    assert(this.#pending === undefined, 'only one ISR proposal may be pending')
     assert(
       proposal.partitionEpoch === this.#committed.partitionEpoch,
-      'a proposal is made on the committed state',
+      'a proposal must be based on the committed state',
     )
     this.#pending = proposal
     this.#derive()
   }
 
-  /** True when the answer was to the pending proposal and is now the committed state. */
+  /**
+   * Returns true if the response belongs to the pending proposal and is now the committed state.
+   */
   answered(answer: CommittedIsr, proposal: IsrProposal): boolean {
     if (proposal !== this.#pending) return false
     if (answer.leaderEpoch !== this.#committed.leaderEpoch) return false
@@ -111,9 +113,9 @@ export class IsrState {
   }
 
   /**
-   * What to do after a refusal or no answer: `withdrawn`, the proposal is no more; `waiting`, it
-   * counts until newer metadata tell; a proposal to send again, the same but for its delay. A retry
-   * built anew from a state that has moved on could drop members (KAFKA-15353).
+   * Handles a rejection or a missing response. Returns `withdrawn` if the proposal is dropped,
+   * `waiting` if it stays pending until newer metadata arrives, or the same proposal with a longer
+   * delay to resend. A retry rebuilt from newer state could drop members (KAFKA-15353).
    */
   refused(error: ProposalError, proposal: IsrProposal): 'withdrawn' | 'waiting' | IsrProposal {
     if (proposal !== this.#pending) return 'waiting'
@@ -129,15 +131,15 @@ export class IsrState {
     return retry
   }
 
-  /** True when the metadata tell something new. */
+  /** Applies a metadata update. Returns true if the state changed. */
   updated(partition: PartitionState): boolean {
     const { partitionEpoch, replicas } = this.#committed
     if (partition.partitionEpoch < partitionEpoch) return false
     if (partition.partitionEpoch === partitionEpoch) {
-      // The answer to a proposal does not tell of replicas that its commit has removed.
+      // An AlterPartition response does not report replicas that its commit removed.
       if (sameMembers(partition.replicas, replicas)) return false
     } else {
-      // Whatever was proposed is in this state, or the controller will refuse it for its epoch.
+      // Either this state includes the proposal, or the controller will reject it as stale.
       this.#pending = undefined
     }
     this.#committed = partition

@@ -1,4 +1,4 @@
-// What goes into the leader of a partition and what comes out of it.
+// The inputs and outputs of the partition leader state machine.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { EpochCache, EpochEnd } from './epoch-cache.ts'
@@ -7,12 +7,12 @@ import type { LogOffsets } from './watermarks.ts'
 
 export interface LeaderOptions {
   readonly brokerId: number
-  /** Of this incarnation of the broker. */
+  /** The epoch of this incarnation of the broker. */
   readonly brokerEpoch: number
   readonly partition: PartitionState
   /**
-   * Brokers that may be in sync, with the epoch of their registration: registered, not fenced, not
-   * shutting down (KIP-841, KIP-903). Shared by all partitions; replaced when the metadata change.
+   * The brokers eligible for the ISR, with their broker epochs: registered, not fenced, not
+   * shutting down (KIP-841, KIP-903). Shared by all partitions; replaced when the metadata changes.
    */
   readonly eligibleBrokers: ReadonlyMap<number, number>
   readonly minInsyncReplicas: number
@@ -24,10 +24,10 @@ export interface LeaderOptions {
   readonly nowMs: number
 }
 
-/** What the driver has to do next, in this order. */
+/** Actions for the driver to perform, in order. */
 export type LeaderEffect =
   | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
-  /** Records before it may go, as they had at an earlier leader. */
+  /** Records before this offset may be deleted, because an earlier leader deleted them. */
   | { readonly kind: 'logStartAdvanced'; readonly logStartOffset: number }
   | IsrProposal
 
@@ -40,16 +40,16 @@ export interface ReplicaFetch {
   /** Epoch of the record before `fetchOffset` in the follower's log; -1: none. */
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
-  /** False: the disk of the follower takes no more records at the moment. */
+  /** False if the follower's disk is currently full. */
   readonly hasRoom?: boolean
   readonly nowMs: number
 }
 
-/** What a follower's fetch is answered with: data from its offset on, or one of the others. */
+/** The result of a follower's fetch: read from its offset, a diverging epoch, or an error. */
 export type ReplicaFetchResult =
   | { readonly kind: 'read' }
   | { readonly kind: 'diverging'; readonly end: EpochEnd }
   | { readonly kind: 'error'; readonly error: ErrorName }
 
-/** How an acks=all append that needs everything before an offset stands. */
+/** The status of an acks=all append. */
 export type CommitResult = 'waiting' | 'NONE' | 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'

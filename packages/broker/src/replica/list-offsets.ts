@@ -1,5 +1,4 @@
-// What a ListOffsets question about one partition asks for, decided from what is known without
-// reading the log.
+// Resolves a ListOffsets query for one partition as far as possible without reading the log.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import {
@@ -14,32 +13,34 @@ export const latestTimestamp = -1
 export const earliestTimestamp = -2
 /** The record with the greatest timestamp (KIP-734). */
 export const maxTimestamp = -3
-/** The same as the earliest where there is no tiered storage (KIP-405). */
+/** Same as the earliest offset, since there is no tiered storage (KIP-405). */
 export const earliestLocalTimestamp = -4
 /** The last offset in tiered storage (KIP-1005): there is none. */
 export const latestTieredTimestamp = -5
 /** The first offset that is to be moved to tiered storage (KIP-1023): there is none. */
 export const earliestPendingUploadTimestamp = -6
 
-/** All replicas know where a log begins, or will in the same way. */
+/** Whether the query is for the log start offset, on which all replicas eventually agree. */
 export function isEarliest(timestamp: number): boolean {
   return timestamp === earliestTimestamp || timestamp === earliestLocalTimestamp
 }
 
 export interface OffsetQuestion {
   readonly timestamp: number
-  /** -1: not told. */
+  /** -1 if absent. */
   readonly currentLeaderEpoch: number
   readonly isolation: Isolation
 }
 
 /**
- * - `offset`: answer with it and timestamp -1; -1 stands for none;
- * - `lookup`: the first record before `endOffset` with at least this timestamp, else -1;
- * - `lookupMax`: the record before `endOffset` with the greatest timestamp, else -1.
+ * How to respond:
  *
- * `mayLag`: what lies at or after `endOffset` may have been visible at an earlier leader, so that
- * finding nothing before it is OFFSET_NOT_AVAILABLE instead of -1.
+ * - `offset`: with this offset (-1 for none) and timestamp -1;
+ * - `lookup`: with the first record before `endOffset` with at least this timestamp, else -1;
+ * - `lookupMax`: with the record before `endOffset` with the greatest timestamp, else -1.
+ *
+ * `mayLag`: records from `endOffset` on may have been visible under an earlier leader, so finding
+ * no match returns OFFSET_NOT_AVAILABLE instead of -1.
  */
 export type OffsetAnswer =
   | { readonly kind: 'offset'; readonly offset: number }
@@ -53,9 +54,8 @@ export type OffsetAnswer =
   | { readonly kind: 'error'; readonly error: ErrorName }
 
 /**
- * `clientHighWatermark` as the leader tells it: undefined while it may lag behind what clients were
- * told before (KIP-207). `log` is undefined when nobody leads the partition, as far as is known
- * here.
+ * `clientHighWatermark` is undefined while the leader's high watermark may lag behind the one that
+ * clients saw earlier (KIP-207). `log` is undefined if this broker knows of no leader.
  */
 export function listOffset(
   question: OffsetQuestion,

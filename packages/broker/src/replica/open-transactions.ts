@@ -1,5 +1,5 @@
-// The transactions of one partition: where the first undecided one begins (last stable offset), and
-// which aborted ones a reader must skip. A function of the log, like the producer state.
+// The transactions of one partition: the start of the first undecided one (last stable offset), and
+// the aborted ones that readers must skip. Derived from the log, like the producer state.
 
 import { assert } from '@klamm/base'
 import type { LoggedMarker } from './batch.ts'
@@ -8,7 +8,7 @@ import type { LoggedMarker } from './batch.ts'
 export interface AbortedTransaction {
   readonly producerId: number
   readonly firstOffset: number
-  /** Of its marker. */
+  /** The offset of the abort marker. */
   readonly lastOffset: number
 }
 
@@ -18,13 +18,13 @@ interface Decided {
 }
 
 interface AbortedEntry extends AbortedTransaction {
-  /** First offset of what was open when it was aborted: later entries begin there or after. */
+  /** The first open offset at the time of the abort: later entries start at or after it. */
   readonly lastStableOffset: number
 }
 
-/** Everything that is known, as plain data. */
+/** The complete state, as plain data. */
 export interface TransactionsSnapshot {
-  /** End (exclusive) of the part of the log that it stands for. */
+  /** End (exclusive) of the part of the log that the snapshot covers. */
   readonly offset: number
   readonly open: readonly { readonly producerId: number; readonly firstOffset: number }[]
   /** Decided by a marker that may not have been committed yet. */
@@ -33,8 +33,8 @@ export interface TransactionsSnapshot {
 }
 
 /**
- * Always true: `#open` is in order of first offsets (they are added as the log grows), `#decided`
- * and `#aborted` in order of markers.
+ * Invariants: `#open` is ordered by first offset (entries are added as the log grows); `#decided`
+ * and `#aborted` are ordered by marker offset.
  */
 export class OpenTransactions {
   /** Producer id to first offset. */
@@ -53,18 +53,18 @@ export class OpenTransactions {
     return undefined
   }
 
-  /** A transactional data batch is in the log; the first of its producer opens a transaction. */
+  /** Applies a transactional data batch. A producer's first batch opens a transaction. */
   applied(batch: { readonly producerId: number; readonly baseOffset: number }): void {
     const { producerId, baseOffset } = batch
-    assert(baseOffset >= this.#endOffset, 'batches are applied once and in order')
+    assert(baseOffset >= this.#endOffset, 'batches must be applied once and in order')
     this.#endOffset = baseOffset + 1
     if (!this.#open.has(producerId)) this.#open.set(producerId, baseOffset)
   }
 
-  /** A marker is in the log. One without an open transaction decides nothing. */
+  /** Applies a marker. It has no effect if the producer has no open transaction. */
   appliedMarker(marker: LoggedMarker): void {
     const { producerId, offset } = marker
-    assert(offset >= this.#endOffset, 'markers are applied once and in order')
+    assert(offset >= this.#endOffset, 'markers must be applied once and in order')
     this.#endOffset = offset + 1
     const firstOffset = this.#open.get(producerId)
     if (firstOffset === undefined) return
@@ -76,8 +76,8 @@ export class OpenTransactions {
   }
 
   /**
-   * End of what readers at read_committed may see. A transaction is undecided while its marker is
-   * not committed: another leader may not have it.
+   * The end offset for read_committed consumers. A transaction stays undecided until its marker is
+   * committed, because the next leader may not have the marker.
    */
   lastStableOffset(logStartOffset: number, highWatermark: number): number {
     let first = Math.min(highWatermark, this.firstOpenOffset ?? highWatermark)
@@ -87,7 +87,7 @@ export class OpenTransactions {
     return Math.max(first, logStartOffset)
   }
 
-  /** The high watermark of this replica, which does not fall. */
+  /** Drops decided transactions below this replica's high watermark, which never decreases. */
   committed(highWatermark: number): void {
     let count = 0
     while (count < this.#decided.length) {
@@ -112,7 +112,7 @@ export class OpenTransactions {
     return found.sort((a, b) => a.firstOffset - b.firstOffset)
   }
 
-  /** Records before it are gone, and with them the need to know who aborted there. */
+  /** Drops the aborted transactions that end before the new log start offset. */
   logStartAdvanced(logStartOffset: number): void {
     const count = this.#firstAbortedFrom(logStartOffset)
     if (count > 0) this.#aborted.splice(0, count)

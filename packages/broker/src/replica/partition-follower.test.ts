@@ -79,7 +79,7 @@ test('a driver that cuts the log without its epochs is caught', () => {
     kind: 'truncate',
     toOffset: 6,
   })
-  expect(() => machine.truncated(6)).toThrow('the epoch cache is cut together with the log')
+  expect(() => machine.truncated(6)).toThrow('the epoch cache must be truncated with the log')
 })
 
 test('a cut below what is committed is caught, wherever it comes from', () => {

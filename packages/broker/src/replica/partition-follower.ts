@@ -1,5 +1,5 @@
-// A follower of one partition during one leader epoch: what to ask the leader, what to do with its
-// answer, which high watermark to adopt and when.
+// The follower of one partition during one leader epoch: decides what to fetch, how to apply the
+// leader's response, and when to advance the high watermark.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -10,16 +10,16 @@ import { checkLogOffsets, type LogOffsets } from './watermarks.ts'
 export interface FollowerOptions {
   readonly leaderEpoch: number
   readonly offsets: LogOffsets
-  /** The log's own cache, one object for its life and cut when the log is; only read here. */
+  /** The log's own cache: one object for the log's life, truncated with it. Only read here. */
   readonly epochs: EpochCache
   /**
-   * The partition may have lost committed records by an unclean election: the follower then gives
-   * up what the leader lacks, even below its own high watermark. Else it fails rather than do so.
+   * An unclean election may have lost committed records. If true, the follower truncates records
+   * that the leader lacks, even below its own high watermark. If false, it fails instead.
    */
   readonly lossIsAccepted: boolean
 }
 
-/** What to ask of the leader for this partition. */
+/** The fetch parameters for this partition. */
 export interface FollowerFetch {
   readonly fetchOffset: number
   /** Epoch of the record before `fetchOffset`; -1: none is known. */
@@ -31,16 +31,16 @@ export interface FollowerFetch {
 /** The part of a Fetch response for this partition. */
 export interface FetchedPartition {
   readonly error: ErrorName
-  /** -1 when the leader does not tell. */
+  /** -1 if absent. */
   readonly highWatermark: number
-  /** -1 when the leader does not tell. */
+  /** -1 if absent. */
   readonly logStartOffset: number
   readonly divergingEpoch: EpochEnd | undefined
   /** The batches in order: their headers only; the driver has checked their CRCs. */
   readonly batches: readonly ReplicatedBatch[]
 }
 
-/** What the follower looks at in a batch of its leader. */
+/** The header fields that the follower checks in a fetched batch. */
 export interface ReplicatedBatch {
   readonly baseOffset: number
   readonly lastOffsetDelta: number
@@ -48,14 +48,15 @@ export interface ReplicatedBatch {
 }
 
 /**
- * What the driver does with the answer:
+ * How the driver applies a response:
+ *
  * - `append` the first `batchCount` batches, then call `appended` and, once flushed, `durable`;
  * - `truncate` the log durably to `toOffset`, then call `truncated`;
- * - `restart`: drop the whole log, let it begin at `logStartOffset`, then call `restarted`;
- * - `append` with `restartAt`: the same, with the first batch's base offset, then append (its
- *   records before the leader's log start offset stay invisible);
- * - `idle`: nothing to do, ask again; `ignored`: the answer to a question of the past;
- * - `retry`: ask again after the back-off; `fail`: stop following, an operator has to look.
+ * - `restart`: delete the whole log, start it at `logStartOffset`, then call `restarted`;
+ * - `append` with `restartAt`: restart at the first batch's base offset, then append (its records
+ *   before the leader's log start offset stay invisible);
+ * - `idle`: nothing to do, fetch again; `ignored`: the response belongs to an outdated fetch;
+ * - `retry`: fetch again after the backoff; `fail`: stop following, an operator must intervene.
  */
 export type FollowerAction =
   | { readonly kind: 'append'; readonly batchCount: number; readonly restartAt: number | undefined }
@@ -68,20 +69,19 @@ export type FollowerAction =
 
 export type FollowerState = 'fetching' | 'appending' | 'truncating' | 'failed'
 
-/** What the driver has to do or tell next, in this order. */
+/** Actions for the driver to perform, in order. */
 export type FollowerEffect =
   | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
-  /** Records before it may go, as they have at the leader. */
+  /** Records before this offset may be deleted, because the leader deleted them. */
   | { readonly kind: 'logStartAdvanced'; readonly logStartOffset: number }
 
 const idle: FollowerAction = { kind: 'idle' }
 const ignored: FollowerAction = { kind: 'ignored' }
 
 /**
- * Always true: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
- * watermark never falls unless committed records were lost; nothing is asked for while the log has
- * a tail that is not durable, so that a fetch offset always means "I durably hold what is before
- * it".
+ * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
+ * watermark never decreases unless committed records were lost; no fetch is sent while the log has
+ * an unflushed tail, so a fetch offset always acknowledges that all earlier records are durable.
  */
 export class PartitionFollower {
   readonly leaderEpoch: number
@@ -91,7 +91,7 @@ export class PartitionFollower {
   #highWatermark: number
   #durableEndOffset: number
   #logEndOffset: number
-  /** Told by the leader together with data that this log agrees with; -1: not yet. */
+  /** From the last response in which the leader found no divergence; -1 until then. */
   #leaderHighWatermark = -1
   #leaderLogStartOffset = -1
   #state: FollowerState = 'fetching'
@@ -129,7 +129,7 @@ export class PartitionFollower {
     return this.#logEndOffset
   }
 
-  /** Hands over the effects since the last call. */
+  /** Returns and clears the effects since the last call. */
   takeEffects(): readonly FollowerEffect[] {
     const effects = this.#effects
     this.#effects = []
@@ -137,8 +137,8 @@ export class PartitionFollower {
   }
 
   /**
-   * What to ask next; undefined while the last answer is being worked off, until the tail of the
-   * log is durable, or for ever after a failure.
+   * The next fetch. Undefined while the last response is being processed, while the log's tail is
+   * not durable, and permanently after a failure.
    */
   nextFetch(): FollowerFetch | undefined {
     if (this.#state !== 'fetching' || this.#durableEndOffset < this.#logEndOffset) return undefined
@@ -150,7 +150,7 @@ export class PartitionFollower {
     }
   }
 
-  /** The leader answered `fetch`. */
+  /** Handles the leader's response to `fetch`. */
   fetched(fetch: FollowerFetch, answer: FetchedPartition): FollowerAction {
     const now = this.nextFetch()
     if (now === undefined) return ignored
@@ -163,24 +163,24 @@ export class PartitionFollower {
     return this.#agreed(answer)
   }
 
-  /** The batches of the last answer are in the log. */
+  /** Call after appending the batches of the last response. */
   appended(logEndOffset: number): void {
-    assert(this.#state === 'appending', 'a follower appends what it has fetched')
-    assert(logEndOffset >= this.#logEndOffset, 'an append does not shorten the log')
+    assert(this.#state === 'appending', 'a follower must append only after a fetch')
+    assert(logEndOffset >= this.#logEndOffset, 'an append must not shorten the log')
     this.#logEndOffset = logEndOffset
   }
 
   /**
-   * Whether that is about the log as it is known here. While it is cut, or begins anew, it is
-   * shorter already: that is told when it is done.
+   * Whether a flush notification applies to this state. During a truncation or restart the log is
+   * already shorter than recorded here; `truncated` or `restarted` reports the new end.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
     return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset
   }
 
   durable(durableEndOffset: number): void {
-    assert(durableEndOffset >= this.#durableEndOffset, 'what is durable stays durable')
-    assert(durableEndOffset <= this.#logEndOffset, 'only what was appended becomes durable')
+    assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
+    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
     this.#durableEndOffset = durableEndOffset
     if (this.#state === 'appending' && durableEndOffset === this.#logEndOffset) {
       this.#state = 'fetching'
@@ -188,24 +188,24 @@ export class PartitionFollower {
     this.#adopt()
   }
 
-  /** The log durably ends at `toOffset` now. */
+  /** Call once the log is durably truncated to `toOffset`. */
   truncated(toOffset: number): void {
-    assert(this.#state === 'truncating', 'a follower truncates when it was told to')
-    assert(toOffset <= this.#logEndOffset, 'truncation does not lengthen the log')
+    assert(this.#state === 'truncating', 'a follower must be in the truncating state')
+    assert(toOffset <= this.#logEndOffset, 'truncation must not extend the log')
     assert(
       toOffset >= this.#highWatermark || this.#lossIsAccepted,
-      'nothing committed is truncated',
+      'committed records must not be truncated',
       () => `${toOffset} ${this.#highWatermark}`,
     )
     this.#ends(toOffset)
   }
 
-  /** The log is empty and begins at `logStartOffset`. */
+  /** Call once the log is empty and starts at `logStartOffset`. */
   restarted(logStartOffset: number): void {
-    assert(this.#state === 'truncating', 'a follower starts again when it was told to')
+    assert(this.#state === 'truncating', 'a log restart requires the truncating state')
     assert(
       logStartOffset >= this.#highWatermark || this.#lossIsAccepted,
-      'a log starts again after what it had',
+      'a log must not restart below its high watermark',
     )
     this.#logStartOffset = logStartOffset
     this.#highWatermark = logStartOffset
@@ -214,7 +214,7 @@ export class PartitionFollower {
 
   #ends(logEndOffset: number): void {
     const lastStart = this.#epochs.entries.at(-1)?.startOffset ?? -1
-    assert(lastStart < logEndOffset, 'the epoch cache is cut together with the log')
+    assert(lastStart < logEndOffset, 'the epoch cache must be truncated with the log')
     this.#logEndOffset = logEndOffset
     this.#durableEndOffset = logEndOffset
     this.#highWatermark = Math.min(this.#highWatermark, logEndOffset)
@@ -225,8 +225,8 @@ export class PartitionFollower {
   }
 
   /**
-   * The leader's log begins after the end of this one, or has deleted what it would have to compare
-   * with. Nothing that it has can be in this log, nor is anything of this log needed.
+   * The leader's log starts after the end of this one, or the leader deleted the records needed to
+   * compare the two. The logs share no records, and this log's records are no longer needed.
    */
   #outOfRange(answer: FetchedPartition): FollowerAction {
     const { logStartOffset } = answer
@@ -238,14 +238,14 @@ export class PartitionFollower {
   }
 
   /**
-   * The leader's high watermark is not looked at: it says how far the *leader's* log is committed,
-   * and this one is about to lose records below it (KAFKA-14704).
+   * Ignores the leader's high watermark: it describes the *leader's* log, and this log is about to
+   * be truncated below it (KAFKA-14704).
    */
   #diverged(end: EpochEnd): FollowerAction {
     const toOffset = truncationOffset(this.#epochs, this.#logEndOffset, end)
     if (toOffset >= this.#logEndOffset) {
-      // Records that are deleted here differed from the leader's: nothing is left to cut off, and
-      // what is known of them has to go as well.
+      // The diverging records are already deleted here. Nothing is left to truncate, but their
+      // epoch must be cleared too.
       if (this.#logEndOffset === this.#logStartOffset) return this.#restart(this.#logEndOffset)
       return { kind: 'retry', error: 'UNKNOWN_SERVER_ERROR' }
     }
@@ -271,8 +271,8 @@ export class PartitionFollower {
   }
 
   /**
-   * How many batches continue this log. There may be gaps, where the leader has compacted. Only an
-   * empty log takes a batch that starts before its end: the leader's log starts inside it.
+   * How many batches continue this log. Compaction on the leader may leave gaps. Only an empty log
+   * accepts a batch that starts before its end offset: the leader's log starts inside that batch.
    */
   #appendableCount(batches: readonly ReplicatedBatch[]): number {
     let nextOffset = this.#logEndOffset
@@ -300,7 +300,7 @@ export class PartitionFollower {
     return { kind: 'fail', reason }
   }
 
-  /** Everything in this log was found in the leader's: its marks hold here as far as we go. */
+  /** This log is a prefix of the leader's: adopt the leader's offsets, capped at our own. */
   #adopt(): void {
     const highWatermark = Math.min(this.#leaderHighWatermark, this.#durableEndOffset)
     if (highWatermark > this.#highWatermark) {

@@ -275,7 +275,7 @@ test('truths about a leader are asserted at its door', () => {
   machine.appended(3)
   expect(() => machine.appended(2)).toThrow(InvariantError)
   const epochs = new EpochCache([{ epoch: 5, startOffset: 0 }])
-  expect(() => leader({ epochs })).toThrow('nothing was written in the epoch')
+  expect(() => leader({ epochs })).toThrow('epoch must have no records yet')
 })
 
 /** Random inputs; what must always hold is checked after each. */

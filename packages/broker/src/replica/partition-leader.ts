@@ -1,5 +1,5 @@
-// The leader of one partition during one leader epoch: who has what, what is committed, who is in
-// sync. It decides; the driver in `partition/` appends, flushes, asks the controller.
+// The leader of one partition during one leader epoch: tracks follower progress, the high watermark
+// and the ISR. It only decides; the driver appends, flushes and calls the controller.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -26,13 +26,13 @@ import { checkLogOffsets } from './watermarks.ts'
 const read: ReplicaFetchResult = { kind: 'read' }
 
 /**
- * Always true: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
- * watermark never falls; it never passes what a member of the maximal ISR durably holds, nor rises
- * while the ISR is smaller than min.insync.replicas (KIP-966); one proposal at a time.
+ * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
+ * watermark never decreases, never passes the durable end of a member of the maximal ISR, and does
+ * not advance while the ISR is below min.insync.replicas (KIP-966); one proposal at a time.
  *
- * A broker leads in an epoch in one incarnation only: after a restart the driver must not build a
- * leader for an epoch that the broker held before, since unflushed records may have been lost that
- * followers have got, and others would take their offsets in the same epoch.
+ * Only one incarnation of a broker may lead in an epoch. After a restart the driver must not create
+ * a leader for an epoch that the broker led before: it may have lost unflushed records that
+ * followers have, and new records would reuse their offsets in the same epoch.
  */
 export class PartitionLeader {
   readonly brokerId: number
@@ -59,7 +59,7 @@ export class PartitionLeader {
     const latestEpoch = epochs.latestEpoch
     assert(
       latestEpoch === undefined || latestEpoch < partition.leaderEpoch,
-      'nothing was written in the epoch before its leader begins',
+      "a new leader's epoch must have no records yet",
       () => `${latestEpoch} ${partition.leaderEpoch}`,
     )
     this.brokerId = options.brokerId
@@ -80,7 +80,7 @@ export class PartitionLeader {
     this.#advanceHighWatermark()
   }
 
-  /** Where the first record of this leader goes; those before it come from earlier leaders. */
+  /** The offset of this leader's first record. Earlier records come from earlier leaders. */
   get leaderEpochStartOffset(): number {
     return this.#leaderEpochStartOffset
   }
@@ -89,7 +89,9 @@ export class PartitionLeader {
     return this.#isr.committed
   }
 
-  /** Members that hold the high watermark back: committed and proposed, this broker included. */
+  /**
+   * The committed and proposed ISR members, including this broker. They bound the high watermark.
+   */
   get maximalIsr(): readonly number[] {
     return this.#isr.maximal
   }
@@ -102,7 +104,7 @@ export class PartitionLeader {
     return this.#logStartOffset
   }
 
-  /** End of what is committed, as far as this replica knows. Never falls. */
+  /** The end of the records that this replica knows to be committed. Never decreases. */
   get highWatermark(): number {
     return this.#highWatermark
   }
@@ -115,7 +117,7 @@ export class PartitionLeader {
     return this.#logEndOffset
   }
 
-  /** Hands over the effects since the last call. */
+  /** Returns and clears the effects since the last call. */
   takeEffects(): readonly LeaderEffect[] {
     const effects = this.#effects
     this.#effects = []
@@ -123,9 +125,9 @@ export class PartitionLeader {
   }
 
   /**
-   * The high watermark that clients may be told. Undefined until everything that earlier leaders
-   * may have committed is known to be committed: a new leader's own mark may lag behind what
-   * clients were told before (KIP-207), then ListOffsets answers OFFSET_NOT_AVAILABLE.
+   * The high watermark to expose to clients. Undefined until all records of earlier leaders are
+   * known to be committed: a new leader's high watermark may lag behind the one that clients saw
+   * before (KIP-207). Until then ListOffsets returns OFFSET_NOT_AVAILABLE.
    */
   clientHighWatermark(): number | undefined {
     return this.#highWatermark >= this.leaderEpochStartOffset ? this.#highWatermark : undefined
@@ -136,17 +138,17 @@ export class PartitionLeader {
     return Math.min(this.#minInsyncReplicas, this.#isr.committed.replicas.length)
   }
 
-  /** Whether the ISR that the controller knows is large enough for acks=all. */
+  /** Whether the committed ISR is large enough for acks=all. */
   get minIsrSatisfied(): boolean {
     return this.#isr.committed.isr.length >= this.effectiveMinIsr
   }
 
-  /** Whether a batch may be appended; asked before anything is. */
+  /** Whether a batch may be appended. Call it before appending. */
   appendError(acks: number): 'NONE' | 'NOT_ENOUGH_REPLICAS' {
     return acks === -1 && !this.minIsrSatisfied ? 'NOT_ENOUGH_REPLICAS' : 'NONE'
   }
 
-  /** Whether an acks=all append may be answered that ends at `endOffset` (exclusive). */
+  /** The status of an acks=all append that ends at `endOffset` (exclusive). */
   commitResult(endOffset: number): CommitResult {
     if (this.#highWatermark < endOffset) return 'waiting'
     return this.minIsrSatisfied ? 'NONE' : 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
@@ -154,22 +156,22 @@ export class PartitionLeader {
 
   /** Records up to `logEndOffset` are in the log, visible to followers, maybe not flushed. */
   appended(logEndOffset: number): void {
-    assert(logEndOffset >= this.#logEndOffset, 'the log of a leader only grows')
+    assert(logEndOffset >= this.#logEndOffset, "a leader's log must not shrink")
     this.#logEndOffset = logEndOffset
   }
 
   /** Records up to `durableEndOffset` would survive a power cut. */
   durable(durableEndOffset: number): void {
-    assert(durableEndOffset >= this.#durableEndOffset, 'what is durable stays durable')
-    assert(durableEndOffset <= this.#logEndOffset, 'only what was appended becomes durable')
+    assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
+    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
     this.#durableEndOffset = durableEndOffset
     this.#advanceHighWatermark()
   }
 
   /** Retention or DeleteRecords moved the start of the log. */
   logStartAdvanced(logStartOffset: number): void {
-    assert(logStartOffset >= this.#logStartOffset, 'the start of a log never falls')
-    assert(logStartOffset <= this.#highWatermark, 'only committed records are deleted')
+    assert(logStartOffset >= this.#logStartOffset, 'the log start offset must not decrease')
+    assert(logStartOffset <= this.#highWatermark, 'only committed records may be deleted')
     this.#logStartOffset = logStartOffset
   }
 
@@ -179,8 +181,8 @@ export class PartitionLeader {
   }
 
   /**
-   * A follower fetches. If its log agrees with this one up to `fetchOffset`, it durably holds
-   * everything before it, which may commit records and let it into the ISR.
+   * Handles a follower's fetch. If its log matches this one up to `fetchOffset`, it durably holds
+   * all earlier records, which may advance the high watermark and expand the ISR.
    */
   followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
     this.#saw(fetch.nowMs)
@@ -188,7 +190,7 @@ export class PartitionLeader {
     if (error !== undefined) return { kind: 'error', error }
     const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
     if (end === 'unknown') return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
-    // Must not count as progress: what it holds beyond the end of that epoch is not ours.
+    // Must not count as progress: its records beyond the end of that epoch differ from ours.
     if (end !== undefined) return { kind: 'diverging', end }
     if (fetch.fetchOffset > this.#logEndOffset)
       return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
@@ -200,9 +202,9 @@ export class PartitionLeader {
       hasRoom: fetch.hasRoom !== false,
       nowMs: fetch.nowMs,
     })
-    // It fetches again and again, and gets no further.
+    // A follower with a full disk keeps fetching but makes no progress.
     if (fetch.hasRoom === false) this.#maybeShrinkIsr()
-    // First the proposal: who is about to join counts from now on (KIP-497).
+    // Propose first: a joining replica bounds the high watermark from now on (KIP-497).
     this.#maybeExpandIsr()
     this.#advanceHighWatermark()
     this.#adoptLogStart(fetch.logStartOffset)
@@ -210,8 +212,8 @@ export class PartitionLeader {
   }
 
   /**
-   * A follower begins later than this log only because an earlier leader did: what that one has
-   * deleted must not come back because this replica was away at the time.
+   * A follower's log start offset can be higher than ours only because an earlier leader deleted
+   * records while this replica was offline. Those records must not reappear.
    */
   #adoptLogStart(followersStart: number): void {
     const logStartOffset = Math.min(followersStart, this.#highWatermark)
@@ -220,7 +222,7 @@ export class PartitionLeader {
     this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
   }
 
-  /** Whether a parked fetch of this follower should be answered so that it learns the new mark. */
+  /** Whether to complete this follower's parked fetch so that it learns the new high watermark. */
   followerLacksHighWatermark(replicaId: number): boolean {
     const follower = this.#followers.get(replicaId)
     if (follower === undefined || !follower.hasConsumers) return false
@@ -235,21 +237,21 @@ export class PartitionLeader {
     this.#hasDistantConsumers = true
   }
 
-  /** Whether some follower should hear of a new high watermark without waiting for records. */
+  /** Whether any follower serves consumers, and so needs each new high watermark immediately. */
   get hasDistantConsumers(): boolean {
     return this.#hasDistantConsumers
   }
 
-  /** A response with this high watermark goes to the follower (KIP-392). */
+  /** Records the high watermark sent to the follower (KIP-392). */
   highWatermarkSent(replicaId: number, highWatermark: number): void {
     const follower = this.#followers.get(replicaId)
     if (follower !== undefined) follower.lastSentHighWatermark = highWatermark
   }
 
   /**
-   * The lowest log start offset of the live replicas: where DeleteRecords has taken effect
-   * everywhere (KIP-107). -1 while one of them has not told. Who is in the ISR counts without being
-   * alive: it may lead next, and would bring back what it has.
+   * The lowest log start offset among the live replicas, up to which DeleteRecords has taken effect
+   * everywhere (KIP-107). -1 until all of them have reported one. ISR members count even if
+   * offline: one could become the leader and bring deleted records back.
    */
   lowWatermark(): number {
     let low = this.#logStartOffset
@@ -266,10 +268,10 @@ export class PartitionLeader {
   }
 
   /**
-   * The controller refused, or nothing is known of what it did. An answer to a proposal that is not
-   * pending any more changes nothing. Proposals may reach the controller late, twice and after
-   * their retries: it accepts one per partition epoch at most, and none any more of an epoch in
-   * which it refused a member. So a refusal says that no attempt has had an effect, nor will have.
+   * The controller rejected the proposal, or the outcome is unknown. Ignored if the proposal is no
+   * longer pending. Proposals may reach the controller late, twice or after their retries: it
+   * accepts at most one per partition epoch, and none in an epoch in which it rejected a member. So
+   * a rejection proves that no attempt has taken effect or ever will.
    */
   isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
     const next = this.#isr.refused(error, proposal)
@@ -278,16 +280,16 @@ export class PartitionLeader {
     else this.#effects.push(next)
   }
 
-  /** The metadata tell of a newer state of the partition, in the same leader epoch. */
+  /** Applies a newer partition state from the metadata, in the same leader epoch. */
   controllerUpdate(partition: PartitionState): void {
-    assert(partition.leaderEpoch === this.leaderEpoch, 'a new leader epoch is a new leader')
+    assert(partition.leaderEpoch === this.leaderEpoch, 'an update must have the same leader epoch')
     const { isr } = this.#isr.committed
     if (!this.#isr.updated(partition)) return
     for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.expelled()
     this.#changed()
   }
 
-  /** The metadata tell of brokers that came, went, were fenced; see `LeaderOptions`. */
+  /** Applies a change in the eligible brokers; see `LeaderOptions`. */
   brokersChanged(eligibleBrokers: ReadonlyMap<number, number>): void {
     this.#eligibleBrokers = eligibleBrokers
     this.#maybeExpandIsr()
@@ -300,8 +302,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Time passes: proposes to drop members that have not caught up within replica.lag.time.max.ms.
-   * Call it at least twice in that time.
+   * Proposes to remove ISR members that have not caught up within replica.lag.time.max.ms. Call it
+   * at least twice per that interval.
    */
   tick(nowMs: number): void {
     this.#saw(nowMs)
@@ -323,13 +325,13 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Who has left for not getting on must not join again only because nothing could be committed
-    // without it. Who keeps up is waited for, see `#isAboutToJoin`.
+    // Advance first: a lagging replica that was removed must not rejoin just because it held the
+    // high watermark back. Caught-up replicas are waited for, see `#isAboutToJoin`.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
   }
 
-  /** Keeps what is known of replicas that stay. */
+  /** Keeps the progress of replicas that remain assigned. */
   #assignFollowers(): void {
     const { replicas, isr } = this.#isr.committed
     const followers = new Map<number, FollowerProgress>()
@@ -348,7 +350,7 @@ export class PartitionLeader {
     }
     if (currentLeaderEpoch > this.leaderEpoch) return 'UNKNOWN_LEADER_EPOCH'
     const follower = this.#followers.get(fetch.replicaId)
-    // Added by a reassignment that we have not heard of: it tries again.
+    // Added by a reassignment that this broker has not seen yet: the follower retries.
     if (follower === undefined) {
       return currentLeaderEpoch < 0 ? 'NOT_LEADER_OR_FOLLOWER' : 'UNKNOWN_LEADER_EPOCH'
     }
@@ -357,16 +359,16 @@ export class PartitionLeader {
     return undefined
   }
 
-  /** The registration under which the follower fetches may be in sync (KIP-903). */
+  /** Whether the follower fetches with its current, eligible broker epoch (KIP-903). */
   #isEligible(follower: FollowerProgress): boolean {
     const registered = this.#eligibleBrokers.get(follower.brokerId)
     return registered !== undefined && registered === follower.brokerEpoch
   }
 
   /**
-   * A follower may join that has fetched in this epoch from the high watermark or later, and from
-   * the start of this epoch or later: only then does it hold all that earlier leaders may have
-   * committed, which this leader may not know to be committed yet.
+   * A follower may join once it has fetched in this epoch at or above both the high watermark and
+   * the epoch's start offset. Only then does it hold all records that earlier leaders may have
+   * committed, which this leader may not yet know to be committed.
    */
   #mayJoin(follower: FollowerProgress): boolean {
     return (
@@ -379,7 +381,7 @@ export class PartitionLeader {
     )
   }
 
-  /** Nothing is committed without it, and it has everything already: it needs no room for that. */
+  /** The ISR is too small without this follower, and it has all records, so it needs no space. */
   #isMissed(follower: FollowerProgress): boolean {
     return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset
   }
@@ -425,9 +427,9 @@ export class PartitionLeader {
   }
 
   /**
-   * A record is committed once every member of the *maximal* ISR durably has it: whoever of them
-   * the controller elects next holds it. A replica that keeps up but is not in the ISR yet is
-   * waited for too, else it could run after the high watermark for ever and never join.
+   * A record is committed once every member of the *maximal* ISR holds it durably, so that any
+   * member that the controller elects has it. A caught-up replica outside the ISR is waited for
+   * too; otherwise it could trail the high watermark forever and never join.
    */
   #advanceHighWatermark(): void {
     if (!this.minIsrSatisfied) return
@@ -439,7 +441,7 @@ export class PartitionLeader {
       }
     }
     if (committed <= this.#highWatermark) return
-    assert(committed <= this.#durableEndOffset, 'what is committed is durable here')
+    assert(committed <= this.#durableEndOffset, 'committed records must be durable locally')
     this.#highWatermark = committed
     this.#effects.push({ kind: 'highWatermarkAdvanced', highWatermark: committed })
   }

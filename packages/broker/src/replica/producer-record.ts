@@ -21,9 +21,9 @@ export interface ProducerEntry {
   readonly producerEpoch: number
   /** Oldest first; at most five. */
   readonly batches: readonly ProducerBatch[]
-  /** Of the last batch or marker; -1: none. */
+  /** The timestamp of the last batch or marker; -1 if none. */
   readonly lastTimestamp: number
-  /** Of the coordinator that wrote the last marker; -1: none. */
+  /** The epoch of the coordinator that wrote the last marker; -1 if none. */
   readonly coordinatorEpoch: number
   /** First offset of the transaction that is open; undefined: none is. */
   readonly currentTxnFirstOffset: number | undefined
@@ -49,7 +49,7 @@ export class ProducerRecord {
   }
 
   static of(entry: ProducerEntry, wallMs: number): ProducerRecord {
-    assert(entry.batches.length <= maxRememberedBatches, 'a producer has few remembered batches')
+    assert(entry.batches.length <= maxRememberedBatches, 'a producer entry has too many batches')
     const producer = new ProducerRecord(entry.producerId)
     producer.#producerEpoch = entry.producerEpoch
     producer.#batches = [...entry.batches]
@@ -76,7 +76,7 @@ export class ProducerRecord {
     return this.#lastSeenMs
   }
 
-  /** What the next batch in this epoch begins with; 0 when only a marker has set the epoch. */
+  /** The expected base sequence of the next batch; 0 if only a marker has set the epoch. */
   get nextSequence(): number {
     const last = this.#batches.at(-1)
     return last === undefined ? 0 : addToSequence(last.lastSequence, 1)
@@ -146,7 +146,7 @@ export class ProducerRecord {
     )
   }
 
-  /** Sequences of another epoch say nothing about this one. */
+  /** Sequences restart in every epoch. */
   #enter(producerEpoch: number): void {
     if (producerEpoch === this.#producerEpoch) return
     this.#producerEpoch = producerEpoch

@@ -1,15 +1,15 @@
-// The idempotent producers of one partition: which batch of each comes next, which ones are there
-// already (KIP-98, KIP-360). A function of the log: rebuilt from the headers of its batches and
-// markers it is what it was, whatever happened in between.
+// The idempotent producers of one partition: the next expected sequence of each, and its recent
+// batches for duplicate detection (KIP-98, KIP-360). Derived from the log: replaying the headers of
+// its batches and markers always rebuilds the same state.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { LoggedBatch, LoggedMarker } from './batch.ts'
 import { type ProducerBatch, type ProducerEntry, ProducerRecord } from './producer-record.ts'
 
-/** What of a batch's header concerns its producer. */
+/** The producer fields of a batch header. */
 export interface ProducedBatch {
-  /** -1: not idempotent; accepted as it is. */
+  /** -1 if not idempotent: the batch is accepted without checks. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
@@ -18,10 +18,12 @@ export interface ProducedBatch {
 }
 
 /**
- * - `accept`: append it, then call `applied`, before anything else of this partition is checked.
- * - `duplicate`: it is in the log; answer with the original offsets, when the original may be
- *   answered (durable, or committed for acks=all), which may be later.
- * - `error`: nothing may be appended.
+ * The result of a sequence check:
+ *
+ * - `accept`: append the batch and call `applied` before checking another batch of this partition.
+ * - `duplicate`: the batch is in the log; respond with the original offsets once the original can
+ *   be acknowledged (durable, or committed for acks=all).
+ * - `error`: do not append.
  */
 export type SequenceVerdict =
   | { readonly kind: 'accept' }
@@ -32,8 +34,8 @@ export type SequenceVerdict =
   | { readonly kind: 'error'; readonly error: ErrorName }
 
 /**
- * Whether the transaction coordinator has said that the partition is part of the producer's ongoing
- * transaction (KIP-890). Only the first batch of a transaction needs it.
+ * Whether the transaction coordinator has confirmed that the partition is part of the producer's
+ * ongoing transaction (KIP-890). Only the first batch of a transaction needs it.
  */
 export type Verification = 'verified' | 'unverified'
 
@@ -46,17 +48,17 @@ export interface ProducerSnapshot {
 const accept: SequenceVerdict = { kind: 'accept' }
 
 /**
- * Counts what is appended, durable or not: with several batches in flight the second is checked
- * against the first while that is still being flushed.
+ * Includes appended batches that are not yet durable: with several batches in flight, the second is
+ * checked against the first while that is still being flushed.
  *
- * Always true: the sequences of a producer's remembered batches in its epoch follow each other; all
- * of them lie before `endOffset`.
+ * Invariants: the remembered batches of a producer's epoch have consecutive sequences, and all lie
+ * before `endOffset`.
  */
 export class ProducerStates {
   #producers = new Map<number, ProducerRecord>()
   #endOffset = 0
 
-  /** End (exclusive) of the part of the log that the state stands for. */
+  /** End (exclusive) of the part of the log that the state covers. */
   get endOffset(): number {
     return this.#endOffset
   }
@@ -69,15 +71,15 @@ export class ProducerStates {
     return this.#producers.get(producerId)?.entry()
   }
 
-  /** By producer id. */
+  /** Sorted by producer id. */
   producers(): readonly ProducerEntry[] {
     const entries = [...this.#producers.values()].map(producer => producer.entry())
     return entries.sort((a, b) => a.producerId - b.producerId)
   }
 
   /**
-   * Judges a batch that a client wants appended. Changes nothing. `mayHaveLostState`: a producer
-   * that is unknown here may have written to this partition before.
+   * Checks a client's batch without changing any state. `mayHaveLostState`: a producer that is
+   * unknown here may have written to this partition before.
    */
   check(
     batch: ProducedBatch,
@@ -98,8 +100,9 @@ export class ProducerStates {
   }
 
   /**
-   * Judges a transaction marker. With transaction version 2 the coordinator has raised the epoch
-   * for it, so that one with the producer's own epoch is late (KIP-890) unless nothing is open.
+   * Checks a transaction marker. With transaction version 2 the coordinator bumps the epoch for the
+   * marker, so a marker with the producer's current epoch is stale if a transaction is open
+   * (KIP-890).
    */
   checkMarker(
     marker: Omit<LoggedMarker, 'offset' | 'timestamp'>,
@@ -116,24 +119,24 @@ export class ProducerStates {
   }
 
   /**
-   * A data batch is in the log: appended here, replicated, or read again after a restart. `wallMs`
-   * says when it was seen; the producer expires by that and not by the timestamps of its records,
-   * which are the client's word: a back-fill of old records would expire its producer at once.
+   * Applies a data batch that was appended, replicated or replayed after a restart. The producer
+   * expires relative to `wallMs`, not to the client-supplied record timestamps: otherwise a
+   * backfill of old records would expire its producer immediately.
    */
   applied(batch: LoggedBatch, wallMs: number): void {
     this.#moveTo(batch.baseOffset, batch.lastOffset + 1)
     if (batch.producerId >= 0) this.#record(batch.producerId).applied(batch, wallMs)
   }
 
-  /** A marker is in the log. */
+  /** Applies a marker that is in the log. */
   appliedMarker(marker: LoggedMarker, wallMs: number): void {
     this.#moveTo(marker.offset, marker.offset + 1)
     this.#record(marker.producerId).appliedMarker(marker, wallMs)
   }
 
   /**
-   * Forgets producers that were not seen for `expirationMs` (producer.id.expiration.ms) and have no
-   * open transaction; how many.
+   * Removes producers that were idle for `expirationMs` (producer.id.expiration.ms) and have no
+   * open transaction. Returns how many were removed.
    */
   expire(wallMs: number, expirationMs: number): number {
     const before = this.#producers.size
@@ -145,9 +148,9 @@ export class ProducerStates {
   }
 
   /**
-   * The log was cut at `toOffset`. True when nothing beyond it had been applied. Else the state is
-   * void, because what a batch has pushed out of it is not known any more: call `restore` with the
-   * latest snapshot at or before `toOffset` and apply the log from there.
+   * Handles a log truncation to `toOffset`. Returns true if the state is unaffected. Otherwise the
+   * state is cleared, because evicted batches cannot be recovered from it: call `restore` with the
+   * latest snapshot at or before `toOffset` and replay the log from there.
    */
   truncate(toOffset: number): boolean {
     if (toOffset >= this.#endOffset) return true
@@ -167,7 +170,7 @@ export class ProducerStates {
     )
   }
 
-  /** Whether both stand for the same log; when producers were last seen does not count. */
+  /** Whether both states describe the same log. Last-seen times are ignored. */
   equals(other: ProducerStates): boolean {
     if (this.#endOffset !== other.#endOffset || this.size !== other.size) return false
     for (const [id, producer] of this.#producers) {
@@ -189,7 +192,7 @@ export class ProducerStates {
   #moveTo(baseOffset: number, endOffset: number): void {
     assert(
       baseOffset >= this.#endOffset,
-      'batches are applied once and in order',
+      'batches must be applied once and in order',
       () => `${baseOffset} ${this.#endOffset}`,
     )
     this.#endOffset = endOffset

@@ -1,30 +1,32 @@
-// One fetch: from which partition how many bytes, in the order asked for, within minBytes, maxBytes
-// and the isolation level. It plans; the driver reads and tells how much it got.
+// Plans one fetch: how many bytes to read from each partition, in request order, within minBytes,
+// maxBytes and the isolation level. The driver does the reads and reports their sizes.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** `replica`: a follower reads all there is, committed or not. */
+/** `replica`: a follower reads up to the log end offset, including uncommitted records. */
 export type Isolation = 'readUncommitted' | 'readCommitted' | 'replica'
 
 export interface ReadPlanOptions {
-  /** The response waits (up to maxWaitMs) until it has so many bytes. */
+  /** The response waits (up to maxWaitMs) until it has this many bytes. */
   readonly minBytes: number
-  /** Of the response; exceeded only by the first batch of the first partition that has one. */
+  /**
+   * The response size limit. Only the first batch of the first non-empty partition may exceed it.
+   */
   readonly maxBytes: number
   readonly isolation: Isolation
 }
 
-/** What is asked of one partition. */
+/** The fetch parameters for one partition. */
 export interface ReadRequest {
   readonly fetchOffset: number
   /** Exceeded only as `maxBytes` is. */
   readonly partitionMaxBytes: number
-  /** -1: not told. */
+  /** -1 if absent. */
   readonly currentLeaderEpoch: number
 }
 
-/** What is known of the log of one partition on this broker, leader or follower (KIP-392). */
+/** The state of one partition's log on this broker, leader or follower (KIP-392). */
 export interface ReadableLog {
   readonly isLeader: boolean
   readonly leaderEpoch: number
@@ -36,12 +38,13 @@ export interface ReadableLog {
 
 /**
  * What to do for one partition:
- * - `read` whole batches from the one that holds `fromOffset`, none with a record at or after
- *   `endOffset`, together at most `maxBytes`, but with `atLeastOne` the first one in any case; then
- *   call `read` with the size of what was found;
- * - `nothing`: answer without data;
- * - `askLeader`: only the leader can say what there is at that offset;
- * - `error`: answer with it.
+ *
+ * - `read` whole batches, starting with the one that contains `fromOffset` and ending before
+ *   `endOffset`, up to `maxBytes` (with `atLeastOne`, always the first batch); then call `read`
+ *   with their size;
+ * - `nothing`: respond without data;
+ * - `askLeader`: redirect to the leader, which alone knows whether the offset exists;
+ * - `error`: respond with the error.
  */
 export type ReadStep =
   | {
@@ -58,8 +61,8 @@ export type ReadStep =
 const nothing: ReadStep = { kind: 'nothing' }
 
 /**
- * Always true: what was read is within `maxBytes`, or is one batch (KIP-74: a batch greater than
- * every limit is returned, else a consumer could never get past it).
+ * Invariant: the data read fits in `maxBytes`, or is a single batch (KIP-74: an oversized batch is
+ * returned anyway, or a consumer could never get past it).
  */
 export class ReadPlan {
   readonly #options: ReadPlanOptions
@@ -74,12 +77,12 @@ export class ReadPlan {
     return Math.max(0, this.#options.maxBytes - this.#readBytes)
   }
 
-  /** True when the response need not wait: enough bytes, or something to tell without delay. */
+  /** Whether the response is ready: it has enough bytes, or must be sent immediately. */
   get isSatisfied(): boolean {
     return this.#mustAnswer || this.#readBytes >= this.#options.minBytes
   }
 
-  /** Something has to be told at once: an error, a diverging epoch, a preferred read replica. */
+  /** Forces an immediate response: for an error, a diverging epoch or a preferred read replica. */
   answerNow(): void {
     this.#mustAnswer = true
   }
@@ -95,8 +98,8 @@ export class ReadPlan {
       return { kind: 'error', error }
     }
     const { fetchOffset } = request
-    // Between the high watermark and the end of the log there is nothing to read yet, but the
-    // offset will exist: the mark of a new leader lags behind (KIP-207), a follower's always does.
+    // An offset between the high watermark and the log end is valid but not readable yet: a new
+    // leader's high watermark lags (KIP-207), and a follower's always does.
     if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
       this.#mustAnswer = true
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
@@ -109,20 +112,20 @@ export class ReadPlan {
     return { kind: 'read', fromOffset: fetchOffset, endOffset, maxBytes, atLeastOne }
   }
 
-  /** So many bytes were found for the partition just planned. */
+  /** Records the number of bytes read for the partition just planned. */
   read(sizeInBytes: number): void {
-    assert(sizeInBytes >= 0, 'sizes are not negative')
+    assert(sizeInBytes >= 0, 'a size must not be negative')
     this.#readBytes += sizeInBytes
   }
 }
 
-/** End (exclusive) of what may be read at this isolation level. */
+/** The end offset (exclusive) for reads at this isolation level. */
 export function readableEnd(log: ReadableLog, isolation: Isolation): number {
   if (isolation === 'replica') return log.logEndOffset
   return isolation === 'readCommitted' ? log.lastStableOffset : log.highWatermark
 }
 
-/** FENCED_LEADER_EPOCH: the asker is behind; UNKNOWN_LEADER_EPOCH: it is ahead of us (KIP-320). */
+/** FENCED_LEADER_EPOCH if the sender's epoch is older, UNKNOWN_LEADER_EPOCH if newer (KIP-320). */
 export function problemWithLeaderEpoch(
   currentLeaderEpoch: number,
   leaderEpoch: number,
@@ -141,10 +144,12 @@ function problemWithRead(
   return isolation === 'replica' && !isLeader ? 'NOT_LEADER_OR_FOLLOWER' : undefined
 }
 
-/** For so long after its last answer a consumer is expected to ask again. */
+/** A consumer is expected to fetch again within this time after its last response. */
 const consumerReturnsMs = 5_000
 
-/** Whether a partition will be read soon, whose last consumer was answered `unreadMs` ago. */
+/**
+ * Whether a partition is likely to be read soon. `unreadMs`: time since the last consumer fetch.
+ */
 export function expectsConsumers(parkedFetches: number, unreadMs: number): boolean {
   return parkedFetches > 0 || unreadMs < consumerReturnsMs
 }

@@ -1,11 +1,11 @@
-// Which replica a consumer in some zone should read from (KIP-392): one in its own zone, if that
-// has what the consumer wants next.
+// Rack-aware follower fetching (KIP-392): selects a replica in the consumer's zone that has the
+// requested offset.
 
 import type { PartitionLeader } from './partition-leader.ts'
 
 /**
- * The broker to read from; undefined: the leader itself. `zoneOf` has the zones of brokers that are
- * up. Only members of the ISR count: others may fall behind for ever, and the consumer with them.
+ * Returns the broker to read from, or undefined for the leader. `zoneOf` maps live brokers to
+ * zones. Only ISR members qualify: other replicas, and their consumers, could lag indefinitely.
  */
 export function preferredReadReplica(
   leader: PartitionLeader,
@@ -21,7 +21,7 @@ export function preferredReadReplica(
     if (follower === undefined || zoneOf.get(brokerId) !== clientZone) continue
     const { logStartOffset, logEndOffset } = follower
     if (logStartOffset < 0 || logStartOffset > fetchOffset || logEndOffset < fetchOffset) continue
-    // The one that has come farthest is the one whose high watermark lags least.
+    // The replica with the highest log end offset has the least lagging high watermark.
     if (logEndOffset > bestEnd) {
       best = brokerId
       bestEnd = logEndOffset

@@ -1,18 +1,18 @@
-// Which of the oldest records of a log may go: those that are too old, and those that are too many.
+// Decides which of a log's oldest records to delete under time-based and size-based retention.
 
 import { batchTimeOf } from './append-time.ts'
 
 export interface RetentionLimits {
-  /** Records may be so old; -1: no limit. */
+  /** Maximum age of a record; -1 for no limit. */
   readonly retentionMs: number
-  /** So many bytes of the newest records stay in any case; -1: no limit. */
+  /** Size-based retention keeps at least this many bytes of the newest records; -1 for no limit. */
   readonly retentionBytes: number
 }
 
-/** What a log has to tell, oldest batch first. */
+/** The log state that retention needs. Batches are ordered oldest first. */
 export interface AgingLog {
   readonly logStartOffset: number
-  /** Nothing from here on may go: it is not committed, or not decided. */
+  /** Records from this offset on are uncommitted or undecided, and must not be deleted. */
   readonly lastStableOffset: number
   readonly sizeBytes: number
   /** Wall time at which the log was opened. */
@@ -29,14 +29,14 @@ export interface AgingBatch {
 }
 
 /**
- * Where the log may begin. Judged batch by batch, where Kafka drops whole segments: a record goes
- * as soon as it may, and never because of its neighbours. A batch with neither a timestamp nor
- * an append time goes with the next batch that is too old, or when the log has been open that long.
+ * Returns the new log start offset. Works per batch, whereas Kafka deletes whole segments, so a
+ * batch is deleted as soon as it qualifies. A batch with neither a timestamp nor an append time is
+ * deleted with the next expired batch, or once the log has been open for the retention time.
  */
 export function retainedFrom(log: AgingLog, limits: RetentionLimits, wallMs: number): number {
   const { retentionMs, retentionBytes } = limits
   let offset = log.logStartOffset
-  /** What is still too much; negative when dropping the batch would leave too little. */
+  /** Bytes above the limit; negative if deleting the batch would go below retention.bytes. */
   let excessBytes = retentionBytes < 0 ? -1 : log.sizeBytes - retentionBytes
   let mayBeOld = retentionMs >= 0
   const isOpenedLongAgo = wallMs - log.openedMs > retentionMs

@@ -1,10 +1,10 @@
-// Where two logs part, decided by leader epochs alone (KIP-101, KIP-279). A high watermark says
-// what is committed, never where to cut: the one that a follower knows lags behind.
+// Finds where two logs diverge, using leader epochs only (KIP-101, KIP-279). The high watermark is
+// never used as a truncation point, because a follower's copy of it lags.
 
 import { assert } from '@klamm/base'
 import type { EpochCache, EpochEnd } from './epoch-cache.ts'
 
-/** What the leader knows when it is asked where an epoch ends. */
+/** The leader state needed to look up the end offset of an epoch. */
 export interface LeaderLog {
   readonly epochs: EpochCache
   readonly leaderEpoch: number
@@ -12,32 +12,32 @@ export interface LeaderLog {
 }
 
 /**
- * The leader's answer to "where does `epoch` end in your log?" (OffsetForLeaderEpoch). Undefined
- * for an epoch greater than its own: then it is not the leader that the asker takes it for.
+ * The end offset of `epoch` in the leader's log (OffsetForLeaderEpoch). Undefined for an epoch
+ * greater than the leader's own: the requester knows of a newer leader.
  */
 export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | undefined {
   const { epochs, leaderEpoch, logEndOffset } = log
   if (epoch > leaderEpoch) return undefined
-  // It ends where the log does, also while nothing was written in it.
+  // The current epoch ends at the log end offset, even if it has no records yet.
   if (epoch === leaderEpoch) return { leaderEpoch, endOffset: logEndOffset }
   const known = epochs.endOffsetFor(epoch, logEndOffset)
   if (known !== undefined) return known
-  // Later than all records, earlier than this leader: an epoch in which nothing reached this log
-  // (KIP-279). Its records, if there are any, begin where ours end. A log whose records were all
-  // deleted knows no epochs: those of the asker ended here or before.
+  // The epoch is after all records but before this leader's, so this log has none of its records
+  // (KIP-279). Any such records start at our log end offset. A log whose records were all deleted
+  // has no epochs: the requester's epochs ended at or before this offset.
   return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
 }
 
 /**
- * Whether a follower that fetches from `fetchOffset`, having last fetched a record of
- * `lastFetchedEpoch` (-1: its log is empty), holds something the leader lacks, and then where that
- * epoch ends here (the `divergingEpoch` of Fetch v12, KIP-595). Undefined: the record before
- * `fetchOffset` is the same in both logs, hence all before it are.
+ * Checks whether a follower has records that the leader lacks, given its `fetchOffset` and
+ * `lastFetchedEpoch` (-1 for an empty log). If so, returns the end of that epoch in this log
+ * (`divergingEpoch` in Fetch v12, KIP-595). Returns undefined if the record before `fetchOffset`,
+ * and hence every earlier one, is the same in both logs.
  *
- * `unknown`: that record cannot be compared, because this log has deleted its own, or because the
- * epoch is greater than the leader's. An epoch smaller than all that are known must not be taken
- * for agreement: the follower's last records may never have been committed, and it would show them
- * as soon as it leads.
+ * Returns `unknown` if that record cannot be compared, because this log has deleted it or the epoch
+ * is greater than the leader's. An epoch smaller than all known ones must not count as a match: the
+ * follower's last records may never have been committed, and it would expose them on becoming
+ * leader.
  */
 export function divergence(
   log: LeaderLog,
@@ -57,9 +57,9 @@ export function divergence(
 }
 
 /**
- * Where the follower cuts, given where an epoch ends in the leader's log. May have to be repeated:
- * when the follower lacks the leader's epoch, it cuts back to the end of an earlier one and asks
- * again with that one.
+ * The offset that the follower truncates to, given the end of an epoch in the leader's log. This
+ * may take several rounds: a follower that lacks that epoch truncates to the end of an earlier one
+ * and fetches again with it.
  */
 export function truncationOffset(
   epochs: EpochCache,
@@ -67,12 +67,12 @@ export function truncationOffset(
   leaderEnd: EpochEnd,
 ): number {
   const localEnd = epochs.endOffsetFor(leaderEnd.leaderEpoch, logEndOffset)
-  // Every record here is of that epoch or an earlier one that is not marked as ending.
+  // All local records are from that epoch or earlier ones, so it has no end in the local cache.
   if (localEnd === undefined) return Math.min(leaderEnd.endOffset, logEndOffset)
   const offset =
     localEnd.leaderEpoch === leaderEnd.leaderEpoch
       ? Math.min(localEnd.endOffset, leaderEnd.endOffset)
       : localEnd.endOffset
-  assert(offset <= logEndOffset, 'an epoch ends inside the log')
+  assert(offset <= logEndOffset, 'an epoch must end within the log')
   return offset
 }

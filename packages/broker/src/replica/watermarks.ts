@@ -1,4 +1,4 @@
-// The offsets that divide a partition's log, and the order they must keep at every moment.
+// The offsets that divide a partition's log, and their required order.
 
 import { assert } from '@klamm/base'
 
@@ -13,34 +13,34 @@ import { assert } from '@klamm/base'
  * ```
  */
 export interface Watermarks {
-  /** First offset that may be read. Never falls. */
+  /** The first readable offset. Never decreases. */
   readonly logStartOffset: number
-  /** End of what readers at read_committed may see. */
+  /** The end offset for read_committed consumers. */
   readonly lastStableOffset: number
-  /** End of what is committed: held by every member of the maximal ISR. */
+  /** The end of the committed records, which every member of the maximal ISR holds. */
   readonly highWatermark: number
-  /** End of what would survive a power cut now. */
+  /** The end of the records that would survive a power failure. */
   readonly durableEndOffset: number
-  /** End of what was appended; followers may read up to here. */
+  /** The end of the appended records. Followers may read up to here. */
   readonly logEndOffset: number
 }
 
-/** Offsets of a log as it was opened or is handed over, without the last stable offset. */
+/** The offsets of a log when it is opened or changes role, without the last stable offset. */
 export type LogOffsets = Omit<Watermarks, 'lastStableOffset'>
 
 export function checkLogOffsets(offsets: LogOffsets): void {
   const { logStartOffset, highWatermark, durableEndOffset, logEndOffset } = offsets
   const detail = () => `${logStartOffset} ${highWatermark} ${durableEndOffset} ${logEndOffset}`
-  assert(logStartOffset >= 0, 'offsets are not negative', detail)
-  assert(logStartOffset <= highWatermark, 'only committed records are deleted', detail)
-  assert(highWatermark <= durableEndOffset, 'what is committed is durable here', detail)
-  assert(durableEndOffset <= logEndOffset, 'what is durable was appended', detail)
+  assert(logStartOffset >= 0, 'the log start offset must not be negative', detail)
+  assert(logStartOffset <= highWatermark, 'only committed records may be deleted', detail)
+  assert(highWatermark <= durableEndOffset, 'committed records must be durable locally', detail)
+  assert(durableEndOffset <= logEndOffset, 'the durable end must not pass the log end', detail)
 }
 
 export function checkWatermarks(watermarks: Watermarks): void {
   checkLogOffsets(watermarks)
   const { logStartOffset, lastStableOffset, highWatermark } = watermarks
   const detail = () => `${logStartOffset} ${lastStableOffset} ${highWatermark}`
-  assert(logStartOffset <= lastStableOffset, 'the stable end is not before the start', detail)
-  assert(lastStableOffset <= highWatermark, 'what is stable is committed', detail)
+  assert(logStartOffset <= lastStableOffset, 'the LSO must not be below the log start', detail)
+  assert(lastStableOffset <= highWatermark, 'the LSO must not pass the high watermark', detail)
 }

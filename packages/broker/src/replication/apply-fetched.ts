@@ -1,4 +1,4 @@
-// Does to a follower's log what its machine decided about an answer of the leader.
+// Applies the follower state machine's decision about a fetch response to the log.
 
 import { unreachable } from '@klamm/base'
 import { readBatches } from '@klamm/protocol'
@@ -8,9 +8,9 @@ import type { FollowerAction, PartitionFollower } from '../replica/index.ts'
 type Applicable = Exclude<FollowerAction, { readonly kind: 'retry' | 'fail' }>
 
 /**
- * Undefined: done at once. Else resolves when the log durably is what the action wants it to be. A
- * change of role meanwhile is noticed by comparing machines: an answer to a past one has no effect
- * on the present one.
+ * Returns undefined if the action completed synchronously, otherwise a promise that resolves when
+ * its result is durable. If the role changes meanwhile, the state machine is a different object and
+ * the result is ignored.
  */
 export function applyFetched(
   partition: Partition,
@@ -23,7 +23,7 @@ export function applyFetched(
     case 'ignored': {
       const { logStartOffset } = partition.log
       partition.performFollower(follower)
-      // The next fetch says where this log begins: not before it would after a power cut.
+      // The next fetch reports the log start offset, which must be durable by then.
       return partition.log.logStartOffset > logStartOffset
         ? partition.log.whenStartDurable()
         : undefined
@@ -32,7 +32,7 @@ export function applyFetched(
       return append(partition, follower, action, bytes)
     case 'truncate': {
       const done = partition.log.truncate(action.toOffset)
-      // The log ends at a batch boundary: there, or before.
+      // Truncation is to a batch boundary, at or before the requested offset.
       const endOffset = partition.log.logEndOffset
       return done.then(() => {
         if (partition.follower !== follower) return
@@ -59,7 +59,7 @@ function append(
 ): Promise<void> {
   const { log } = partition
   const { logStartOffset } = log
-  // That it fails is told by the store, which ends the broker.
+  // The store reports a failure itself, which stops the broker.
   if (restartAt !== undefined) log.restart(restartAt).catch(() => undefined)
   let at = 0
   for (const header of readBatches(bytes).slice(0, batchCount)) {
@@ -67,11 +67,11 @@ function append(
     log.append(bytes.subarray(at, end), header)
     at = end
   }
-  // Else what the leader has deleted would be there again.
+  // Otherwise records that the leader deleted would reappear.
   if (restartAt !== undefined) log.advanceStart(logStartOffset)
   const endOffset = log.logEndOffset
   follower.appended(endOffset)
-  // The machine hears of durability from the log itself, before this resolves.
+  // The log notifies the state machine of the flush before this resolves.
   return new Promise(resolve => {
     partition.whenDurable(endOffset, error => {
       resolve(error === 'NONE' ? log.whenStartDurable() : undefined)

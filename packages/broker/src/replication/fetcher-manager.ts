@@ -1,4 +1,4 @@
-// Which partition is followed by which fetchers: those of its leading broker.
+// Assigns each followed partition to the fetchers of its leader.
 
 import type { PeerChannels } from '../network/peer-channels.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -39,7 +39,7 @@ export class FetcherManager implements AsyncDisposable {
     await Promise.all([...this.#fetchers.values()].map(fetcher => fetcher[Symbol.asyncDispose]()))
   }
 
-  /** An idle fetcher costs nothing but itself, so it is kept. */
+  /** Idle fetchers are cheap, so they are never removed. */
   #fetcher(leaderId: number): LeaderFetchers {
     let fetcher = this.#fetchers.get(leaderId)
     if (fetcher === undefined) {

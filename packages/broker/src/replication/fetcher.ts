@@ -1,6 +1,6 @@
-// Follows the leaders that one other broker has for us: asks for their records by the same Fetch
-// that consumers use, appends, truncates, and asks again once everything is durable (that next
-// fetch is the acknowledgement).
+// The replica fetcher for the partitions that one other broker leads. It sends the same Fetch
+// requests as consumers, appends or truncates, and fetches again once the data is durable. That
+// next fetch is the acknowledgement.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
@@ -38,30 +38,30 @@ export interface FetcherOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly brokerEpoch: () => number
-  /** Whether the disk has room for what leaders have. */
+  /** Whether the disk has space for replicated records. */
   readonly hasRoom: () => boolean
-  /** Whether the disk has so much to write already that leaders had better keep the rest. */
+  /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
-  /** Of what this broker fetches as a follower. */
+  /** The follower-side replication throttle. */
   readonly throttle: CopyThrottle
   readonly fetchLimits: SizeLimits['replicaFetch']
-  /** Called before partitions are asked for: the last moment to add some. */
+  /** Called before each request is planned: the last chance to add partitions. */
   readonly beforeRequest?: () => void
-  /** Records of the partition are applied. True: it is not asked for here any more. */
+  /** Called after a partition's records are applied. Returns true if it left this fetcher. */
   readonly onRecords?: (partition: Partition) => boolean
   readonly onFailure: (error: unknown) => void
 }
 
-/** Beyond the wait for news: then the leader is taken for dead and asked again. */
+/** Added to the max wait. After that the request counts as failed and is retried. */
 const answerTimeoutMs = 2_000
-/** After an error, of one partition or of all. */
+/** The delay after a partition error or a failed request. */
 const backoffMs = 100
 /**
- * Between two requests while the disk is full. What they are for then is to hear which records the
- * leaders have deleted, since that makes room.
+ * The pause between requests while the disk is full. Those requests only serve to learn the
+ * leaders' log start offsets, since deleting records frees space.
  */
 const fullPauseMs = 1_000
-/** Between two looks whether the disk has caught up with what leaders have sent. */
+/** How often to check whether the disk has caught up with the pending writes. */
 const behindPauseMs = 20
 const maxPartitionsPerRequest = 2_000
 
@@ -70,17 +70,17 @@ const fetchVersion = 17
 export class Fetcher implements AsyncDisposable {
   readonly #options: FetcherOptions
   readonly #planner: FetchPlanner
-  /** So that partitions in which nothing happens cost nothing. */
+  /** With incremental fetches, idle partitions add nothing to requests and responses. */
   readonly #session = new FetchSessionClient()
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
-  /** Rings when a partition has become ready. */
+  /** Signalled when a partition becomes ready. */
   readonly #news: Bell
-  /** What the request asks for that is under way; undefined: none is, or it was called back. */
-  #underWay: ReadonlyMap<string, PlannedFetch> | undefined
+  /** The partitions of the in-flight request; undefined if there is none or it was released. */
+  #inFlight: ReadonlyMap<string, PlannedFetch> | undefined
   readonly #recalls = new Set<Timer>()
   #lastRecallMs = -1
-  /** When a request or an answer last said anything of a partition. */
+  /** When a request or response last included a partition. */
   #lastNewsMs = 0
 
   constructor(options: FetcherOptions) {
@@ -102,20 +102,20 @@ export class Fetcher implements AsyncDisposable {
   add(partition: Partition, leaderEpoch: number): void {
     this.#partitions.set(partition.key, partition)
     this.#planner.add(partition, leaderEpoch)
-    // Who led until now may have a tail that is still being flushed: it asks when that is done.
+    // A former leader may still be flushing its tail, so fetch only once that is durable.
     partition.whenDurable(partition.log.logEndOffset, () => this.#ready(partition))
   }
 
-  /** Whether its last answer is still being worked off. */
+  /** Whether the partition's last response is still being processed. */
   isBusyWith(partition: Partition): boolean {
     return this.#planner.state(partition) === 'busy'
   }
 
-  /** Whether it was asked for until now. */
+  /** Returns true if this fetcher had the partition. */
   remove(partition: Partition): boolean {
     const wasHere = this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
-    // The others may have waited for it.
+    // The next request may have been waiting for this partition.
     this.#news.ring()
     return wasHere
   }
@@ -126,7 +126,7 @@ export class Fetcher implements AsyncDisposable {
     await disposed
   }
 
-  /** The partition may be asked for again. */
+  /** Marks the partition as ready for its next fetch. */
   #ready(partition: Partition): void {
     const fetch = partition.follower?.nextFetch()
     if (fetch === undefined || this.#partitions.get(partition.key) !== partition) return
@@ -136,29 +136,29 @@ export class Fetcher implements AsyncDisposable {
     if (heldUpMs > 0) this.#planner.delayed(partition, clock.monotonicMs(), heldUpMs)
     this.#news.ring()
     if (heldUpMs > 0) return
-    if (this.#underWay?.has(partition.key) === false) this.#callBack()
+    if (this.#inFlight?.has(partition.key) === false) this.#releaseInFlight()
   }
 
   /**
-   * A partition can be asked for that the request under way does not ask for. The leader may have
-   * parked that one for want of news: it is told to answer it now, so that the next asks for all.
+   * Called when a partition becomes ready that the in-flight request omits. The leader may have
+   * parked that request, so ask it to respond now; the next request then includes all partitions.
    */
-  #callBack(): void {
-    if (this.#underWay === undefined) return
-    this.#underWay = undefined
-    this.#scope.spawn('calling a fetch back', signal => this.#release(signal))
+  #releaseInFlight(): void {
+    if (this.#inFlight === undefined) return
+    this.#inFlight = undefined
+    this.#scope.spawn('releasing a parked fetch', signal => this.#release(signal))
   }
 
-  /** A fetch of nothing, outside of the session: see ParkedFetches. */
+  /** Sends an empty fetch outside the session; see ParkedFetches. */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
     try {
-      using deadline = new Deadline(clock, answerTimeoutMs, 'calling a fetch back', signal)
+      using deadline = new Deadline(clock, answerTimeoutMs, 'releasing a parked fetch', signal)
       const body = this.#request(this.#options.fetchLimits, nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
-      // Then the fetch itself has failed too, or will by its own deadline.
+      // The parked fetch has then failed too, or will time out.
       if (!signal.aborted && !isPeersFault(error)) throw error
     }
   }
@@ -198,21 +198,21 @@ export class Fetcher implements AsyncDisposable {
         signal,
       )
       const body = this.#request(plan, request, maxWaitMs)
-      this.#underWay = planned
+      this.#inFlight = planned
       response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
       this.#session.answered(errorNameOf(response.errorCode), response.sessionId)
       if (response.errorCode !== 0)
         throw new NetworkError('refused', errorNameOf(response.errorCode))
     } catch (error) {
       if (signal.aborted) return
-      // The leader being away is normal. Anything but that is for the owner of the scope.
+      // An unreachable leader is normal. Any other error goes to the owner of the scope.
       if (!isPeersFault(error)) throw error
       log.debug('fetch from a leader failed', { leader: channel.brokerId, error })
       this.#session.failed()
       this.#planner.failed(plan, clock.monotonicMs())
       return
     } finally {
-      this.#underWay = undefined
+      this.#inFlight = undefined
     }
     if (response.responses.length > 0) this.#lastNewsMs = clock.monotonicMs()
     this.#planner.completed(plan)
@@ -225,8 +225,8 @@ export class Fetcher implements AsyncDisposable {
     maxWaitMs: number,
   ) {
     const { brokerId, brokerEpoch, hasRoom } = this.#options
-    // Else it would not be let into the ISR before this fetch has waited its time.
-    assert(brokerEpoch() >= 0, 'who follows knows its broker epoch')
+    // Otherwise this replica could not join the ISR until the fetch's max wait has passed.
+    assert(brokerEpoch() >= 0, 'a follower must know its broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
     const forgotten = Map.groupBy(request.forgotten, ({ topicId }) => topicId)
     return {
@@ -235,7 +235,7 @@ export class Fetcher implements AsyncDisposable {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
       maxWaitMs,
       minBytes: 1,
-      // Leaders send one batch all the same, which is left out: see `#apply`.
+      // The leader still sends one batch, which `#apply` discards.
       maxBytes: hasRoom() ? maxBytes : noRoomBytes,
       isolationLevel: 0,
       sessionId: request.sessionId,
@@ -277,8 +277,8 @@ export class Fetcher implements AsyncDisposable {
         this.#apply(partition, partition.follower, asked, answer)
       }
     }
-    // An incremental answer leaves out what has no news. Else the leader owes an answer for each:
-    // ask again after the back-off.
+    // An incremental response omits unchanged partitions. A full response must include all of them,
+    // so retry the missing ones after the backoff.
     for (const asked of planned.values()) {
       const partition = this.#partitions.get(asked.key)
       if (partition === undefined) continue
@@ -293,12 +293,12 @@ export class Fetcher implements AsyncDisposable {
     { fetch }: PlannedFetch,
     answer: FetchResponse['responses'][number]['partitions'][number],
   ): void {
-    // Without room the answer counts as one without records.
+    // Discard the records if the disk is full.
     const records = this.#options.hasRoom() ? answer.records?.[0] : undefined
     const bytes = records ?? noBytes
     const fetched = checkedAnswer(answer, bytes)
     if (fetched === undefined) {
-      this.#options.log.warn('a leader sent damaged batches', {
+      this.#options.log.warn('received corrupt batches from the leader; retrying', {
         topic: partition.topicName,
         partition: partition.partitionIndex,
         leader: this.#options.channel.brokerId,
@@ -334,7 +334,7 @@ export class Fetcher implements AsyncDisposable {
   }
 
   #failed(partition: Partition, reason: string): void {
-    this.#options.log.error('a replica cannot follow its leader', {
+    this.#options.log.error('replication stopped: the replica cannot follow its leader', {
       topic: partition.topicName,
       partition: partition.partitionIndex,
       reason,
@@ -346,12 +346,12 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // When its time has come, a request for the others is under way. One timer per answer.
+    // When the backoff ends, release the request in flight for the others. One timer per response.
     if (nowMs === this.#lastRecallMs) return
     this.#lastRecallMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {
       this.#recalls.delete(timer)
-      this.#callBack()
+      this.#releaseInFlight()
     })
     this.#recalls.add(timer)
   }
@@ -365,7 +365,7 @@ function isPeersFault(error: unknown): boolean {
   )
 }
 
-/** Undefined when the batches are not what a leader may send: their checksums do not match. */
+/** Returns undefined if the batches are malformed or their checksums do not match. */
 function checkedAnswer(
   answer: FetchResponse['responses'][number]['partitions'][number],
   bytes: Uint8Array,

@@ -1,5 +1,5 @@
-// Carries ISR proposals of leaders to the controller (AlterPartition, KIP-497): those of one moment
-// together, one request in flight.
+// Sends the leaders' ISR proposals to the controller (AlterPartition, KIP-497). Proposals are
+// batched, with one request in flight.
 
 import { type Clock, type Logger, TaskScope, TimeoutError, type Timer } from '@klamm/base/env'
 import {
@@ -21,7 +21,7 @@ export interface IsrProposalsOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Then the answer is taken for lost, and the machine decides what that means. */
+/** After this timeout the outcome is unknown, and the leader state machine decides what to do. */
 const timeoutMs = 10_000
 const version = 3
 
@@ -36,7 +36,7 @@ export class IsrProposals implements AsyncDisposable {
   readonly #scope: TaskScope
   readonly #delayed = new Set<Timer>()
   #sending: Timer | undefined
-  /** One per partition: a newer proposal takes the place of one that has not left yet. */
+  /** One entry per partition: a newer proposal replaces an unsent one. */
   #queue = new Map<Partition, Pending>()
   #isSending = false
 
@@ -67,10 +67,10 @@ export class IsrProposals implements AsyncDisposable {
 
   #enqueue(pending: Pending): void {
     const queued = this.#queue.get(pending.partition)
-    // A retry may fire after what it was overtaken by.
+    // A retry timer may fire after a newer proposal was queued.
     if (queued !== undefined && isNewer(queued.proposal, pending.proposal)) return
     this.#queue.set(pending.partition, pending)
-    // Not at once: the other partitions of this moment go along.
+    // Deferred, so that proposals made in the same tick share a request.
     this.#sending ??= this.#options.clock.setTimer(0, () => {
       this.#sending = undefined
       this.#send()
@@ -104,7 +104,7 @@ export class IsrProposals implements AsyncDisposable {
       this.#answered(batch, response)
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      log.info('the controller did not answer an ISR proposal in time')
+      log.info('AlterPartition request to the controller timed out; retrying')
       for (const { partition, leader, proposal } of batch) {
         leader.isrProposalFailed('UNKNOWN', proposal)
         partition.performLeader(leader)
@@ -122,8 +122,8 @@ export class IsrProposals implements AsyncDisposable {
         leader.isrProposalFailed(errorNameOf(errorCode), proposal)
       } else {
         const { leaderEpoch, partitionEpoch, isr } = answer
-        // A change is taken from the metadata, which come in order: the controller may have decided
-        // it under a min.insync.replicas that this leader has not heard of yet (REP-7).
+        // Take changes from the metadata, which arrives in order: the controller may have decided
+        // under a min.insync.replicas that this leader has not seen yet (REP-7).
         if (partitionEpoch <= leader.partition.partitionEpoch) {
           leader.isrCommitted({ leaderEpoch, partitionEpoch, isr }, proposal)
         }

@@ -1,20 +1,22 @@
-// What one leading broker is asked for, by two fetches at once: one for the few partitions that get
-// records all the time, one for all the others. Each request and its answer pass over every
-// partition that it is for, so that a thousand idle ones would slow down the busy ones.
+// The two concurrent fetchers for one leader broker: one for the few partitions that receive
+// records constantly, one for the rest. Each request and response scans all of its partitions, so a
+// thousand idle ones would slow down the busy ones.
 
 import type { Partition } from '../partition/partition.ts'
 import { Fetcher, type FetcherOptions } from './fetcher.ts'
 
-/** Who gets records again within so long is busy, in ms; long enough for a flush in between. */
+/**
+ * A partition that gets records twice within this time (ms) is busy. Allows for a flush between.
+ */
 const busyWithinMs = 100
-/** Who has got none for so long is not any more, in ms. */
+/** A partition without records for this long is idle again, in ms. */
 const idleAfterMs = 1_000
-/** Fewer than these cost the busy ones nothing, and one fetch answers an idle one sooner. */
+/** This few idle partitions do not slow the busy ones, and a shared fetch serves them sooner. */
 const fewPartitions = 8
 
 interface Followed {
   readonly leaderEpoch: number
-  /** When records came last. */
+  /** When the partition last received records. */
   lastMs: number
 }
 
@@ -51,7 +53,7 @@ export class LeaderFetchers implements AsyncDisposable {
     await Promise.all([this.#idle[Symbol.asyncDispose](), this.#busy?.[Symbol.asyncDispose]()])
   }
 
-  /** True: the partition is asked for elsewhere from now on. */
+  /** Returns true if the partition has left the calling fetcher. */
   #hadRecords(partition: Partition): boolean {
     const followed = this.#partitions.get(partition)
     if (followed === undefined) return true
@@ -71,16 +73,16 @@ export class LeaderFetchers implements AsyncDisposable {
     return true
   }
 
-  /** Not before they are asked for elsewhere at once: records that come now would have to wait. */
+  /** Moves idle partitions back. Called right before the idle fetcher's request, so none waits. */
   #takeBack(): void {
     const nowMs = this.#options.clock.monotonicMs()
     for (const partition of this.#busyPartitions) {
       const followed = this.#partitions.get(partition)
       if (followed === undefined || nowMs - followed.lastMs <= idleAfterMs) continue
-      // Only who began the work knows when it is done, which may take long.
+      // Only the fetcher that is processing a response learns when that is done, which may be slow.
       if (this.#busy?.isBusyWith(partition) === true) continue
       this.#busyPartitions.delete(partition)
-      // Else it cannot follow its leader.
+      // False if the fetcher already dropped the partition because it cannot follow its leader.
       const isWell = this.#busy?.remove(partition) === true
       if (isWell) this.#idle.add(partition, followed.leaderEpoch)
     }

@@ -1,5 +1,5 @@
-// Tells the controller of replicas that this broker has lost (AssignReplicasToDirs, KIP-858), and
-// does not give up: until it knows, it may have others count on them.
+// Reports this broker's lost replicas to the controller (AssignReplicasToDirs, KIP-858). Retries
+// until it succeeds, because until then the controller may treat those replicas as in sync.
 
 import { oneUuid } from '@klamm/base'
 import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
@@ -14,14 +14,14 @@ export interface LossReportsOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker knows of every leadership that was taken from it before the call. */
+  /** Whether this broker has seen every leadership change that demoted it before the call. */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
 
-/** How long one request is tried before it is made anew, in ms. */
+/** The timeout of one attempt, in ms. */
 const requestTimeoutMs = 5_000
-/** After a refusal; the broker may have to register first. */
+/** The backoff after a rejection; the broker may have to register first. */
 const retryMs = 100
 
 export class LossReports implements AsyncDisposable {
@@ -34,8 +34,8 @@ export class LossReports implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the controller has taken note, which a change of controller does not undo. Never
-   * when the broker stops before.
+   * Resolves once the controller has recorded the loss, which survives a controller failover. Never
+   * settles if the broker stops first.
    */
   report(replicas: readonly ReplicaId[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -43,8 +43,8 @@ export class LossReports implements AsyncDisposable {
       while (!(await this.#isKnown(replicas, signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
-      // It may have been elected while the report was on its way. If it heard of that and not yet
-      // of what the report did, it would lead with an empty log, to which others cut theirs.
+      // This broker may have been elected while the report was in flight. If it saw the election
+      // but not the report's effect, it would lead with an empty log and followers would truncate.
       while (!(await this.#options.isUpToDate(signal))) {
         await this.#options.clock.sleep(retryMs, signal)
       }
@@ -77,16 +77,16 @@ export class LossReports implements AsyncDisposable {
         .find(partition => !endsReport(partition.errorCode))
       if (errorCode === errorCodes.NONE && refused === undefined) return true
       const error = errorNameOf(errorCode || (refused?.errorCode ?? 0))
-      log.warn('the controller does not take note of lost replicas yet', { error })
+      log.warn('the controller rejected the report of lost replicas; retrying', { error })
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error
-      log.warn('no controller has taken note of lost replicas yet')
+      log.warn('reporting lost replicas to the controller timed out; retrying')
     }
     return false
   }
 }
 
-/** Noted; or there is no such replica any more. */
+/** The loss was recorded, or the partition no longer exists. */
 function endsReport(errorCode: number): boolean {
   return (
     errorCode === errorCodes.NONE ||

@@ -1,6 +1,6 @@
-// How fast replicas that are behind may catch up (KIP-73), so that moving partitions leaves enough
-// of the network and the disks to clients. Replicas in sync are never held up: producers wait for
-// them.
+// The replication throttle (KIP-73): limits how fast out-of-sync replicas catch up, so that a
+// reassignment leaves network and disk bandwidth for clients. In-sync replicas are never throttled,
+// because producers wait for them.
 
 import type { Clock } from '@klamm/base/env'
 import { listOf } from '../config/definition.ts'
@@ -10,7 +10,7 @@ import { brokerLayers, type MetadataChanges, type MetadataImage } from '../metad
 import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 
-/** Which end of the copying a broker is at. Each has a rate and a list of replicas. */
+/** The side of replication that a throttle applies to. Each has a rate and a replica list. */
 export type CopyRole = 'leader' | 'follower'
 
 export interface ReplicaThrottleOptions {
@@ -18,7 +18,7 @@ export interface ReplicaThrottleOptions {
   readonly brokerId: number
   readonly clock: Clock
   readonly staticConfigs: ReadonlyMap<string, string>
-  /** What the rate allows in so many seconds may be copied at once. */
+  /** The burst size, in seconds at the configured rate. */
   readonly windowSeconds: number
 }
 
@@ -28,17 +28,17 @@ interface CopiedPartition {
   readonly partitionIndex: number
 }
 
-/** In ms; no longer, for the throttle may have been lifted meanwhile. */
+/** In ms. Capped, because the throttle may be lifted in the meantime. */
 const longestWaitMs = 500
 const shortestWaitMs = 10
 
-/** One end of this broker's copying. */
+/** Throttles this broker's replication traffic, either as leader or as follower. */
 export class ReplicaThrottle implements MetadataPublisher {
   readonly name: string
   readonly #options: ReplicaThrottleOptions
   readonly #rate: TokenBucket
   #image: MetadataImage | undefined
-  /** By topic: `partition:broker`, or `*`. Most of the time there are none. */
+  /** The throttled replicas by topic: `partition:broker`, or `*`. Usually empty. */
   readonly #throttled = new Map<string, ReadonlySet<string>>()
 
   constructor(options: ReplicaThrottleOptions) {
@@ -64,7 +64,7 @@ export class ReplicaThrottle implements MetadataPublisher {
     this.#rate.change(rate, clock.monotonicMs())
   }
 
-  /** For how long nothing may be copied to the replica, in ms; 0: it may. */
+  /** How long replication to this replica must pause, in ms; 0 if it may proceed. */
   waitMs(partition: CopiedPartition, replicaId: number): number {
     if (!this.#isThrottled(partition, replicaId)) return 0
     const nowMs = this.#options.clock.monotonicMs()
@@ -72,7 +72,7 @@ export class ReplicaThrottle implements MetadataPublisher {
     return Math.max(shortestWaitMs, Math.min(longestWaitMs, this.#rate.waitMs(nowMs)))
   }
 
-  /** So many bytes were copied to the replica. */
+  /** Records the bytes replicated to this replica. */
   copied(partition: CopiedPartition, replicaId: number, bytes: number): void {
     if (bytes === 0 || !this.#isThrottled(partition, replicaId)) return
     this.#rate.take(bytes, this.#options.clock.monotonicMs())

@@ -1,5 +1,5 @@
-// What keeps the replicas of this broker and of others alike, as one part of the broker: fetchers,
-// proposals about who is in sync, reports of what was lost, and how fast replicas may catch up.
+// The broker's replication component: replica fetchers, ISR proposals, reports of lost replicas,
+// and replication throttles.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import type { ControllerChannel } from '../network/controller-channel.ts'
@@ -17,28 +17,28 @@ export interface ReplicationOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker knows of every leadership that was taken from it before the call. */
+  /** Whether this broker has seen every leadership change that demoted it before the call. */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels
-  /** Whether the disk has room for what leaders have. */
+  /** Whether the disk has space for replicated records. */
   readonly hasRoom: () => boolean
-  /** Whether the disk has so much to write already that leaders had better keep the rest. */
+  /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly fetchLimits: SizeLimits['replicaFetch']
-  /** Over which the rates of throttled replicas are measured. */
+  /** The window over which the rates of throttled replicas are measured. */
   readonly throttleWindowSeconds: number
   readonly onFailure: (error: unknown) => void
 }
 
-/** What partitions ask for when their role or the state of their replicas changes. */
+/** The callbacks that partitions use when their role or replica state changes. */
 type AskedByPartitions = Pick<
   PartitionManagerOptions,
   'propose' | 'reportLosses' | 'follow' | 'unfollow'
 >
 
 export class Replication implements AsyncDisposable {
-  /** Of what other brokers fetch here, and of what this one fetches. */
+  /** `leader` throttles fetches from other brokers, `follower` this broker's own fetches. */
   readonly throttles: { readonly leader: ReplicaThrottle; readonly follower: ReplicaThrottle }
   readonly forPartitions: AskedByPartitions
   readonly #parts = new AsyncDisposableStack()

@@ -1,16 +1,16 @@
-// What passwords are checked with: of users that there are, and of those that somebody has made up.
-// Who tries names must not learn which ones exist (SEC-4), so both look alike and take as long.
+// SCRAM verifiers for password checks, including decoys for unknown users. To prevent user
+// enumeration (SEC-4), real and decoy verifiers look alike and take equally long.
 
 import { Buffer } from 'node:buffer'
 import { createHmac } from 'node:crypto'
 import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/protocol'
 import type { LoginWay, ScramCredential, UsersImage } from '../metadata/index.ts'
 
-/** Of clusters without any user. */
+/** The default for clusters without users. */
 const usualIterations = 4_096
 const usualWay: LoginWay = { 'SCRAM-SHA-512': usualIterations }
 
-/** As Kafka's own tool makes them. */
+/** The same salt length as Kafka's own tool uses. */
 const saltBytes = 16
 
 export function verifierFor(
@@ -19,12 +19,12 @@ export function verifierFor(
   mechanism: ScramMechanism,
 ): ScramVerifier {
   const credential = users.credentialOf(user, mechanism)
-  // Made in any case: it takes its time.
+  // Always computed, so that timing does not reveal whether the user exists.
   const decoy = decoyFor(users, user, mechanism)
   return credential === undefined ? decoy : verifierIn(credential)
 }
 
-/** By which of his credentials a password is checked that was shown in plain text. */
+/** Selects the SCRAM credential against which the user's PLAIN password is checked. */
 export function mechanismOf(users: UsersImage, user: string): ScramMechanism {
   return wayFor(users, user)['SCRAM-SHA-512'] === undefined ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
 }
@@ -47,9 +47,9 @@ function verifierIn({ iterations, salt, storedKey, serverKey }: ScramCredential)
   }
 }
 
-/** Always the same for a name, on every broker; no password fits. */
+/** A verifier that no password matches. For a given name it is the same on every broker. */
 function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): ScramVerifier {
-  const made = (what: string): Buffer => madeUp(users, `${what}/${mechanism}/${user}`)
+  const made = (what: string): Buffer => decoyBytes(users, `${what}/${mechanism}/${user}`)
   const length = digestBytes[mechanism]
   const way = wayFor(users, user)
   const [any = usualIterations] = Object.values(way)
@@ -61,14 +61,14 @@ function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): S
   }
 }
 
-/** Whoever does not exist logs in as some do that exist. */
+/** An unknown user gets the mechanisms and iteration counts of some existing user. */
 function wayFor(users: UsersImage, user: string): LoginWay {
   const { ways } = users
-  const chosen = ways[madeUp(users, `way/${user}`).readUInt32BE() % ways.length]
+  const chosen = ways[decoyBytes(users, `way/${user}`).readUInt32BE() % ways.length]
   return users.wayOf(user) ?? chosen ?? usualWay
 }
 
-function madeUp(users: UsersImage, what: string): Buffer {
+function decoyBytes(users: UsersImage, what: string): Buffer {
   return createHmac('sha512', users.decoyKey).update(what).digest()
 }
 

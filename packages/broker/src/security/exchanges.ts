@@ -1,5 +1,5 @@
-// One login by each mechanism: a token of the client in, what it is told out. Tokens that are none
-// are a DecodeError.
+// The server side of each SASL mechanism: takes a client token and returns the next step. A
+// malformed token throws DecodeError.
 
 import { Buffer } from 'node:buffer'
 import type { Clock, Secrets } from '@klamm/base/env'
@@ -20,15 +20,15 @@ export type Step =
       readonly kind: 'proven'
       readonly token: Uint8Array
       readonly user: string
-      /** For how long that is worth something, in ms; left out: for ever. */
+      /** How long the authentication is valid, in ms. Default: indefinitely. */
       readonly validMs?: number
     }
   | { readonly kind: 'refused' }
 
-/** Takes the next token; the signal tells that nobody waits any more. Not called after the end. */
+/** Handles the next token; the signal cancels the step. Not called after the exchange ends. */
 export type Exchange = (token: Uint8Array, signal: AbortSignal) => Step | Promise<Step>
 
-/** Whose token it is and for how long, in ms; undefined: nobody's. */
+/** Resolves with the token's user and remaining validity in ms, or undefined if it is invalid. */
 export type CheckToken = (
   token: string,
   wallMs: number,
@@ -36,14 +36,14 @@ export type CheckToken = (
 
 export interface ExchangeNeeds {
   readonly clock: Clock
-  /** Undefined where no tokens are taken. */
+  /** Undefined if the listener does not accept bearer tokens. */
   readonly checkToken?: CheckToken | undefined
-  /** As the metadata are now. */
+  /** The users in the current metadata. */
   readonly users: () => UsersImage
   readonly secrets: Secrets
 }
 
-/** As many as Kafka's own, in characters that may stand in a message. */
+/** The same nonce size as in Kafka. Encoded in characters that SCRAM messages allow. */
 const nonceBytes = 24
 
 const nothing = new Uint8Array()
@@ -76,7 +76,7 @@ export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
   }
 }
 
-/** Refused at once: clients differ in whether they ask for the reason (RFC 7628 section 3.2.3). */
+/** Fails without an error challenge, which not all clients handle (RFC 7628 section 3.2.3). */
 export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
   return async message => {
     const found = await checkToken?.(readBearerMessage(message), clock.wallMs())

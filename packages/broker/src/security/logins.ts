@@ -1,4 +1,4 @@
-// Begins the login of each connection, by what the configs of its listener allow.
+// Creates the SASL session of each connection from the configs of its listener.
 
 import type { Logger } from '@klamm/base/env'
 import { listOf } from '../config/definition.ts'
@@ -14,9 +14,9 @@ import {
 import { SaslSession, type SaslSessionOptions } from './sasl-session.ts'
 
 export interface LoginsOptions extends ExchangeNeeds {
-  /** By listener: where tokens are taken. */
+  /** The bearer token validator of each listener that accepts tokens. */
   readonly checksOfTokens: ReadonlyMap<string, CheckToken | undefined>
-  /** What the broker was started with. */
+  /** The broker's static configs. */
   readonly config: ReadonlyMap<string, string>
   readonly log: Logger
 }

@@ -1,5 +1,5 @@
-// Users for a cluster that has none yet: made where their passwords are known, so that brokers
-// never get to know them.
+// Creates the SCRAM credentials of a new cluster's users. Runs in the process that has the
+// passwords, so that brokers never see them.
 
 import { Buffer } from 'node:buffer'
 import type { Secrets } from '@klamm/base/env'
@@ -7,11 +7,11 @@ import { scramHashes, verifierOf } from '@klamm/protocol'
 import { scramMechanisms, type UserCredential } from '../metadata/index.ts'
 import { credentialIn } from './credentials.ts'
 
-/** The most that Kafka takes: whoever steals what is stored has to guess, and that takes long. */
+/** Kafka's maximum, which slows down brute-force attacks on stolen credentials. */
 const iterations = 16_384
 const saltBytes = 16
 
-/** They can log in by every mechanism that has passwords. */
+/** Each user gets a credential for every SCRAM mechanism. */
 export async function newUsers(
   users: readonly { readonly name: string; readonly password: string }[],
   secrets: Secrets,

@@ -1,5 +1,5 @@
-// Kafka's ssl.principal.mapping.rules: who somebody is of the name in his certificate. Patterns
-// have to fit the whole name, and run in linear time: names come from outside.
+// Kafka's ssl.principal.mapping.rules: maps a certificate's subject to a user name. Patterns must
+// match the whole subject, and run in linear time because subjects are untrusted input.
 
 import { RE2JS, RE2JSException } from 're2js'
 import type { UserNames } from './principal.ts'
@@ -13,7 +13,7 @@ interface Rule {
   readonly letters: string
 }
 
-/** One rule at a time, up to the comma behind it. */
+/** Matches one rule and its trailing comma. */
 const form = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y
 
 /** One attribute of a subject in OpenSSL's form: its type with the equals sign, and its value. */
@@ -26,21 +26,22 @@ const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l
 const maskedEquals = '\x01'
 
 export class PrincipalRules {
-  /** Undefined: the name as it is. */
+  /** An undefined entry is DEFAULT, which keeps the subject unchanged. */
   readonly #rules: readonly (Rule | undefined)[]
 
   private constructor(rules: readonly (Rule | undefined)[]) {
     this.#rules = rules
   }
 
-  /** The rules, or why these are none. */
+  /** Returns the rules, or an error message. */
   static parse(text: string): PrincipalRules | string {
     const rules: (Rule | undefined)[] = []
     form.lastIndex = 0
     while (form.lastIndex < text.length) {
       const from = form.lastIndex
       const match = form.exec(text)
-      if (match === null) return `'${text.slice(from)}' is neither DEFAULT nor RULE:pattern/name/`
+      if (match === null)
+        return `a rule must be DEFAULT or RULE:pattern/name/, got '${text.slice(from)}'`
       const [, pattern, replacement = '', letters = ''] = match
       try {
         const compiled = pattern === undefined ? undefined : RE2JS.compile(pattern)
@@ -50,7 +51,7 @@ export class PrincipalRules {
         rules.push(compiled && { pattern: compiled, replacement, unescaped, letters })
       } catch (error) {
         if (!(error instanceof RE2JSException)) throw error
-        return `'${pattern}' is no pattern: ${error.message}`
+        return `'${pattern}' is not a valid pattern: ${error.message}`
       }
     }
     return new PrincipalRules(rules)

@@ -1,5 +1,5 @@
-// Who somebody is, as far as the broker has made sure of it. It comes from the connection alone,
-// never from what a request says.
+// The authenticated identity of a client or broker. It comes only from the connection, never from
+// the contents of a request.
 
 export interface UserNames {
   readonly name: string
@@ -15,14 +15,14 @@ export interface Principal extends UserNames {
   readonly type: string
 }
 
-/** Whoever comes by a listener that asks nobody who he is. Kafka's name. */
+/** The principal on listeners without authentication, named as in Kafka. */
 export const anonymous: Principal = { type: 'User', name: 'ANONYMOUS' }
 
-/** Whoever has the process in which the cluster runs: he may do everything, and no user is him. */
+/** The process that runs the cluster. It has all permissions, and no user can have this type. */
 export const owner: Principal = { type: 'Owner', name: 'CLUSTER' }
 
 /**
- * A broker of this cluster: whoever comes by the private network between brokers. No client can be
- * of this type.
+ * A broker of this cluster, connected through the private inter-broker network. No client can have
+ * this type.
  */
 export const brokerPrincipal: Principal = { type: 'Broker', name: 'CLUSTER' }

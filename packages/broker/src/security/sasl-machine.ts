@@ -1,6 +1,5 @@
-// How far a connection is with proving who is at its other end, and which requests it may send
-// meanwhile (KIP-43, KIP-152, KIP-368). Knows no mechanism: whoever drives it says what became of
-// one.
+// The SASL authentication state of a connection, and the requests allowed in each phase (KIP-43,
+// KIP-152, KIP-368). Independent of the mechanism: the driver reports each outcome.
 //
 //   greeting ──SaslHandshake──▶ exchange ──proven──▶ open ──SaslHandshake──▶ exchange …
 //       └───────────refused────────┴──refused──▶ over ◀───────refused───────────┘
@@ -23,13 +22,13 @@ const saslAuthenticate = 36
 
 export interface Proof {
   readonly principal: Principal
-  /** For so long it is worth something, in ms; Infinity: for ever. */
+  /** How long the authentication is valid, in ms; Infinity for no expiry. */
   readonly validMs: number
 }
 
 /**
- * Always true: before it was `open` the principal is nobody in particular; afterwards it never
- * changes, and neither does the mechanism.
+ * Invariant: the principal is anonymous until the phase is first `open`. After that, neither the
+ * principal nor the mechanism changes.
  */
 export class SaslMachine {
   #phase: SaslPhase = 'greeting'
@@ -45,12 +44,12 @@ export class SaslMachine {
     return this.#principal ?? anonymous
   }
 
-  /** Whether somebody has proved who he is, be it a while ago. */
+  /** Whether the client has ever authenticated, even if the session has expired. */
   get hasOpened(): boolean {
     return this.#principal !== undefined
   }
 
-  /** Whether a request is answered now. Any other ends the connection. */
+  /** Whether the request is allowed now. A disallowed request closes the connection. */
   allows(apiKey: number, nowMs: number): boolean {
     switch (this.#phase) {
       case 'greeting':
@@ -65,7 +64,7 @@ export class SaslMachine {
     }
   }
 
-  /** The client has chosen a mechanism that there is. False: it had to stay with its first one. */
+  /** The client chose a supported mechanism. Returns false if it differs from the first one. */
   chose(mechanism: string): boolean {
     this.#enter('exchange')
     const isSame = this.#mechanism === undefined || this.#mechanism === mechanism
@@ -74,7 +73,7 @@ export class SaslMachine {
     return isSame
   }
 
-  /** False: it is another one than before. Then the connection is over. */
+  /** Returns false, and fails the session, if the principal differs from the previous one. */
   proven({ principal, validMs }: Proof, nowMs: number): boolean {
     const before = this.#principal ?? principal
     if (before.type !== principal.type || before.name !== principal.name) {
@@ -92,7 +91,7 @@ export class SaslMachine {
   }
 
   #enter(phase: SaslPhase): void {
-    assert(transitions[this.#phase].includes(phase), 'authentication goes its way', () => {
+    assert(transitions[this.#phase].includes(phase), 'invalid SASL state transition', () => {
       return `${this.#phase} to ${phase}`
     })
     this.#phase = phase

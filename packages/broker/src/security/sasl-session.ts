@@ -1,4 +1,4 @@
-// The authentication of one connection: drives the machine with what its mechanism says.
+// The SASL authentication of one connection: drives the state machine with the mechanism's results.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import {
@@ -12,16 +12,16 @@ import type { Principal } from './principal.ts'
 import { SaslMachine } from './sasl-machine.ts'
 
 export interface SaslSessionOptions {
-  /** What there is on this listener, by name, in the order in which clients are told. */
+  /** The listener's enabled mechanisms by name, in the order advertised to clients. */
   readonly mechanisms: ReadonlyMap<string, () => Exchange>
-  /** Clients have to prove anew after so long, in ms (KIP-368); Infinity: never. */
+  /** Clients must reauthenticate after this time, in ms (KIP-368); Infinity for never. */
   readonly maxReauthMs: number
-  /** For so long who was refused waits before he hears of it, in ms. */
+  /** The delay before responding to a failed authentication, in ms. */
   readonly failureDelayMs: number
   readonly clock: Clock
   readonly log: Logger
   readonly remoteAddress: string
-  /** Requests may have so many bytes before somebody has proved who he is. */
+  /** The request size limit before authentication. */
   readonly maxRequestBytes: number
 }
 
@@ -46,22 +46,22 @@ export class SaslSession {
     return this.#machine.principal
   }
 
-  /** Whether somebody has proved who he is. */
+  /** Whether the client has ever authenticated. */
   get hasOpened(): boolean {
     return this.#machine.hasOpened
   }
 
-  /** Whether requests come one by one: the next is nobody's before this one is answered. */
+  /** Whether authentication is in progress. If so, requests must be handled one at a time. */
   get isExchanging(): boolean {
     return this.#machine.phase !== 'open'
   }
 
-  /** Refused: the connection ends when the client has been told. */
+  /** Authentication failed: the connection closes after the response is sent. */
   get isOver(): boolean {
     return this.#machine.phase === 'over'
   }
 
-  /** Whether the next frame is a token, and so is the answer to it. */
+  /** Whether the next frame and its response are raw SASL tokens. */
   get expectsBareToken(): boolean {
     return this.#hasBareTokens && this.#machine.phase === 'exchange'
   }
@@ -70,19 +70,19 @@ export class SaslSession {
     return this.#machine.allows(apiKey, this.#options.clock.monotonicMs())
   }
 
-  /** `hasBareTokens`: what comes until the login is done are tokens and no requests. */
+  /** `hasBareTokens`: until authentication completes, frames are raw tokens, not requests. */
   handshake(mechanism: string, { hasBareTokens = false } = {}): SaslHandshakeResponse {
     this.#hasBareTokens = hasBareTokens
     const mechanisms = [...this.#options.mechanisms.keys()]
     const begin = this.#options.mechanisms.get(mechanism)
     if (begin === undefined) {
       this.#machine.refused()
-      this.#logRefusal('there is no such mechanism')
+      this.#logRefusal('unsupported SASL mechanism')
       return { errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM, mechanisms }
     }
     this.#mechanism = mechanism
     if (!this.#machine.chose(mechanism)) {
-      this.#logRefusal('it was another mechanism before')
+      this.#logRefusal('the mechanism changed during reauthentication')
       return { errorCode: errorCodes.ILLEGAL_SASL_STATE, mechanisms }
     }
     this.#exchange = begin()
@@ -100,7 +100,7 @@ export class SaslSession {
         const sessionLifetimeMs = Number.isSafeInteger(validMs) ? validMs : 0
         return answer({ authBytes: step.token, sessionLifetimeMs })
       }
-      this.#logRefusal('it was somebody else before')
+      this.#logRefusal('the principal changed during reauthentication')
     } else {
       this.#machine.refused()
       this.#logRefusal('invalid credentials')
@@ -121,7 +121,7 @@ export class SaslSession {
     }
   }
 
-  /** Without what the client has sent: people type passwords where names belong. */
+  /** Never logs client input: users sometimes type a password as the user name. */
   #logRefusal(reason: string): void {
     const { log, remoteAddress } = this.#options
     log.warn('authentication failed', { remote: remoteAddress, reason, mechanism: this.#mechanism })

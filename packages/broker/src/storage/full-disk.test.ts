@@ -71,9 +71,9 @@ async function mixed(engine: CrashEngine): Promise<SegmentStore> {
   return store
 }
 
-async function reclaimAll(store: SegmentStore, roomBytes?: number): Promise<number> {
+async function reclaimAll(store: SegmentStore, availableBytes?: number): Promise<number> {
   let steps = 0
-  while (await store.reclaim(roomBytes)) {
+  while (await store.reclaim(availableBytes)) {
     steps += 1
     await settled()
   }

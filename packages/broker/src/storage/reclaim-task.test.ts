@@ -19,7 +19,7 @@ test('room is made step by step, with pauses, as long as there is something to d
     clock,
     random: seededRandom(1),
     store,
-    roomBytes: () => (isUrgent ? 1 : undefined),
+    availableBytes: () => (isUrgent ? 1 : undefined),
     onFailure: error => failures.push(error),
   })
   const after = async (ms: number) => {
@@ -60,7 +60,7 @@ test.each([1, 2, 3, 4, 5])(
         clock,
         random: seededRandom(seed * 10 + i),
         store,
-        roomBytes: () => diskBytes - used(),
+        availableBytes: () => diskBytes - used(),
         onFailure(error) {
           throw error
         },

@@ -10,7 +10,7 @@ export interface ReclaimOptions {
   readonly random: Random
   readonly store: Pick<SegmentStore, 'reclaim'>
   /** The remaining free bytes if the disk counts as full; otherwise undefined. */
-  readonly roomBytes: () => number | undefined
+  readonly availableBytes: () => number | undefined
   readonly onFailure: (error: unknown) => void
 }
 
@@ -47,12 +47,12 @@ export class ReclaimTask implements AsyncDisposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, random, store, roomBytes } = this.#options
+    const { clock, random, store, availableBytes } = this.#options
     const { least, most } = usableShare
     for (;;) {
-      await clock.sleep(roomBytes() === undefined ? roundPauseMs : urgentPauseMs, signal)
+      await clock.sleep(availableBytes() === undefined ? roundPauseMs : urgentPauseMs, signal)
       const share = least + random.float() * (most - least)
-      const usable = (room = roomBytes()) => (room === undefined ? undefined : room * share)
+      const usable = (room = availableBytes()) => (room === undefined ? undefined : room * share)
       while (await store.reclaim(usable())) await clock.sleep(stepPauseMs, signal)
     }
   }

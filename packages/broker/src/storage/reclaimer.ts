@@ -33,23 +33,24 @@ const wastefulShare = 0.1
 /**
  * Selects the next segment to empty, if any. Total dead bytes must exceed the live bytes, so that
  * more is freed than moved. They must also exceed one segment, because retention normally leaves
- * that much dead data in the segment that is removed next. `roomBytes` is set when the disk is
- * full: then any wasteful segment qualifies, provided that its live bytes fit into `roomBytes`.
+ * that much dead data in the segment that is removed next. `availableBytes` is set when the disk is
+ * full: then any wasteful segment qualifies, provided that its live bytes fit into
+ * `availableBytes`.
  */
 export function worstSegment(
   segments: readonly Segment[],
-  roomBytes?: number,
+  availableBytes?: number,
 ): Segment | undefined {
   let [bytes, liveBytes] = [0, 0]
   let worst: Segment | undefined
   for (const segment of segments) {
     bytes += segment.bytes
     liveBytes += segment.liveBytes
-    if (segment.liveBytes > (roomBytes ?? Number.POSITIVE_INFINITY)) continue
+    if (segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) continue
     if (worst === undefined || liveShare(segment) < liveShare(worst)) worst = segment
   }
   if (worst === undefined || bytes - liveBytes > Math.max(liveBytes, worst.bytes)) return worst
-  return roomBytes !== undefined && isWasteful(worst) ? worst : undefined
+  return availableBytes !== undefined && isWasteful(worst) ? worst : undefined
 }
 
 /** Whether a segment has enough dead bytes to be emptied when the disk is full. */
@@ -75,15 +76,15 @@ export class Reclaimer {
   }
 
   /**
-   * Moves a few batches out of one of these sealed segments. See `worstSegment` for `roomBytes`.
-   * Resolves to true if there may be more to do.
+   * Moves a few batches out of one of these sealed segments. See `worstSegment` for
+   * `availableBytes`. Resolves to true if there may be more to do.
    */
-  async step(segments: readonly Segment[], roomBytes: number | undefined): Promise<boolean> {
-    const victim = this.#victimOf(segments, roomBytes)
+  async step(segments: readonly Segment[], availableBytes: number | undefined): Promise<boolean> {
+    const victim = this.#victimOf(segments, availableBytes)
     if (victim === undefined) return false
     // Free space may shrink, for example because other brokers on this disk are reclaiming too.
     // Pausing leaves them the space to finish, which then frees more for this broker.
-    if (victim.segment.liveBytes > (roomBytes ?? Number.POSITIVE_INFINITY)) return false
+    if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#logOf)
       if (moves === undefined) this.#ended(victim)
@@ -96,10 +97,10 @@ export class Reclaimer {
     return true
   }
 
-  #victimOf(segments: readonly Segment[], roomBytes: number | undefined): Victim | undefined {
+  #victimOf(segments: readonly Segment[], availableBytes: number | undefined): Victim | undefined {
     if (this.#victim !== undefined && segments.includes(this.#victim.segment)) return this.#victim
     const candidates = segments.filter(each => !this.#givenUp.has(each))
-    const segment = worstSegment(candidates, roomBytes)
+    const segment = worstSegment(candidates, availableBytes)
     this.#victim = segment && { segment, sequence: segment.firstSequence, hasMoved: false }
     return this.#victim
   }

@@ -211,12 +211,12 @@ class Store implements SegmentStore {
     await log.delete()
   }
 
-  async reclaim(roomBytes?: number): Promise<boolean> {
+  async reclaim(availableBytes?: number): Promise<boolean> {
     this.#ensureOpen()
     // The active segment cannot be reclaimed, so roll it first.
-    if (roomBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
+    if (availableBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
     const segments = this.#segments.liveBefore(this.#queue.checkpointedSegment)
-    return this.#reclaimer.step(segments, roomBytes)
+    return this.#reclaimer.step(segments, availableBytes)
   }
 
   resume(): void {

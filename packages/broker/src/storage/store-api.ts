@@ -107,10 +107,10 @@ export interface SegmentStore {
   deleteLog(id: string): Promise<void>
   /**
    * Reclaims disk space by moving a few live batches out of a mostly dead segment. Resolves to true
-   * if there may be more to do. Pass `roomBytes` when the disk is full: smaller gains are then
-   * worthwhile, provided that the batches to move fit into `roomBytes`.
+   * if there may be more to do. Pass `availableBytes` when the disk is full: smaller gains are then
+   * worthwhile, provided that the batches to move fit into `availableBytes`.
    */
-  reclaim(roomBytes?: number): Promise<boolean>
+  reclaim(availableBytes?: number): Promise<boolean>
   /**
    * Retries commits that are waiting for disk space. They wait because a failed commit would lose
    * its data. The caller must call this periodically.

@@ -1,5 +1,5 @@
-// Makes a record batch: records are appended to one growing buffer, and `build` compresses them and
-// writes the header before them. What is appended is trusted; impossible values are a bug.
+// Builds a record batch: records are appended to one growing buffer, and `build` compresses them
+// and writes the header. Input is trusted; an invalid value is a bug in the caller.
 
 import { Buffer } from 'node:buffer'
 import { assert } from '@klamm/base'
@@ -25,7 +25,7 @@ export interface NewRecord {
   readonly timestamp: number
 }
 
-/** What the header says besides the records. What is left out says "does not apply". */
+/** The header fields that do not derive from the records. Omitted fields mean "not applicable". */
 export interface BatchOptions {
   readonly compression?: CompressionName | undefined
   /** Offset of the first record; 0 from a producer. */
@@ -41,8 +41,8 @@ export interface BatchOptions {
 const maxInt32 = 0x7fffffff
 
 /**
- * Always true: `#block` holds room for the header and then `recordCount` records up to `#offset`,
- * with offset deltas 0, 1, 2….
+ * Invariant: `#block` holds space for the header, followed by `recordCount` records up to
+ * `#offset`, with offset deltas 0, 1, 2….
  */
 export class BatchBuilder {
   #block: Buffer
@@ -51,7 +51,7 @@ export class BatchBuilder {
   #baseTimestamp = -1
   #maxTimestamp = -1
 
-  /** `initialBytes` is the room to begin with; it grows as needed. */
+  /** `initialBytes` is the initial capacity; the buffer grows as needed. */
   constructor(options: { readonly initialBytes?: number } = {}) {
     const { initialBytes = 1024 } = options
     this.#block = Buffer.allocUnsafe(Math.max(initialBytes, batchHeaderBytes))
@@ -61,12 +61,12 @@ export class BatchBuilder {
     return this.#recordCount
   }
 
-  /** Of the batch if it is not compressed, header included. */
+  /** The uncompressed size of the batch, including the header. */
   get sizeInBytes(): number {
     return this.#offset
   }
 
-  /** Memory it has taken, in bytes: the records and the room for more. */
+  /** The allocated capacity, in bytes. */
   get heldBytes(): number {
     return this.#block.length
   }
@@ -76,14 +76,14 @@ export class BatchBuilder {
     return this.#maxTimestamp
   }
 
-  /** By how much `record` would make the batch grow, uncompressed. */
+  /** The uncompressed size that `record` would add to the batch. */
   sizeOf(record: NewRecord): number {
     const baseTimestamp = this.#recordCount === 0 ? record.timestamp : this.#baseTimestamp
     const length = bodyBytes(record, record.timestamp - baseTimestamp, this.#recordCount)
     return varintByteLength(length) + length
   }
 
-  /** How much more memory it takes when it grows by so much. */
+  /** The additional memory that appending `byteLength` bytes would allocate. */
   growthFor(byteLength: number): number {
     const held = this.#block.length
     const needed = this.#offset + byteLength
@@ -110,7 +110,7 @@ export class BatchBuilder {
 
   /** The whole batch, with its checksum. The builder must not be used afterwards. */
   build(options: BatchOptions = {}): Uint8Array {
-    assert(this.#recordCount > 0, 'a batch has records')
+    assert(this.#recordCount > 0, 'a batch must have records')
     const { compression = 'none' } = options
     const batch =
       compression === 'none'
@@ -134,7 +134,7 @@ export class BatchBuilder {
 
   #reserve(byteLength: number): void {
     const needed = this.#offset + byteLength
-    assert(needed <= maxInt32, 'a batch has less than 2 GiB')
+    assert(needed <= maxInt32, 'a batch must be smaller than 2 GiB')
     const growth = this.growthFor(byteLength)
     if (growth === 0) return
     const block = Buffer.allocUnsafe(this.#block.length + growth)
@@ -144,8 +144,8 @@ export class BatchBuilder {
 }
 
 /**
- * The same batch with `records`, which are its decompressed records, compressed by another codec,
- * in new memory. Everything else in the header stays; the checksum is new.
+ * Returns a copy of the batch with `records`, its decompressed records, compressed by another
+ * codec. The checksum is recomputed; the other header fields are kept.
  */
 export function recompressBatch(
   batch: Uint8Array,
@@ -162,7 +162,7 @@ export function recompressBatch(
   return recompressed
 }
 
-/** Room for a header, then the bytes. */
+/** Allocates space for a header, followed by a copy of `body`. */
 function withBody(body: Uint8Array): Buffer {
   const batch = Buffer.allocUnsafe(batchHeaderBytes + body.length)
   batch.set(body, batchHeaderBytes)
@@ -176,7 +176,7 @@ function attributesOf(options: BatchOptions, compression: CompressionName): numb
   return attributes
 }
 
-/** Bytes of a record after its length. */
+/** The size of a record without its length field. */
 function bodyBytes(record: NewRecord, timestampDelta: number, offsetDelta: number): number {
   let length =
     1 +

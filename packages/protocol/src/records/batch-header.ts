@@ -1,5 +1,5 @@
-// The 61 bytes before the records of a batch (format v2, KIP-98), as data. Pure: what decides about
-// batches imports only this. Nothing here looks at records.
+// The 61-byte header of a record batch (format v2, KIP-98). Pure, so that the pure state machines
+// can import it. Nothing here reads records.
 //
 //   0 baseOffset:8   8 batchLength:4  12 partitionLeaderEpoch:4  16 magic:1  17 crc:4
 //  21 attributes:2  23 lastOffsetDelta:4  27 baseTimestamp:8  35 maxTimestamp:8
@@ -29,7 +29,7 @@ export const batchField = constants({
 /** Bytes of a batch before its records. */
 export const batchHeaderBytes = batchField.records
 
-/** Base offset and length: what stands before the bytes that the length counts. */
+/** The size of the base offset and length fields, which the batch length excludes. */
 export const batchPrefixBytes = 12
 
 /** The format with headers, sequences and leader epochs; the only one that is stored. */
@@ -42,16 +42,16 @@ export const batchAttribute = constants({
   logAppendTime: 0x08,
   transactional: 0x10,
   control: 0x20,
-  /** The base timestamp is the time from which tombstones may go (KIP-534). */
+  /** The base timestamp is the time from which tombstones may be removed (KIP-534). */
   deleteHorizon: 0x40,
 })
 
-/** By their number in the attributes. */
+/** Indexed by the codec id in the attributes. */
 export const compressionNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
 export type CompressionName = (typeof compressionNames)[number]
 
-/** Upper bounds, given by each format, of the bytes that one compressed byte can stand for. */
+/** The maximum compression ratio that each format allows. */
 export const maxCompressionRatios: Readonly<Record<CompressionName, number>> = {
   none: 1,
   gzip: 1032,
@@ -64,7 +64,7 @@ export const maxCompressionRatios: Readonly<Record<CompressionName, number>> = {
 export const minRecordBytes = 7
 
 export interface BatchHeader {
-  /** Offset of the first record the batch was made with; compaction may have removed it. */
+  /** Offset of the batch's original first record, which compaction may have removed. */
   readonly baseOffset: number
   /** As on the wire: without base offset and length. */
   readonly batchLength: number
@@ -77,7 +77,7 @@ export interface BatchHeader {
   readonly attributes: number
   /** Offset of the last record, relative to the base offset. */
   readonly lastOffsetDelta: number
-  /** What the timestamps of the records are relative to, in ms. */
+  /** The base for the records' timestamp deltas, in ms. */
   readonly baseTimestamp: number
   /** In ms; -1 when the records have none. Both timestamps are rounded beyond 2^53. */
   readonly maxTimestamp: number
@@ -88,13 +88,13 @@ export interface BatchHeader {
   /** Sequence of the first record; -1 without idempotence. */
   readonly baseSequence: number
   readonly recordCount: number
-  /** Of the whole batch: base offset and length included. */
+  /** The size of the whole batch, including the base offset and length fields. */
   readonly sizeInBytes: number
 }
 
 /**
- * The header of the batch that begins at `at`; at least 61 bytes must be there. Any bytes give a
- * value: `readBatches` is what judges it. An int64 beyond 2^53 comes out inexact, hence unsafe.
+ * Reads the header of the batch at `at`; at least 61 bytes must be available. Does not validate:
+ * `readBatches` does. An int64 beyond 2^53 is rounded, and so is not a safe integer.
  */
 export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   const batchLength = int32At(bytes, at + batchField.batchLength)
@@ -118,7 +118,7 @@ export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
 
 type Attributes = Pick<BatchHeader, 'attributes'>
 
-/** Undefined: a number that no codec has. */
+/** Undefined for an unknown codec id. */
 export function compressionOf({ attributes }: Attributes): CompressionName | undefined {
   return compressionNames[attributes & batchAttribute.compressionMask]
 }
@@ -136,7 +136,7 @@ export function isTransactionalBatch({ attributes }: Attributes): boolean {
   return (attributes & batchAttribute.transactional) !== 0
 }
 
-/** Its records are markers for the protocol, not data. */
+/** Whether the batch holds control records rather than data. */
 export function isControlBatch({ attributes }: Attributes): boolean {
   return (attributes & batchAttribute.control) !== 0
 }
@@ -163,14 +163,14 @@ export function lastSequenceOf(
   return addToSequence(header.baseSequence, header.lastOffsetDelta)
 }
 
-/** Sequences are int32 and start again at 0 after 2^31 - 1. */
+/** Sequences are int32 and wrap to 0 after 2^31 - 1. */
 export function addToSequence(sequence: number, count: number): number {
   return (sequence + count) % 0x8000_0000
 }
 
 function byteAt(bytes: Uint8Array, at: number): number {
   const byte = bytes[at]
-  if (byte === undefined) throw new RangeError(`a batch header does not end at byte ${at}`)
+  if (byte === undefined) throw new RangeError(`the batch header is truncated at byte ${at}`)
   return byte
 }
 

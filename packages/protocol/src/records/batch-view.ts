@@ -1,5 +1,5 @@
-// Record batches in place: where each begins and ends, whether its checksum holds, and the few
-// fields a broker writes into a batch that it stores. Records are never decoded here.
+// Works on record batches in place: finds their boundaries, verifies checksums, and patches the
+// header fields that a broker sets. Records are never decoded here.
 
 import type { Buffer } from 'node:buffer'
 import {
@@ -17,22 +17,25 @@ import { asBuffer } from './decompressed-output.ts'
 import { RecordsError } from './records-error.ts'
 
 export interface WholeBatches {
-  /** Headers of the batches, one after the other from the first byte on. */
+  /** The headers of the complete batches, in order from the first byte. */
   readonly batches: readonly BatchHeader[]
-  /** Bytes at the end that are the beginning of a batch, as a fetch that was cut off has them. */
+  /** The size of a partial batch at the end, as in a truncated fetch response. */
   readonly incompleteBytes: number
 }
 
 /**
- * The headers of concatenated batches; they lie back to back, each `sizeInBytes` long. Throws
- * RecordsError when a batch is cut off, overlong or not of format v2. Checksums are not looked at.
+ * Reads the headers of concatenated batches, each `sizeInBytes` long. Throws RecordsError if a
+ * batch is truncated, has an invalid length or is not in format v2. Does not verify checksums.
  */
 export function readBatches(bytes: Uint8Array): BatchHeader[] {
   const batches: BatchHeader[] = []
   for (let at = 0; at < bytes.length; ) {
     const header = batchAt(bytes, at)
     if (header === undefined) {
-      throw new RecordsError('CORRUPT_MESSAGE', `the batch at byte ${at} of ${bytes.length} is cut`)
+      throw new RecordsError(
+        'CORRUPT_MESSAGE',
+        `the batch at byte ${at} of ${bytes.length} is truncated`,
+      )
     }
     batches.push(header)
     at += header.sizeInBytes
@@ -40,7 +43,9 @@ export function readBatches(bytes: Uint8Array): BatchHeader[] {
   return batches
 }
 
-/** Like `readBatches`, but the last batch may be cut off, as where a fetch reached its limit. */
+/**
+ * Like `readBatches`, but allows a truncated last batch, as when a fetch reaches its size limit.
+ */
 export function readWholeBatches(bytes: Uint8Array): WholeBatches {
   const batches: BatchHeader[] = []
   let at = 0
@@ -53,7 +58,7 @@ export function readWholeBatches(bytes: Uint8Array): WholeBatches {
   return { batches, incompleteBytes: bytes.length - at }
 }
 
-/** The batches themselves, as views. Throws RecordsError as `readBatches` does. */
+/** Splits the bytes into one view per batch. Throws RecordsError like `readBatches`. */
 export function splitBatches(bytes: Uint8Array): Uint8Array[] {
   const views: Uint8Array[] = []
   let at = 0
@@ -67,12 +72,12 @@ export function splitBatches(bytes: Uint8Array): Uint8Array[] {
 /** Undefined when the batch does not end within `bytes`. */
 function batchAt(bytes: Uint8Array, at: number): BatchHeader | undefined {
   const remaining = bytes.length - at
-  // A lie about the format or the length shows before the rest of the batch is there.
+  // Check the format early: it is known even if the rest of the batch is missing.
   if (remaining > batchField.magic) checkMagic(bytes[at + batchField.magic] as number)
   if (remaining < batchHeaderBytes) return undefined
   const header = readBatchHeader(bytes, at)
   if (header.sizeInBytes < batchHeaderBytes) {
-    throw new RecordsError('CORRUPT_MESSAGE', `a batch of ${header.sizeInBytes} bytes`)
+    throw new RecordsError('CORRUPT_MESSAGE', `invalid batch size: ${header.sizeInBytes} bytes`)
   }
   if (header.sizeInBytes > remaining) return undefined
   checkHeader(header)
@@ -82,32 +87,32 @@ function batchAt(bytes: Uint8Array, at: number): BatchHeader | undefined {
 function checkMagic(magic: number): void {
   if (magic === currentMagic) return
   if (magic < currentMagic) {
-    // What Kafka answers to a Produce v3 or later with the older formats.
+    // Kafka returns this error for older formats in Produce v3 and later.
     throw new RecordsError('INVALID_RECORD', `message format v${magic} is not supported`)
   }
-  throw new RecordsError('CORRUPT_MESSAGE', `there is no message format v${magic}`)
+  throw new RecordsError('CORRUPT_MESSAGE', `unknown message format v${magic}`)
 }
 
 function checkHeader(header: BatchHeader): void {
   const { baseOffset, producerId } = header
   if (header.lastOffsetDelta < 0 || header.recordCount < 0) {
-    const counts = `${header.recordCount} records, last offset delta ${header.lastOffsetDelta}`
+    const counts = `invalid header: ${header.recordCount} records, last offset delta ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', counts)
   }
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(producerId)) {
-    throw new RecordsError('INVALID_RECORD', 'an offset or producer id beyond 2^53')
+    throw new RecordsError('INVALID_RECORD', 'the offset and producer id must be below 2^53')
   }
 }
 
-/** Whether the checksum of the batch at `at` holds. The batch must be whole, see `readBatches`. */
+/** Whether the checksum of the batch at `at` is valid. The batch must be complete. */
 export function verifyCrc(bytes: Uint8Array, at = 0): boolean {
   const stored = asBuffer(bytes).readUInt32BE(at + batchField.crc)
   return crcOf(bytes, at) === stored
 }
 
 /**
- * Whether the checksums of all batches hold, as `readBatches` has found them in the bytes. Faster
- * than one by one when they are large or many; see `crcSeries`.
+ * Whether the checksums of all batches returned by `readBatches` are valid. Faster than checking
+ * them one by one if they are large or many; see `crcSeries`.
  */
 export function verifyCrcs(bytes: Uint8Array, batches: readonly BatchHeader[]): boolean {
   const series = crcSeries(bytes.length)
@@ -120,8 +125,8 @@ export function verifyCrcs(bytes: Uint8Array, batches: readonly BatchHeader[]): 
 }
 
 /**
- * Writes what the leader decides, base offset and epoch, into a whole batch; both are outside the
- * checksum. Returns the header as it is now.
+ * Writes the base offset and leader epoch into a complete batch; the checksum covers neither.
+ * Returns the updated header.
  */
 export function patchBatchStart(
   batch: Uint8Array,
@@ -142,8 +147,8 @@ export function patchLeaderEpoch(bytes: Uint8Array, partitionLeaderEpoch: number
 }
 
 /**
- * The records get the time of the append: max timestamp and timestamp type change, and so does the
- * checksum, which covers them. `timestampMs` is wall time.
+ * Sets the timestamp type to LogAppendTime and the max timestamp to `timestampMs` (wall time), and
+ * recomputes the checksum.
  */
 export function stampLogAppendTime(bytes: Uint8Array, timestampMs: number, at = 0): void {
   const view = asBuffer(bytes)
@@ -152,7 +157,7 @@ export function stampLogAppendTime(bytes: Uint8Array, timestampMs: number, at = 
   stampMaxTimestamp(bytes, timestampMs, at)
 }
 
-/** Sets the max timestamp and renews the checksum. */
+/** Sets the max timestamp and recomputes the checksum. */
 export function stampMaxTimestamp(bytes: Uint8Array, timestampMs: number | bigint, at = 0): void {
   const [view, field] = [asBuffer(bytes), at + batchField.maxTimestamp]
   if (typeof timestampMs === 'bigint') view.writeBigInt64BE(timestampMs, field)
@@ -175,14 +180,14 @@ export function stampCreateTime(
   stampMaxTimestamp(batch, maxTimestamp)
 }
 
-/** Under which name a producer has numbered the records of a batch. */
+/** The header fields of an idempotent producer. */
 interface ProducerStamp {
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
 }
 
-/** Numbers the records anew; renews the checksum. */
+/** Sets the producer id, epoch and base sequence, and recomputes the checksum. */
 export function stampProducer(batch: Uint8Array, stamp: ProducerStamp): void {
   const view = asBuffer(batch)
   putInt64(view, stamp.producerId, batchField.producerId)
@@ -196,7 +201,7 @@ export function sealCrc(bytes: Uint8Array, at = 0): void {
   asBuffer(bytes).writeUInt32BE(crcOf(bytes, at), at + batchField.crc)
 }
 
-/** A safe integer as int64. */
+/** Writes a safe integer as an int64. */
 export function putInt64(view: Buffer, value: number, at: number): void {
   view.writeInt32BE(Math.floor(value / 0x1_0000_0000), at)
   view.writeUInt32BE(value >>> 0, at + 4)

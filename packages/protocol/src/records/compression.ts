@@ -10,20 +10,20 @@ import { snappyCompress, snappyDecompress } from './snappy.ts'
 import { gzipDecompress, zstdDecompress } from './zlib-codecs.ts'
 
 interface Codec {
-  /** `level` is the codec's own; gzip and zstd have levels, each with a default. */
+  /** `level` is codec-specific; only gzip and zstd have levels, each with a default. */
   compress(bytes: Uint8Array, level?: number): Uint8Array
   decompress(bytes: Uint8Array, output: DecompressedOutput): void
 }
 
-/** `none` gives back the same bytes, without copying them. */
+/** `none` returns the input without copying it. */
 export function compress(codec: CompressionName, bytes: Uint8Array, level?: number): Uint8Array {
   return codecs[codec].compress(bytes, level)
 }
 
 /**
- * At most `limit` bytes, else RecordsError MESSAGE_TOO_LARGE; INVALID_RECORD for malformed input.
- * `none` gives back the same bytes, without copying them. A caller that needs to know the cost
- * passes a new DecompressedOutput as the limit.
+ * Throws RecordsError MESSAGE_TOO_LARGE beyond `limit` bytes, and INVALID_RECORD for malformed
+ * input. `none` returns the input without copying it. To measure the cost, pass a new
+ * DecompressedOutput as the limit.
  */
 export function decompress(
   codec: CompressionName,

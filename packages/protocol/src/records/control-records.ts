@@ -1,5 +1,5 @@
-// Records of the protocol among the records of a log: the marker that ends a transaction in a
-// partition (KIP-98). A marker is alone in a control batch. Readers skip kinds they do not know.
+// Control records, in particular the marker that ends a transaction in a partition (KIP-98). A
+// marker is the only record in its control batch. Readers skip unknown control record types.
 
 import { Buffer } from 'node:buffer'
 import { BatchBuilder } from './batch-builder.ts'
@@ -20,7 +20,7 @@ export const controlRecordType = {
 
 export interface EndTransactionMarker {
   readonly isCommit: boolean
-  /** Of the transaction coordinator that wrote it: fences an older one. */
+  /** The epoch of the transaction coordinator that wrote the marker. Fences older coordinators. */
   readonly coordinatorEpoch: number
 }
 
@@ -36,7 +36,7 @@ export interface MarkerBatch extends EndTransactionMarker {
 const keyBytes = 4
 const valueBytes = 6
 
-/** A control batch with one marker; without a sequence, as markers have none. */
+/** Builds a control batch with one marker. Markers have no sequence. */
 export function markerBatch(marker: MarkerBatch): Uint8Array {
   const { abort, commit } = controlRecordType
   const key = Buffer.alloc(keyBytes)
@@ -56,32 +56,32 @@ export function markerBatch(marker: MarkerBatch): Uint8Array {
 }
 
 /**
- * The marker in a control batch; undefined when it is a control record of another kind. Throws
- * RecordsError when it is no control record.
+ * Reads the marker in a control batch; undefined for another control record type. Throws
+ * RecordsError if the batch has no valid control record.
  */
 export function readMarker(
   batch: Uint8Array,
   header: BatchHeader,
 ): EndTransactionMarker | undefined {
   const cursor = openRecords(batch, header)
-  if (!cursor.next()) throw new RecordsError('INVALID_RECORD', 'a control batch without a record')
+  if (!cursor.next()) throw new RecordsError('INVALID_RECORD', 'a control batch must have a record')
   return endTransactionMarkerOf(cursor.key, cursor.value)
 }
 
-/** The same from the record's key and value. */
+/** Like `readMarker`, but takes the record's key and value. */
 export function endTransactionMarkerOf(
   key: Uint8Array | null,
   value: Uint8Array | null,
 ): EndTransactionMarker | undefined {
   if (key === null || key.length < keyBytes) {
-    throw new RecordsError('INVALID_RECORD', 'a control record without version and type')
+    throw new RecordsError('INVALID_RECORD', 'a control record must have a version and a type')
   }
   const { abort, commit } = controlRecordType
   const type = new DataView(key.buffer, key.byteOffset).getInt16(2)
   if (type !== abort && type !== commit) return undefined
-  // Later versions may append to the value; version 0 is its beginning.
+  // Later versions may append fields to the value, so read only the version 0 prefix.
   if (value === null || value.length < valueBytes) {
-    throw new RecordsError('INVALID_RECORD', 'an end-transaction marker without its epoch')
+    throw new RecordsError('INVALID_RECORD', 'a transaction marker must have a coordinator epoch')
   }
   const coordinatorEpoch = new DataView(value.buffer, value.byteOffset).getInt32(2)
   return { isCommit: type === commit, coordinatorEpoch }

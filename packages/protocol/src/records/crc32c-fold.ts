@@ -1,7 +1,7 @@
-// Makes long inputs short without changing their CRC-32C, faster than the library sums them.
+// Folds a long input into a short one with the same CRC-32C, faster than the library checksums it.
 //
-// A checksum is a remainder by a polynomial, so one may first take the remainder by any multiple of
-// that, and there are some with so few terms that this is quick.
+// A CRC is the remainder of a polynomial division, so the input can first be reduced modulo any
+// multiple of that polynomial. Some multiples have so few terms that this is fast.
 
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
 
@@ -12,11 +12,11 @@ import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-divisi
 const degreeBytes = 209 * 4
 const termBytes = [144, 54, 39, 14, 0].map(exponent => exponent * 4)
 
-// In the memory: the remainder, zeros that stand before the input, the input.
+// Memory layout: the remainder, zero padding, the input.
 const remainderAt = 0
 const inputAt = 2048
 
-/** The least and the most that `fold` takes. */
+/** The minimum and maximum input size for `fold`. */
 export const minFoldBytes = degreeBytes + stepBytes
 export const maxFoldBytes = pageBytes - inputAt - stepBytes
 
@@ -31,15 +31,15 @@ export class CrcFolder {
     this.#view = new DataView(memory.buffer)
   }
 
-  /** Undefined: see `openDivider`. */
+  /** Returns undefined if WebAssembly is unavailable; see `openDivider`. */
   static open(): CrcFolder | undefined {
     const divider = openDivider(termBytes)
     return divider && new CrcFolder(divider)
   }
 
   /**
-   * Fewer than `minFoldBytes` whose checksum, gone on with from 0xffffffff, is that of `input` gone
-   * on with from `previous`. Valid until the next call.
+   * Returns fewer than `minFoldBytes` bytes such that crc32c(result, 0xffffffff) equals
+   * crc32c(input, previous). The result is valid until the next call.
    */
   fold(input: Uint8Array, previous: number): Uint8Array {
     const bytes = this.#bytes
@@ -47,10 +47,10 @@ export class CrcFolder {
     const remainderBytes = degreeBytes + ((input.length - degreeBytes) % stepBytes)
     const quotientEnd = end - remainderBytes
     bytes.set(input, inputAt)
-    // What a checksum begins with acts as if it were added to the first four bytes.
+    // The initial CRC value is equivalent to an XOR into the first four bytes.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // The last bytes get their share of the quotient, and are no part of it themselves.
+    // Apply the quotient to the trailing bytes, which form the remainder and do not feed back.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

@@ -1,26 +1,26 @@
-// Checks the CRC-32C of many inputs by one remainder for all of them.
+// Verifies the CRC-32C of many inputs by computing a single remainder.
 //
-// An input that is followed by its own checksum leaves no remainder, and so does a series of such,
-// with zeros between them or not. One damaged input shows exactly when it would by itself; damage
-// to several cancels out about once in 2^31 times. So there is only one call of the library
-// for all, and the series is long enough for a multiple of the polynomial with only four terms.
+// An input followed by its own checksum has a zero remainder, and so does a concatenation of such
+// inputs, with or without zero padding. One corrupt input is detected exactly as it would be alone;
+// errors in several cancel out about once in 2^31. So the library is called only once, and the
+// series is long enough to use a multiple of the polynomial with only four terms.
 
 import { crc32c } from './crc32c.ts'
 import { type Divider, openDivider, pageBytes, stepBytes } from './sparse-division.ts'
 
 export interface CrcSeries {
-  /** `crc` is what the checksum of `input` should be. The input is not looked at again. */
+  /** `crc` is the expected checksum of `input`. The input is not retained. */
   add(input: Uint8Array, crc: number): void
-  /** Whether all inputs had theirs. Ends the series. */
+  /** Ends the series. Returns true if all checksums matched. */
   end(): boolean
 }
 
-/** An estimate of when a series saves more than its end costs. */
+/** Estimated size above which a series saves more time than its final step costs. */
 const worthDividingBytes = 32 * 1024
 
 let opened: { readonly series: DividedSeries | undefined } | undefined
 
-/** Begins a series of about so many bytes. One at a time: the last one is of no use any more. */
+/** Starts a series of about `expectedBytes`. Invalidates the previous series. */
 export function crcSeries(expectedBytes: number): CrcSeries {
   if (expectedBytes < worthDividingBytes) return new OneByOne()
   if (opened === undefined) {
@@ -47,18 +47,18 @@ const degreeBytes = 5275
 const termBytes = [4508, 2751, 0]
 
 const crcBytes = 4
-/** Before the input stands the end of the quotient so far: all that later bytes depend on. */
+/** The input is preceded by the tail of the quotient so far, which is all that later bytes need. */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
-/** Behind this only a checksum is written. */
+/** Only a checksum may be written beyond this position. */
 const inputEnd = pageBytes - stepBytes
-/** What the library's checksum is while there is no remainder. */
+/** The library's CRC value for a zero remainder. */
 const noRemainder = 0xffff_ffff
 
 class DividedSeries implements CrcSeries {
   readonly #divide: Divider['divide']
   readonly #bytes: Uint8Array
   readonly #view: DataView
-  /** Up to here is quotient, in whole steps. */
+  /** The end of the quotient; a multiple of the step size. */
   #at = inputAt
 
   constructor({ memory, divide }: Divider) {
@@ -82,7 +82,7 @@ class DividedSeries implements CrcSeries {
       const length = Math.min(input.length - taken, inputEnd - at)
       this.#bytes.set(length === input.length ? input : input.subarray(taken, taken + length), at)
       const end = taken + length === input.length ? this.#close(at + length, crc) : at + length
-      // A checksum begins with ones, which act as if they were added to the first four bytes.
+      // The initial CRC value of all ones is equivalent to inverting the first four bytes.
       if (taken === 0) view.setInt32(at, ~view.getInt32(at))
       this.#divide(at, end, at - degreeBytes)
       this.#at = end
@@ -92,14 +92,14 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Zeros follow that get their share of the quotient, and are no part of it themselves.
+    // Apply the quotient to trailing zeros, which form the remainder and do not feed back.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)
     return crc32c(this.#bytes.subarray(from, to), noRemainder) === noRemainder
   }
 
-  /** Writes the checksum, and zeros to the end of the step, which is returned. */
+  /** Writes the checksum and pads with zeros to a step boundary. Returns that boundary. */
   #close(at: number, crc: number): number {
     this.#view.setInt32(at, ~crc, true)
     let end = at + crcBytes

@@ -1,26 +1,26 @@
-// CRC-32C (Castagnoli), the checksum of record batches. A call into native code costs as much as a
-// few dozen bytes by table, so short inputs take the table; long ones are folded first. The result
-// is the same.
+// CRC-32C (Castagnoli), the checksum of record batches. A native call costs as much as a few dozen
+// table lookups, so short inputs use the table; long ones are folded first. All paths give the same
+// result.
 
 import { crc32c as crc32cNative } from '@node-rs/crc32'
 import { CrcFolder, maxFoldBytes } from './crc32c-fold.ts'
 
 export { crc32cNative }
 
-/** From here on native code is faster than the table, call included (the bench `crc`). */
+/** From this size native code beats the table, including call overhead (benchmark `crc`). */
 export const minNativeBytes = 64
 
-/** From here on folding saves more than it costs. */
+/** From this size folding saves more than it costs. */
 const worthFoldingBytes = 6 * 1024
 
-/** Not before it is needed: most programs never have that much at once. */
+/** Created lazily: most programs never checksum an input that large. */
 let opened: { readonly folder: CrcFolder | undefined } | undefined
 
 const table = makeTable()
 
 /**
- * CRC-32C of `bytes`, unsigned. To go on over several chunks give what the previous one returned:
- * crc32c(b, crc32c(a)) is the CRC-32C of a followed by b.
+ * CRC-32C of `bytes`, unsigned. To checksum several chunks, pass the previous result: crc32c(b,
+ * crc32c(a)) is the CRC-32C of a followed by b.
  */
 export function crc32c(bytes: Uint8Array, previous = 0): number {
   if (bytes.length < minNativeBytes) return crc32cByTable(bytes, previous)
@@ -46,8 +46,8 @@ export function crc32cByTable(bytes: Uint8Array, previous = 0): number {
 }
 
 /**
- * The entry of a byte is the XOR of those of its bits. Eight steps for each byte would be enough
- * work to have V8 start its optimizing compiler, in every program that loads this.
+ * Computes each byte's entry as the XOR of its bits' entries. The usual eight steps per byte would
+ * be enough work to start V8's optimizing compiler in every program that loads this module.
  */
 function makeTable(): Int32Array {
   const reversedPolynomial = 0x82f63b78

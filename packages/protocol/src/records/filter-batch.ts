@@ -1,6 +1,5 @@
-// Takes records out of a batch, as compaction does. What the header says of the batch as a whole
-// stays: its offsets, its epoch, its producer and sequences. So it still ends where it did, and its
-// producer is still known, even when no record is left.
+// Removes records from a batch, for compaction. The header keeps its offsets, leader epoch,
+// producer and sequences, so the last offset and the producer state survive even if no record does.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -22,9 +21,9 @@ import { RecordsError } from './records-error.ts'
 import { putVarint, putVarlong, varintByteLength, varlongByteLength } from './signed-varint.ts'
 
 export interface BatchFilter {
-  /** Asked of each record in order; the cursor stands on it. */
+  /** Called for each record in order, with the cursor on that record. */
   readonly keeps: (record: RecordCursor) => boolean
-  /** From when on its tombstones may go, in ms (KIP-534). Undefined: the batch stays as it is. */
+  /** The time from which tombstones may be removed, in ms (KIP-534). Default: unchanged. */
   readonly deleteHorizonMs?: number | undefined
 }
 
@@ -32,8 +31,8 @@ export interface BatchFilter {
 const maxRecordGrowthBytes = 10
 
 /**
- * The batch with those of its records that are kept, in new memory. Throws RecordsError when the
- * batch cannot be read, or when the result could not be.
+ * Returns a copy of the batch with only the kept records. Throws RecordsError if the batch is
+ * unreadable, or if the result would be too large to read.
  */
 export function filterBatch(
   batch: Uint8Array,
@@ -68,11 +67,11 @@ export function filterBatch(
   filtered.writeInt32BE(filtered.length - batchPrefixBytes, batchField.batchLength)
   let { attributes } = header
   if (deleteHorizonMs !== undefined) attributes |= batchAttribute.deleteHorizon
-  // Clients would decompress nothing, and fail.
+  // Clients would fail to decompress an empty body.
   if (recordCount === 0) attributes &= ~batchAttribute.compressionMask
   filtered.writeInt16BE(attributes, batchField.attributes)
   filtered.writeBigInt64BE(base, batchField.baseTimestamp)
-  // There it is the time of every record, and the only place that has it.
+  // With LogAppendTime the max timestamp is every record's timestamp, so it must be kept.
   if (isCreateTime) filtered.writeBigInt64BE(maxTimestamp, batchField.maxTimestamp)
   filtered.writeInt32BE(recordCount, batchField.recordCount)
   sealCrc(filtered)

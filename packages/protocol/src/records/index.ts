@@ -1,4 +1,4 @@
-// What the package exports about record batches. `@klamm/protocol/batch-header` is the pure part.
+// The package's record batch exports. `@klamm/protocol/batch-header` is the pure part.
 
 export {
   BatchBuilder,

@@ -1,7 +1,7 @@
-// LZ4 frames. The native decoder has no limit, stops after the first frame and forgives a missing
-// end; so the blocks of each frame are walked here first, and it gets one whole frame at a time
-// whose output is known to fit. Frames are written here around native blocks: the native writer of
-// frames takes twice the time.
+// LZ4 frames. The native decoder has no output limit, stops after the first frame and accepts a
+// missing end mark. So each frame's blocks are scanned here first, and the decoder gets one
+// complete frame whose output is known to fit. Frames are written here around natively compressed
+// blocks, because the native frame writer takes twice as long.
 
 import { Buffer } from 'node:buffer'
 import { present } from '@klamm/base'
@@ -14,11 +14,11 @@ const frameMagic = 0x184d2204
 /** The low four bits of a skippable frame's magic are free. */
 const skippableMagic = 0x184d2a50
 const endMark = 0
-/** Of a block that is stored as it is; the other bits are its size. */
+/** Marks an uncompressed block; the other bits are its size. */
 const storedFlag = 0x80000000
 const sizeMask = 0x7fffffff
 
-/** By the code in a frame descriptor, which all have the checksum that goes with it. */
+/** By the block size code of a frame descriptor, with the matching header checksum. */
 const blockSizes = new Map([
   [0x40, { maxBytes: 65_536, checksum: 0x82 }],
   [0x50, { maxBytes: 262_144, checksum: 0xfb }],
@@ -41,13 +41,13 @@ const flag = {
 interface Frame {
   /** Exclusive. */
   readonly end: number
-  /** What the frame says it comes to, if it does. */
+  /** The decompressed size that the frame declares, if any. */
   readonly declaredBytes: number | undefined
   readonly maxBlockBytes: number
   readonly hasIndependentBlocks: boolean
 }
 
-/** One frame, without checksums of its own: a record batch has one. */
+/** Writes one frame without content checksums, since the record batch has its own. */
 export function lz4Compress(bytes: Uint8Array): Uint8Array {
   const view = asBuffer(bytes)
   const { code, maxBytes, checksum } = blockSizeFor(view.length)
@@ -57,7 +57,7 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [head]
   for (let at = 0; at < view.length; at += maxBytes) {
     const block = view.subarray(at, at + maxBytes)
-    // Begins with four bytes for the size of what went in; a frame has the size of the block there.
+    // The result starts with the 4-byte input size, which is overwritten with the block size.
     const compressed = lz4().compressSync(block)
     const size = compressed.length - 4
     if (size < block.length) {
@@ -69,14 +69,14 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** The smallest that takes all of it, as long as there is one. */
+/** The smallest block size that fits the input, else the largest. */
 function blockSizeFor(byteLength: number) {
   let code = 0x40
   for (const [nextCode, { maxBytes }] of blockSizes) {
     code = nextCode
     if (byteLength <= maxBytes) break
   }
-  return { code, ...present(blockSizes.get(code), 'a block size has a code') }
+  return { code, ...present(blockSizes.get(code), 'a block size must have a code') }
 }
 
 function uint32(value: number): Buffer {
@@ -86,8 +86,8 @@ function uint32(value: number): Buffer {
 }
 
 /**
- * All frames. The Java client reads only the first one and ignores what follows it, so bytes after
- * a frame that are no frame end the data. Throws RecordsError.
+ * Decodes all frames. The Java client reads only the first frame and ignores the rest, so trailing
+ * bytes that are not a frame end the data. Throws RecordsError.
  */
 export function lz4Decompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
@@ -118,7 +118,7 @@ function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): n
   const part = decompressed(view.subarray(start, frame.end), output)
   if (part.length !== (frame.declaredBytes ?? part.length)) {
     output.frameFailed(part.length)
-    throw invalid('a frame has another length than it says')
+    throw invalid('the frame does not match its declared content size')
   }
   output.add(part)
   if (start === 0 && !frame.hasIndependentBlocks) {
@@ -129,13 +129,13 @@ function decodeFrame(view: Buffer, start: number, output: DecompressedOutput): n
 
 function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Frame {
   need(view, start, 7)
-  if (view.readUInt32LE(start) !== frameMagic) throw invalid('no frame')
+  if (view.readUInt32LE(start) !== frameMagic) throw invalid('no frame header')
   const flags = view.readUInt8(start + 4)
   const maxBlockBytes = blockBytesOf(view.readUInt8(start + 5))
   if ((flags & flag.versionMask) !== flag.version1 || (flags & flag.reserved) !== 0) {
     throw invalid('unknown version')
   }
-  if ((flags & flag.dictionary) !== 0) throw invalid('a dictionary is needed')
+  if ((flags & flag.dictionary) !== 0) throw invalid('dictionaries are not supported')
   let at = start + 6
   let declaredBytes: number | undefined
   if ((flags & flag.contentSize) !== 0) {
@@ -156,8 +156,8 @@ function walkFrame(view: Buffer, start: number, output: DecompressedOutput): Fra
 }
 
 /**
- * Returns the offset after the end mark. The decoder lets no block become longer than the frame
- * allows, so blocks are only looked into when they could pass the bound together.
+ * Returns the offset after the end mark. The decoder enforces the frame's maximum block size, so
+ * the blocks are measured only if together they could exceed the output limit.
  */
 function walkBlocks(
   view: Buffer,
@@ -175,7 +175,7 @@ function walkBlocks(
     at += 4
     if (size === endMark) break
     const blockBytes = size & sizeMask
-    if (blockBytes > maxBlockBytes) throw invalid(`a block of ${blockBytes} bytes`)
+    if (blockBytes > maxBlockBytes) throw invalid(`a block of ${blockBytes} bytes is too large`)
     need(view, at, blockBytes)
     at += blockBytes + checksumBytes
     count += 1
@@ -185,7 +185,7 @@ function walkBlocks(
   return at
 }
 
-/** Throws RecordsError when the blocks, which were walked over before, come to more than that. */
+/** Throws RecordsError if the blocks, already bounds-checked, would exceed the output limit. */
 function measureBlocks(
   view: Buffer,
   start: number,
@@ -210,8 +210,8 @@ function blockBytesOf(code: number): number {
 }
 
 /**
- * What a compressed block comes to, by adding up its sequences: literals, then a match. The last
- * sequence has literals only.
+ * The decompressed size of a block: the sum of its sequences, each literals followed by a match.
+ * The last sequence has only literals.
  */
 function blockOutputBytes(view: Buffer, start: number, end: number): number {
   let output = 0
@@ -222,7 +222,7 @@ function blockOutputBytes(view: Buffer, start: number, end: number): number {
     if (literals === 15) {
       let byte = 255
       while (byte === 255) {
-        if (at >= end) throw invalid('a block is cut')
+        if (at >= end) throw invalid('a block is truncated')
         byte = view[at++] as number
         literals += byte
       }
@@ -237,14 +237,14 @@ function blockOutputBytes(view: Buffer, start: number, end: number): number {
     if (match === 19) {
       let byte = 255
       while (byte === 255) {
-        if (at >= end) throw invalid('a block is cut')
+        if (at >= end) throw invalid('a block is truncated')
         byte = view[at++] as number
         match += byte
       }
     }
     output += match
   }
-  throw invalid('a block is cut')
+  throw invalid('a block is truncated')
 }
 
 function decompressed(frame: Buffer, output: DecompressedOutput): Uint8Array {
@@ -258,7 +258,7 @@ function decompressed(frame: Buffer, output: DecompressedOutput): Uint8Array {
 }
 
 function need(view: Buffer, at: number, byteLength: number): void {
-  if (byteLength > view.length - at) throw invalid('a frame is cut')
+  if (byteLength > view.length - at) throw invalid('a frame is truncated')
 }
 
 function invalid(problem: string): RecordsError {

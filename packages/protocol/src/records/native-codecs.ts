@@ -1,5 +1,5 @@
-// The codecs that come as native modules, loaded when somebody uses one: a broker passes batches on
-// as they are, and mostly never does.
+// The codecs that are native modules. Each is loaded on first use, so a process that never sees it
+// does not pay for it.
 
 import { createRequire } from 'node:module'
 

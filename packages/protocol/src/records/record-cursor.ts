@@ -1,6 +1,6 @@
-// Walks over the decompressed records of one batch without making an object per record. Every
-// length and count is checked against the bytes that are there: any bytes give records or a
-// RecordsError. Offset deltas must increase and stay within the batch, so a reader always advances.
+// Iterates over the decompressed records of one batch without allocating an object per record.
+// Every length and count is bounds-checked, so any input yields records or a RecordsError. Offset
+// deltas must increase and stay within the batch, so a reader always advances.
 
 import type { Buffer } from 'node:buffer'
 import { type BatchHeader, batchField, minRecordBytes, timestampTypeOf } from './batch-header.ts'
@@ -12,13 +12,13 @@ export interface RecordHeader {
   readonly value: Uint8Array | null
 }
 
-/** Where a null begins. */
+/** The start position that represents null. */
 const absent = -1
 
 /**
- * Stands before the first record; `next` moves to the following one, whose fields can then be read.
+ * Starts before the first record; `next` advances to the next one, whose fields can then be read.
  *
- * Always true: `#at` is within the records; what the fields point at lies before it.
+ * Invariant: `#at` is within the records, and all field positions lie before it.
  */
 export class RecordCursor {
   /** Offset relative to the batch's base offset. */
@@ -44,7 +44,7 @@ export class RecordCursor {
   #headersStart = 0
   #headerCount = 0
 
-  /** `records` is what follows the header of `batch`, decompressed. */
+  /** `records` is the decompressed body of `batch`. */
   constructor(records: Uint8Array, header: BatchHeader, batch: Uint8Array) {
     this.#bytes = asBuffer(records)
     this.#batch = batch
@@ -70,7 +70,7 @@ export class RecordCursor {
     this.#remaining -= 1
     this.#end = total
     const length = this.#varint()
-    if (length < 0 || length > total - this.#at) throw invalid(`a record of ${length} bytes`)
+    if (length < 0 || length > total - this.#at) throw invalid(`invalid record length ${length}`)
     this.#start = this.#at
     this.#end = this.#at + length
     // The attributes of a record have no meaning yet.
@@ -93,7 +93,7 @@ export class RecordCursor {
     this.#valueEnd = this.#at
     this.#headersStart = this.#at
     this.#skipHeaders()
-    if (this.#at !== this.#end) throw invalid(`${this.#end - this.#at} bytes too many in a record`)
+    if (this.#at !== this.#end) throw invalid(`${this.#end - this.#at} trailing bytes in a record`)
     return true
   }
 
@@ -109,7 +109,7 @@ export class RecordCursor {
     return BigInt.asIntN(64, base + ((zigzag >> 1n) ^ -(zigzag & 1n)))
   }
 
-  /** Of the record, without its length field. */
+  /** The size of the record without its length field. */
   get sizeInBytes(): number {
     return this.#end - this.#start
   }
@@ -118,7 +118,7 @@ export class RecordCursor {
     return this.#keyStart !== absent
   }
 
-  /** A view. */
+  /** A view, not a copy. */
   get key(): Uint8Array | null {
     return this.#keyStart === absent ? null : this.#view(this.#keyStart, this.#keyEnd)
   }
@@ -128,7 +128,7 @@ export class RecordCursor {
     return this.#valueStart === absent ? null : this.#view(this.#valueStart, this.#valueEnd)
   }
 
-  /** The same view as a Buffer, for those who hand it on to programs. */
+  /** The same view as a Buffer, for passing to applications. */
   get keyBuffer(): Buffer | null {
     if (this.#keyStart === absent) return null
     return this.#bytes.subarray(this.#keyStart, this.#keyEnd)
@@ -140,7 +140,7 @@ export class RecordCursor {
     return this.#bytes.subarray(this.#valueStart, this.#valueEnd)
   }
 
-  /** Key, value and headers as they lie there: what of a record does not depend on its batch. */
+  /** The encoded key, value and headers: the part of a record that is independent of its batch. */
   get content(): Uint8Array {
     return this.#view(this.#contentStart, this.#end)
   }
@@ -169,20 +169,21 @@ export class RecordCursor {
     const count = this.#varint()
     this.#headerCount = count
     // A header takes at least two bytes.
-    if (count < 0 || count * 2 > this.#end - this.#at) throw invalid(`${count} headers`)
+    if (count < 0 || count * 2 > this.#end - this.#at)
+      throw invalid(`invalid header count ${count}`)
     for (let i = 0; i < count; i++) {
       const keyBytes = this.#varint()
-      if (keyBytes < 0) throw invalid('a header without a key')
+      if (keyBytes < 0) throw invalid('a header must have a key')
       this.#skip(keyBytes)
       this.#nullableBytes()
     }
   }
 
-  /** Moves over length and bytes; returns where the bytes start. */
+  /** Skips a length-prefixed field; returns the start of its bytes. */
   #nullableBytes(): number {
     const length = this.#varint()
     if (length === -1) return absent
-    if (length < -1) throw invalid(`a length of ${length}`)
+    if (length < -1) throw invalid(`invalid field length ${length}`)
     const start = this.#at
     this.#skip(length)
     return start
@@ -190,7 +191,7 @@ export class RecordCursor {
 
   #skip(byteLength: number): void {
     if (byteLength > this.#end - this.#at)
-      throw invalid(`${byteLength} bytes pass the record's end`)
+      throw invalid(`a field of ${byteLength} bytes exceeds the record`)
     this.#at += byteLength
   }
 
@@ -198,7 +199,7 @@ export class RecordCursor {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, end - start)
   }
 
-  /** Most are of one or two bytes, which are read without a loop. */
+  /** Most varints have one or two bytes, and are read without a loop. */
   #varint(): number {
     const at = this.#at
     if (at + 2 <= this.#end) {
@@ -220,13 +221,13 @@ export class RecordCursor {
   #longVarint(): number {
     let value = 0
     for (let shift = 0; shift < 35; shift += 7) {
-      if (this.#at >= this.#end) throw invalid('a varint passes the end')
+      if (this.#at >= this.#end) throw invalid('a varint is truncated')
       const byte = this.#bytes[this.#at++] as number
       if (shift === 28 && byte > 0x0f) break
       value |= (byte & 0x7f) << shift
       if (byte < 0x80) return (value >>> 1) ^ -(value & 1)
     }
-    throw invalid('a varint longer than 32 bits')
+    throw invalid('a varint is longer than 32 bits')
   }
 
   /** NaN when a number cannot hold it exactly. */
@@ -234,7 +235,7 @@ export class RecordCursor {
     let value = 0
     let factor = 1
     for (let i = 0; i < 10; i++) {
-      if (this.#at >= this.#end) throw invalid('a varlong passes the end')
+      if (this.#at >= this.#end) throw invalid('a varlong is truncated')
       const byte = this.#bytes[this.#at++] as number
       value += (byte & 0x7f) * factor
       factor *= 0x80
@@ -242,7 +243,7 @@ export class RecordCursor {
       if (value > Number.MAX_SAFE_INTEGER) return Number.NaN
       return value % 2 === 0 ? value / 2 : -(value + 1) / 2
     }
-    throw invalid('a varlong longer than 64 bits')
+    throw invalid('a varlong is longer than 64 bits')
   }
 }
 

@@ -12,7 +12,7 @@ import { maxOpenedBatchBytes } from './limits.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { RecordsError } from './records-error.ts'
 
-/** A record as it lies in a log. Bytes are views of the batch, or of its decompressed copy. */
+/** A record read from a log. Its bytes are views of the batch or of its decompressed copy. */
 export interface StoredRecord {
   readonly offset: number
   /** In ms; -1 for none. */
@@ -23,8 +23,8 @@ export interface StoredRecord {
 }
 
 /**
- * The records of the whole batch that `batch` is. Lazy: RecordsError comes
- * when the record at fault is reached, or at the first when the batch does not decompress.
+ * Lazily yields the records of one complete batch. Throws RecordsError on reaching an invalid
+ * record, or at the first record if the batch does not decompress.
  */
 export function* readRecords(
   batch: Uint8Array,
@@ -53,7 +53,7 @@ export function openRecords(
 }
 
 /**
- * What follows the header, decompressed; see `decompress` for `limit`, which does not apply to an
+ * The decompressed body of the batch; see `decompress` for `limit`, which does not apply to an
  * uncompressed batch. Throws RecordsError.
  */
 export function openedBytes(

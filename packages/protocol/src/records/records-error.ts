@@ -1,12 +1,12 @@
-// The peer's fault, one level below the frame: a record batch that is not what it claims to be.
-// Unlike a frame that cannot be read, it concerns one partition only and has an error code.
+// The error for a malformed record batch from a peer. Unlike an unreadable frame, it affects only
+// one partition and has an error code.
 
 import type { ErrorName } from '../errors.ts'
 
 /**
- * CORRUPT_MESSAGE when the bytes may have been damaged under way (lengths, format, checksum):
- * sending them again may help. INVALID_RECORD when they are what their producer made, and wrong.
- * MESSAGE_TOO_LARGE when opening them would pass a bound.
+ * CORRUPT_MESSAGE: the bytes may have been corrupted in transit (lengths, format, checksum), so a
+ * retry may help. INVALID_RECORD: the producer built an invalid batch. MESSAGE_TOO_LARGE:
+ * decompressing the records would exceed a limit.
  */
 export type RecordsErrorName = Extract<
   ErrorName,
@@ -18,7 +18,7 @@ export type RecordsErrorName = Extract<
   | 'UNSUPPORTED_FOR_MESSAGE_FORMAT'
 >
 
-/** Bytes that are no record batches, or batches whose records cannot be read. */
+/** The bytes are not valid record batches, or their records cannot be read. */
 export class RecordsError extends Error {
   override readonly name = 'RecordsError'
   readonly errorName: RecordsErrorName

@@ -1,6 +1,6 @@
 // The hot path of produce validation: one pass over the records with local variables only. It
-// recognizes ordinary valid batches and gives up on everything else; `validateRecords` then decides
-// with a RecordCursor, which can say what is wrong.
+// accepts ordinary valid batches; all others fall back to `validateRecords`, which uses a
+// RecordCursor and reports the exact error.
 
 import type { BatchHeader } from './batch-header.ts'
 import type { RecordRules } from './validate.ts'

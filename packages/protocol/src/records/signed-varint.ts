@@ -1,22 +1,22 @@
-// Signed variable-length integers of records: zigzag, then seven bits per byte, lowest first. The
-// writing side; reading them is part of RecordCursor, which knows its bounds.
+// Writes the signed varints of records: zigzag, then seven bits per byte, lowest first.
+// RecordCursor reads them, with bounds checks.
 
 import { putUvarint, uvarintByteLength } from '../varint.ts'
 
 /** Up to this distance from zero a varlong is still exact as a number after zigzag. */
 const maxExactVarlong = 2 ** 52
 
-/** Bytes of an int32 as varint. */
+/** The encoded size of an int32 varint. */
 export function varintByteLength(value: number): number {
   return uvarintByteLength(zigzag32(value))
 }
 
-/** Writes an int32; there must be room. Returns the offset after it. */
+/** Writes an int32; the caller ensures capacity. Returns the offset after it. */
 export function putVarint(bytes: Uint8Array, at: number, value: number): number {
   return putUvarint(bytes, at, zigzag32(value))
 }
 
-/** Bytes of an int64 as varlong. */
+/** The encoded size of an int64 varlong. */
 export function varlongByteLength(value: number | bigint): number {
   if (isWide(value)) return Math.ceil(wideZigzag(value).toString(2).length / 7)
   let rest = zigzag(value as number)
@@ -28,7 +28,7 @@ export function varlongByteLength(value: number | bigint): number {
   return length
 }
 
-/** Writes a varlong; there must be room. Returns the offset after it. */
+/** Writes a varlong; the caller ensures capacity. Returns the offset after it. */
 export function putVarlong(bytes: Uint8Array, start: number, value: number | bigint): number {
   if (isWide(value)) return putWideVarlong(bytes, start, wideZigzag(value))
   let rest = zigzag(value as number)

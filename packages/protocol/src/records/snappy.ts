@@ -1,6 +1,6 @@
-// Snappy as Kafka's clients write it: one raw block (librdkafka, Go), or blocks in the framing of
-// snappy-java (the Java client), which everybody calls xerial. Sizes are checked before native code
-// sees the bytes: it would allocate whatever a block claims.
+// Snappy as Kafka's clients write it: one raw block (librdkafka, Go), or blocks in snappy-java's
+// "xerial" framing (the Java client). Sizes are checked before calling native code, which would
+// allocate any size that a block declares.
 
 import { Buffer } from 'node:buffer'
 import { maxCompressionRatios } from './batch-header.ts'
@@ -16,7 +16,7 @@ const xerialBlockBytes = 32 * 1024
 /** A block needs no decoder setup, only a native call. snappy-java's smallest block has 1 KiB. */
 const blockCostBytes = 1024
 
-/** In xerial framing, which every consumer reads. */
+/** Uses xerial framing, which every consumer can read. */
 export function snappyCompress(bytes: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [xerialHeader]
   for (let start = 0; start < bytes.length; start += xerialBlockBytes) {
@@ -28,7 +28,7 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** Either form; xerial streams may be concatenated. Throws RecordsError. */
+/** Accepts both forms; xerial streams may be concatenated. Throws RecordsError. */
 export function snappyDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   if (!isXerialAt(view, 0)) {
@@ -72,7 +72,7 @@ function decodeBlock(block: Uint8Array, output: DecompressedOutput): void {
   output.add(part)
 }
 
-/** The length a raw block begins with, as a varint. */
+/** Reads the varint at the start of a raw block: its decompressed length. */
 function declaredLength(block: Uint8Array): number {
   let length = 0
   for (let i = 0; i < 5; i++) {
@@ -81,9 +81,12 @@ function declaredLength(block: Uint8Array): number {
     length += (byte & 0x7f) * 2 ** (7 * i)
     if (byte > 0x7f) continue
     if (length > block.length * maxCompressionRatios.snappy) {
-      throw new RecordsError('INVALID_RECORD', `snappy: ${block.length} bytes are not ${length}`)
+      throw new RecordsError(
+        'INVALID_RECORD',
+        `snappy: ${block.length} bytes cannot decompress to ${length}`,
+      )
     }
     return length
   }
-  throw new RecordsError('INVALID_RECORD', 'snappy: no length')
+  throw new RecordsError('INVALID_RECORD', 'snappy: the block length is missing or invalid')
 }

@@ -1,8 +1,8 @@
-// Long division of bytes by a polynomial that has few terms, all a whole number of bytes apart: no
-// more than an XOR for each, which WebAssembly does on 16 bytes at once (decision 20).
+// Long division of bytes by a sparse polynomial whose terms are whole bytes apart. Each term costs
+// one XOR, which WebAssembly SIMD applies to 16 bytes at a time (decision 20).
 
 const vectorBytes = 16
-/** Of one turn of the loop. */
+/** Bytes processed per loop iteration. */
 export const stepBytes = 4 * vectorBytes
 /** The memory is one page. */
 export const pageBytes = 64 * 1024
@@ -10,21 +10,21 @@ export const pageBytes = 64 * 1024
 export interface Divider {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * XORs into each byte of [at, end) those at `termBytes` behind its place from `from` on. It does
-   * whole steps, one at least, so it may go beyond `end`.
+   * For each i, XORs the bytes at `from + i + term`, for every term in `termBytes`, into the byte
+   * at `at + i`, up to `end`. Runs whole steps, at least one, so it may write beyond `end`.
    */
   divide(at: number, end: number, from: number): void
 }
 
-/** As far as it is used here; Node has none with `--jitless`. */
+/** Only the members used here. Node has no WebAssembly with `--jitless`. */
 declare const WebAssembly: {
   readonly Module: new (bytes: Uint8Array) => object
   readonly Instance: new (module: object) => { readonly exports: Divider }
 }
 
 /**
- * `termBytes` are the exponents but for the highest, each below 8,000. Undefined where there is no
- * WebAssembly, none with vectors, or no address space for it.
+ * `termBytes` are all exponents except the highest, each below 8,000. Returns undefined if
+ * WebAssembly, its SIMD support or the address space for it is unavailable.
  */
 export function openDivider(termBytes: readonly number[]): Divider | undefined {
   try {
@@ -49,7 +49,7 @@ const op = {
   xorVectors: [0xfd, 0x51],
 }
 
-/** `Divider.divide`. */
+/** The code of `Divider.divide`. */
 function division(termBytes: readonly number[]): number[] {
   const [at, end, from] = [0, 1, 2]
   const code = [op.loop]
@@ -84,7 +84,7 @@ function program(termBytes: readonly number[]): Uint8Array {
   return Uint8Array.from([header, threeIntegersToNothing, oneFunction, onePage, names, code].flat())
 }
 
-/** A number below 2^13 in two bytes, which are the same with a sign and without. */
+/** Encodes a number below 2^13 in two bytes, valid as both signed and unsigned LEB128. */
 function leb128(value: number): number[] {
   return [0x80 | (value & 0x7f), value >>> 7]
 }

@@ -19,15 +19,15 @@ export interface RecordRules {
 }
 
 export interface RecordError {
-  /** Which record of the batch, from 0. */
+  /** The zero-based index of the record in the batch. */
   readonly batchIndex: number
-  /** For humans; goes back with Produce v8 and later. */
+  /** Returned to the client in Produce v8 and later. */
   readonly message: string
 }
 
 export interface ValidRecords {
   readonly kind: 'valid'
-  /** Over all records and at least -1, whatever the header declares; a bigint beyond 2^53. */
+  /** The greatest record timestamp, at least -1, regardless of the header; a bigint beyond 2^53. */
   readonly maxTimestamp: number | bigint
 }
 
@@ -35,7 +35,7 @@ export interface InvalidRecords {
   readonly kind: 'invalid'
   readonly error: 'INVALID_RECORD' | 'INVALID_TIMESTAMP'
   readonly message: string
-  /** Up to `maxRecordErrors` of them. */
+  /** At most `maxRecordErrors` entries. */
   readonly recordErrors: readonly RecordError[]
 }
 
@@ -51,7 +51,7 @@ export function validateRecords(
 ): ValidRecords | InvalidRecords {
   // With this, offset deltas that increase and stay within the batch are 0, 1, 2….
   if (header.lastOffsetDelta !== header.recordCount - 1) {
-    const message = `${header.recordCount} records end at offset delta ${header.lastOffsetDelta}`
+    const message = `${header.recordCount} records cannot end at offset delta ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', message)
   }
   // The records' own timestamps count, whichever timestamp type the producer has set.

@@ -1,5 +1,5 @@
-// gzip and zstd, decoded frame by frame with node:zlib. Left to itself Node stops after the first
-// zstd frame and rejects bytes after the last gzip member; Kafka does neither.
+// gzip and zstd, decoded frame by frame with node:zlib. By default Node stops after the first zstd
+// frame and rejects bytes after the last gzip member; Kafka does neither.
 
 import type { Buffer } from 'node:buffer'
 import { crc32, inflateRawSync, zstdDecompressSync } from 'node:zlib'
@@ -14,7 +14,7 @@ const gzipFlag = { headerCrc: 0x02, extra: 0x04, name: 0x08, comment: 0x10 } as 
 const gzipFixedHeaderBytes = 10
 const gzipTrailerBytes = 8
 
-/** All members. As in Java, bytes after a member that are no member header end the data. */
+/** Decodes all members. As in Java, trailing bytes that are not a member header end the data. */
 export function gzipDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   let at = gzipBodyAt(view, 0)
@@ -55,7 +55,7 @@ function gzipBodyAt(view: Buffer, start: number): number | undefined {
   return at <= view.length ? at : undefined
 }
 
-/** All frames, skippable ones included. Bytes after a frame that do not decode end the data. */
+/** Decodes all frames, including skippable ones. Undecodable trailing bytes end the data. */
 export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
   let at = 0

@@ -1,5 +1,5 @@
-// Broker configs of logs: segments, retention, compaction, what a batch may be.
-// Names, types and defaults are Kafka's, but for log.dir.min.free.bytes, log.dir.max.bytes,
+// Broker configs for logs: segments, retention, compaction and batch validation. Names, types and
+// defaults are Kafka's, except for log.dir.min.free.bytes, log.dir.max.bytes,
 // log.dir.max.write.bytes.per.second and log.record.validation.enable.
 
 import type { ConfigTable } from '../definition.ts'
@@ -101,23 +101,23 @@ export const logConfigs = {
     default: '-1',
     min: -1,
     update: 'clusterWide',
-    doc: 'What the data directory may take, as if its disk were no larger; -1: the whole disk.',
+    doc: 'Maximum size of the data directory; -1 allows the whole disk.',
   },
-  // Much less, and a commit that waits would go on to wait for days after it was put back.
+  // With a much lower rate, a waiting commit could stall for days even after the rate is restored.
   'log.dir.max.write.bytes.per.second': {
     type: 'long',
     default: '-1',
     min: 1_048_576,
     alsoAllowed: -1,
     update: 'clusterWide',
-    doc: 'What is written to the data directory, as if its disk were no faster; -1: as fast as it is.',
+    doc: 'Maximum write rate to the data directory; -1 means no limit.',
   },
   'log.dir.min.free.bytes': {
     type: 'long',
     default: '536870912',
     min: 0,
     update: 'clusterWide',
-    doc: 'With less room on the disk of the data directory the broker takes nothing from producers.',
+    doc: "The broker rejects produce requests while the data directory's disk has less free space.",
   },
   'log.dirs': { type: 'list', rejected: rejections.dataLocation, derived: true },
   'log.flush.interval.messages': {

@@ -14,7 +14,7 @@ export const quorumConfigs = {
   'broker.session.timeout.ms': {
     type: 'int',
     default: '9000',
-    doc: 'A broker not heard of for so long is fenced.',
+    doc: 'A broker that sends no heartbeat for this long is fenced.',
   },
   'controlled.shutdown.enable': { type: 'boolean', default: 'true', ignored: true },
   'controller.listener.names': { type: 'list', rejected: rejections.controllerListener },
@@ -60,7 +60,7 @@ export const quorumConfigs = {
     type: 'long',
     default: '20971520',
     min: 1,
-    doc: 'So many bytes of metadata changes after a snapshot, another is made.',
+    doc: 'Bytes of metadata changes after which a new snapshot is taken.',
   },
   'metadata.log.max.snapshot.interval.ms': {
     type: 'long',

@@ -21,7 +21,7 @@ export const replicationConfigs = {
   'default.replication.factor': {
     type: 'int',
     default: '1',
-    doc: 'Replicas of a topic that is created without saying how many.',
+    doc: 'Default replication factor of new topics.',
     update: 'clusterOnly',
   },
   'follower.fetch.last.tiered.offset.enable': {
@@ -41,7 +41,7 @@ export const replicationConfigs = {
     type: 'int',
     default: '1',
     min: 1,
-    doc: 'Partitions of a topic that is created without saying how many.',
+    doc: 'Default partition count of new topics.',
     update: 'clusterOnly',
   },
   'num.replica.alter.log.dirs.threads': { type: 'int', ignored: true },
@@ -61,7 +61,7 @@ export const replicationConfigs = {
   'replica.lag.time.max.ms': {
     type: 'long',
     default: '30000',
-    doc: 'A follower that has not caught up for so long leaves the ISR.',
+    doc: 'A follower that has not caught up for this long is removed from the ISR.',
   },
   'replica.selector.class': { type: 'string', ignored: true },
   'replica.socket.receive.buffer.bytes': { type: 'int', default: '65536', ignored: true },

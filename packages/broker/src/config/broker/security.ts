@@ -17,7 +17,7 @@ export const securityConfigs = {
     type: 'boolean',
     default: 'false',
     update: 'clusterOnly',
-    doc: 'Whether anybody may do anything with a resource that no ACL is about.',
+    doc: 'Whether all users have full access to a resource that has no ACLs.',
   },
   'authorizer.class.name': {
     type: 'string',
@@ -42,7 +42,7 @@ export const securityConfigs = {
     update: 'storedOnly',
   },
   'sasl.client.callback.handler.class': { type: 'class', rejected: rejections.login },
-  // Kafka has GSSAPI, which there is not.
+  // Kafka's default is GSSAPI, which Klamm does not support.
   'sasl.enabled.mechanisms': {
     type: 'list',
     default: 'SCRAM-SHA-512,SCRAM-SHA-256',
@@ -240,6 +240,6 @@ export const securityConfigs = {
     type: 'string',
     default: '',
     update: 'clusterOnly',
-    doc: 'Who may do everything: User:alice;User:bob. Who was named at the start stays one.',
+    doc: 'Users with all permissions, as User:alice;User:bob. Those set at start cannot be removed.',
   },
 } as const satisfies ConfigTable

@@ -1,7 +1,7 @@
-// Broker configs of listeners, requests, connections, quotas and the rest.
-// Names, types and defaults are Kafka's, but for those of what a machine of a size may do:
-// max.partitions, max.ingress.bytes.per.second and max.egress.bytes.per.second; and for
-// allowed.connections, which is what others have in front of a broker.
+// Broker configs for listeners, requests, connections, quotas and the rest. Names, types and
+// defaults are Kafka's, except for the capacity limits (max.partitions,
+// max.ingress.bytes.per.second, max.egress.bytes.per.second) and allowed.connections, which acts
+// like a firewall.
 
 import { problemWithSource } from '../addresses.ts'
 import type { ConfigTable } from '../definition.ts'
@@ -21,7 +21,7 @@ export const serverConfigs = {
     default: '',
     problemWithElement: problemWithSource,
     update: 'clusterWide',
-    doc: 'From where clients may connect, as 10.0.0.0/8:9092 for one port or 10.0.0.7:* for all; empty: from everywhere.',
+    doc: 'Allowed client addresses, as 10.0.0.0/8:9092 for one port or 10.0.0.7:* for all. Empty allows any address.',
   },
   'background.threads': { type: 'int', default: '10', min: 1, ignored: true, update: 'storedOnly' },
   'broker.rack': {
@@ -57,7 +57,7 @@ export const serverConfigs = {
     update: 'unchangedOnly',
   },
   listeners: { type: 'list', default: 'PLAINTEXT://:9092', update: 'unchangedOnly' },
-  // Kafka allows 0 for both; here nobody could connect any more to change it back.
+  // Kafka allows 0 for both; here no client could then connect to revert it.
   'max.connection.creation.rate': {
     type: 'int',
     default: '2147483647',
@@ -72,7 +72,7 @@ export const serverConfigs = {
     default: '-1',
     min: -1,
     update: 'clusterWide',
-    doc: 'What all clients together may read from the broker; more, and they are throttled.',
+    doc: 'Total rate at which clients may read from the broker before they are throttled.',
   },
   'max.incremental.fetch.session.cache.slots': { type: 'int', default: '1000', min: 0 },
   'max.ingress.bytes.per.second': {
@@ -80,14 +80,14 @@ export const serverConfigs = {
     default: '-1',
     min: -1,
     update: 'clusterWide',
-    doc: 'What all clients together may write to the broker; more, and they are throttled.',
+    doc: 'Total rate at which clients may write to the broker before they are throttled.',
   },
   'max.partitions': {
     type: 'int',
     default: '-1',
     min: -1,
     update: 'clusterWide',
-    doc: 'Replicas that the broker may be given; -1: as many as there are.',
+    doc: 'Maximum number of replicas assigned to the broker; -1 means no limit.',
   },
   'max.request.partition.size.limit': {
     type: 'int',

@@ -1,5 +1,4 @@
-// Broker configs that exist only at run time: nobody starts a broker with them, and they are shown
-// only when they are set.
+// Dynamic-only broker configs: they cannot be set at start, and are described only when set.
 
 import type { ConfigTable } from '../definition.ts'
 

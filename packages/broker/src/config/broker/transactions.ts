@@ -72,7 +72,7 @@ export const transactionsConfigs = {
     type: 'int',
     default: '900000',
     min: 1,
-    doc: 'Longest time-out a transactional producer may ask for.',
+    doc: 'Longest timeout a transactional producer may ask for.',
     ignored: true,
   },
   'transaction.partition.verification.enable': {

@@ -53,7 +53,7 @@ export function validateCommit(
 export function commit(
   group: ClassicGroup | undefined,
   offsets: Offsets,
-  { request, roomBytes }: Pick<CommitOperation, 'request' | 'roomBytes'>,
+  { request, availableBytes }: Pick<CommitOperation, 'request' | 'availableBytes'>,
   effects: Effects,
 ): OffsetCommitReply {
   const { groupId, memberId, retentionMs } = request
@@ -61,7 +61,7 @@ export function commit(
   if (group !== undefined) extendSession(group, memberId, effects)
   const expireWallMs =
     retentionMs === undefined ? undefined : Math.min(wallMs + retentionMs, Number.MAX_SAFE_INTEGER)
-  let leftBytes = roomBytes
+  let leftBytes = availableBytes
   const topics = request.topics.map(({ topic, topicId, partitions }) => ({
     topic,
     partitions: partitions.map(({ partition, offset, leaderEpoch, metadata }) => {

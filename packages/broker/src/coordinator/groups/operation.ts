@@ -25,7 +25,7 @@ import type {
 /** An operation that can store client-supplied data in memory indefinitely. */
 interface MemoryBounded {
   /** The remaining memory budget for all groups on this broker, in bytes. */
-  readonly roomBytes: number
+  readonly availableBytes: number
 }
 
 export interface JoinOperation extends MemoryBounded {

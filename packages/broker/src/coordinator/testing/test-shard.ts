@@ -170,8 +170,8 @@ export class TestShard {
     return asked
   }
 
-  get #room(): { readonly roomBytes: number } {
-    return { roomBytes: Math.max(0, this.maxHeldBytes - this.groups.heldBytes) }
+  get #room(): { readonly availableBytes: number } {
+    return { availableBytes: Math.max(0, this.maxHeldBytes - this.groups.heldBytes) }
   }
 
   join(request: Partial<JoinRequest>, newMemberId?: string): Asked<JoinReply> {

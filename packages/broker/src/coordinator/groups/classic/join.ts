@@ -40,7 +40,7 @@ export function validateJoin(request: JoinRequest, config: GroupConfig): ErrorNa
 export function join(group: ClassicGroup, operation: JoinOperation, effects: Effects): void {
   const { request, ticket } = operation
   const growthBytes = growthOf(group, operation)
-  if (growthBytes > operation.roomBytes) {
+  if (growthBytes > operation.availableBytes) {
     // Retriable. A member that needs no additional memory can always rejoin.
     effects.answer(ticket, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {

@@ -15,7 +15,7 @@ export function sync(group: ClassicGroup, operation: SyncOperation, effects: Eff
   const error = validateSync(group, request)
   if (error !== 'NONE' || member === undefined) {
     effects.answer(ticket, failedSync(error))
-  } else if (assignmentGrowth(group, request) > operation.roomBytes) {
+  } else if (assignmentGrowth(group, request) > operation.availableBytes) {
     effects.answer(ticket, failedSync('COORDINATOR_NOT_AVAILABLE'))
   } else if (group.state === 'completingRebalance') {
     awaitAssignment(group, member, operation, effects)
