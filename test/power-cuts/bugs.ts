@@ -18,7 +18,7 @@ export interface Bug extends Mutation {
 export const bugs: readonly Bug[] = [
   {
     name: 'sto-drops-before-durable',
-    what: 'a segment goes as soon as nothing in it is wanted, before what replaces that is durable',
+    what: 'a segment without live data is removed before its replacement is durable',
     apply: () => {
       let checkpointed = 0
       let dropped = Promise.withResolvers<void>()
@@ -61,7 +61,7 @@ export const bugs: readonly Bug[] = [
   },
   {
     name: 'cmp-done-before-durable',
-    what: 'a log counts as compacted when that begins',
+    what: 'a log is marked as compacted when compaction starts',
     apply: () =>
       method(ReplicaLog.prototype, 'neededHeaders', original => {
         return function () {

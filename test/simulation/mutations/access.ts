@@ -15,7 +15,7 @@ async function hunt(seed: number): Promise<Error | undefined> {
 export const accessMutations: readonly Mutation[] = [
   {
     name: 'acl-deny-is-ignored',
-    what: 'what is denied is allowed when something else allows it',
+    what: 'DENY ACLs are ignored when an ALLOW ACL matches',
     hunt,
     apply: () =>
       method(AclsImage.prototype, 'about', original => {
@@ -28,7 +28,7 @@ export const accessMutations: readonly Mutation[] = [
   },
   {
     name: 'acl-change-is-not-noticed',
-    what: 'a broker goes on with the ACLs that it has decided by before',
+    what: 'a broker keeps using stale ACLs after they change',
     hunt,
     apply: () => {
       const first = new WeakMap<AccessControl, AccessRules>()
@@ -43,13 +43,13 @@ export const accessMutations: readonly Mutation[] = [
   },
   {
     name: 'acl-topic-ids-are-not-looked-up',
-    what: 'topics that are named by their ids are everybody’s',
+    what: 'topics requested by id bypass authorization',
     hunt,
     apply: () => method(Access.prototype, 'topicName', () => () => undefined),
   },
   {
     name: 'acl-forwarded-from-the-broker',
-    what: 'the controller takes the broker that forwards a request for the one that asks',
+    what: 'the controller authorizes a forwarded request with the broker’s address',
     hunt,
     apply: () =>
       method(Dispatch.prototype, 'answerForwarded', original => {

@@ -11,7 +11,7 @@ import { getter, type Mutation, method } from './mutation.ts'
 export const cleanupMutations: readonly Mutation[] = [
   {
     name: 'ret-too-young',
-    what: 'records are taken for an hour older than they are',
+    what: 'retention treats records as an hour older than they are',
     apply: () =>
       method(ReplicaLog.prototype, 'batches', original => {
         return function* (from, to) {
@@ -23,7 +23,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'ret-answered-before-followers',
-    what: 'records count as deleted when the leader alone has let go of them (KIP-107)',
+    what: 'DeleteRecords succeeds when only the leader has deleted the records (KIP-107)',
     apply: () =>
       method(PartitionLeader.prototype, 'lowWatermark', () => {
         return function () {
@@ -33,7 +33,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'ret-answered-before-durable',
-    what: 'records count as deleted before a crash of all brokers could not bring them back',
+    what: 'DeleteRecords succeeds before the new log start offset is durable',
     apply: () =>
       getter(ReplicaLog.prototype, 'durableStartOffset', () => {
         return function () {
@@ -43,7 +43,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'ret-kept-by-followers',
-    what: 'followers say that their log begins where the leader’s does, and keep what is before',
+    what: 'followers report the leader’s log start offset but keep the records below it',
     apply: () =>
       method(PartitionFollower.prototype, 'takeEffects', original => {
         return function () {
@@ -53,7 +53,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'ret-forgets-producers',
-    what: 'with its last records a producer is forgotten at the next start (KAFKA-7190)',
+    what: 'producer state is lost on restart once its records are deleted (KAFKA-7190)',
     apply: () =>
       method(StoredLog.prototype, 'setLogStartOffset', original => {
         return function (offset) {
@@ -63,7 +63,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'cmp-loses-last-record',
-    what: 'the last record of a key goes with those before it, when its hash is even',
+    what: 'compaction also removes the latest record of a key whose last byte is even',
     apply: () =>
       method(KeyOffsets.prototype, 'latest', original => {
         return function (key) {
@@ -74,7 +74,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'cmp-forgets-producers',
-    what: 'batches go as wholes that producers or leader epochs are known by (KAFKA-14055)',
+    what: 'compaction drops batch headers needed for producer state or epochs (KAFKA-14055)',
     apply: () =>
       method(ReplicaLog.prototype, 'neededHeaders', () => {
         return () => new Set()
@@ -82,7 +82,7 @@ export const cleanupMutations: readonly Mutation[] = [
   },
   {
     name: 'cmp-tombstones-go-at-once',
-    what: 'the mark of a deleted key goes before every reader can have seen it (KAFKA-13111)',
+    what: 'tombstones are removed before every consumer can have read them (KAFKA-13111)',
     apply: () =>
       method(inlineCleaner, 'clean', original => {
         return function (task) {

@@ -17,7 +17,7 @@ import { type Mutation, method } from './mutation.ts'
 export const clientMutations: readonly Mutation[] = [
   {
     name: 'cli-commits-last-offset',
-    what: 'the offset of the last message is committed, not the next one to read',
+    what: 'the consumer commits the offset of the last message instead of the next offset',
     apply: () =>
       method(Commits.prototype, 'commit', original => {
         return function (offsets, ownerOf) {
@@ -28,7 +28,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-commits-before-handled',
-    what: 'a message is committed when it is handed out, not when it is done',
+    what: 'a message is committed on delivery, before it is processed',
     apply: () =>
       method(PartitionReader.prototype, 'next', original => {
         return function () {
@@ -59,7 +59,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-keeps-what-is-revoked',
-    what: 'a member goes on with partitions that it was told to give up',
+    what: 'a group member keeps consuming revoked partitions',
     apply: () =>
       method(Assignment.prototype, 'revoke', () => {
         return async () => []
@@ -67,7 +67,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-skips-what-failed',
-    what: 'a message whose handler threw is passed over',
+    what: 'a message whose handler threw is skipped',
     apply: () =>
       method(OwnedPartition.prototype, 'rewind', () => {
         return () => {}
@@ -75,7 +75,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-begins-anew-each-time',
-    what: 'what the group has committed is not used',
+    what: 'the consumer ignores the group’s committed offsets',
     apply: () =>
       method(Positions.prototype, 'committed', original => {
         return function (partition, version) {
@@ -85,7 +85,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-does-not-join-again',
-    what: 'who has given up partitions does not join again, so nobody gets them (KIP-429)',
+    what: 'a member does not rejoin after revoking partitions, leaving them unassigned (KIP-429)',
     apply: () =>
       method(Membership.prototype, 'takeEffects', original => {
         return function () {
@@ -97,7 +97,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-sends-again-as-new',
-    what: 'a batch whose answer was lost is sent again with numbers that no broker knows',
+    what: 'a batch whose response was lost is retried with new sequence numbers',
     apply: () =>
       method(PartitionQueue.prototype, 'retry', original => {
         return function (batch, retryAtMs) {
@@ -122,7 +122,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-close-waits-for-brokers',
-    what: 'a member that is closed tells its coordinator, however long that takes',
+    what: 'a closing consumer waits for its LeaveGroup request without a timeout',
     apply: () =>
       method(Group.prototype, 'leave', original => {
         return function () {
@@ -132,7 +132,7 @@ export const clientMutations: readonly Mutation[] = [
   },
   {
     name: 'cli-leaves-a-timer',
-    what: 'a consumer that was closed goes on to commit every so often',
+    what: 'the auto-commit timer keeps running after the consumer is closed',
     apply: () =>
       method(AutoCommit.prototype, 'stop', () => {
         return () => {}

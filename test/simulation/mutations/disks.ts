@@ -9,7 +9,7 @@ import { type Mutation, method } from './mutation.ts'
 export const diskMutations: readonly Mutation[] = [
   {
     name: 'sto-damaged-replica-stays',
-    what: 'a replica whose log turns out to be damaged goes on, and answers with an error',
+    what: 'a replica with a corrupt log stays online and returns errors',
     apply: () =>
       method(Partition.prototype, 'read', () => {
         return function (...args) {

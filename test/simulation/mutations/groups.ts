@@ -19,7 +19,7 @@ const ofThePast: ReadonlySet<string> = new Set([
 export const groupMutations: readonly Mutation[] = [
   {
     name: 'grp-commit-answered-before-hw',
-    what: 'an offset commit is answered as soon as the coordinator has appended it',
+    what: 'an offset commit is acknowledged as soon as the coordinator has appended it',
     apply: () =>
       method(PartitionShardLog.prototype, 'whenCommitted', () => {
         return async () => {}
@@ -27,7 +27,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-serves-before-load',
-    what: 'a new coordinator serves without what its predecessor has stored (KAFKA-16147)',
+    what: 'a new coordinator serves requests without loading the stored state (KAFKA-16147)',
     apply: () =>
       method(groupCodec, 'decodeBatch', () => {
         return () => []
@@ -35,7 +35,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-tells-when-cut-off',
-    what: 'who is cut off from the others goes on telling what was committed, and where logs end',
+    what: 'an isolated broker keeps returning committed offsets and end offsets',
     apply: () =>
       method(Registration.prototype, 'confirmNotFenced', () => {
         return async () => true
@@ -43,7 +43,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-double-owner',
-    what: 'every member is told the assignment of the first one that asks',
+    what: 'every member receives the assignment of the first member to send SyncGroup',
     apply: () => {
       const first = new Map<string, Uint8Array>()
       return method(GroupService.prototype, 'syncGroup', original => {
@@ -59,7 +59,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-zombie-commits',
-    what: 'a commit is acknowledged whoever sends it and in whatever generation',
+    what: 'offset commits from unknown, fenced or stale members are acknowledged',
     apply: () =>
       method(GroupService.prototype, 'commitOffsets', original => {
         return async function (request, signal) {
@@ -81,7 +81,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-forgets-in-memory-only',
-    what: 'offsets of a deleted topic go from memory, and stay in the log',
+    what: 'offsets of a deleted topic are removed from memory but remain in the log',
     apply: () =>
       method(groupCodec, 'encode', original => {
         return record => {
@@ -100,7 +100,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'grp-leave-in-memory-only',
-    what: 'a leave is acknowledged without being stored, so a fail-over restores the member',
+    what: 'LeaveGroup is acknowledged but not stored, so a failover restores the member',
     apply: () =>
       method(Groups.prototype, 'decide', original => {
         return function (operation, at) {
@@ -115,7 +115,7 @@ export const groupMutations: readonly Mutation[] = [
   },
   {
     name: 'topic-recreate-finds-offsets',
-    what: 'what was committed for a topic is found for the next one of the same name',
+    what: 'a re-created topic inherits the committed offsets of the deleted one',
     apply: () =>
       together(
         method(GroupPublisher.prototype, 'publish', () => {

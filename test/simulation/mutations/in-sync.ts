@@ -12,7 +12,7 @@ import { getter, type Mutation, method } from './mutation.ts'
 export const inSyncMutations: readonly Mutation[] = [
   {
     name: 'isr-shrink-applied-too-early',
-    what: 'members to be dropped do not count any more before the controller agrees (KIP-966)',
+    what: 'the leader shrinks the ISR before the controller accepts the change (KIP-966)',
     apply: () =>
       method(IsrProposals.prototype, 'propose', original => {
         return function (partition, leader, proposal) {
@@ -27,7 +27,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-growth-counted-too-late',
-    what: 'members that were proposed do not count until the answer is there (KIP-497)',
+    what: 'the high watermark ignores proposed ISR members until they are accepted (KIP-497)',
     apply: () =>
       getter(IsrState.prototype, 'maximal', () => {
         return function () {
@@ -37,7 +37,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-growth-below-epoch-start',
-    what: 'who has all below the new leader’s lagging mark may join, whatever was committed',
+    what: 'a follower joins the ISR at a new leader’s stale high watermark, below the epoch start',
     apply: () =>
       getter(PartitionLeader.prototype, 'leaderEpochStartOffset', () => {
         return () => 0
@@ -45,7 +45,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-rejoin-stale-broker-epoch',
-    what: 'the controller does not ask which incarnation was in sync (KAFKA-14617)',
+    what: 'the controller does not check the broker epochs of proposed ISR members (KAFKA-14617)',
     apply: () =>
       method(Controller.prototype, 'alterPartition', original => {
         return function (request) {
@@ -66,7 +66,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-alterpartition-retry-not-idempotent',
-    what: 'a proposal that comes late or again is applied to whatever the ISR is by then (KAFKA-15353)',
+    what: 'a late or duplicate AlterPartition is applied despite a stale epoch (KAFKA-15353)',
     apply: () =>
       method(Controller.prototype, 'alterPartition', original => {
         return function (request) {
@@ -83,7 +83,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-elects-outside-of-it',
-    what: 'the controller makes anybody leader who is there',
+    what: 'the controller elects a leader from outside the ISR',
     apply: () =>
       method(ElectionConfigs.prototype, 'of', original => {
         return function (topicName) {
@@ -93,7 +93,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-restart-keeps-membership',
-    what: 'a broker that comes back is in every ISR it was in, and leads on in the same epoch',
+    what: 'a restarted broker stays in its ISRs and keeps leading in the same epoch',
     apply: () =>
       method(Controller.prototype, 'registerBroker', original => {
         return function (request, nextOffset, nowMs) {
@@ -105,7 +105,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-unfenced-before-it-knows',
-    what: 'a broker is counted on again before it knows who has replaced it',
+    what: 'a broker is unfenced before it learns that it has lost leadership',
     apply: () =>
       method(BrokerHeartbeats.prototype, 'lossOffset', () => {
         return () => -1
@@ -113,7 +113,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'isr-unclean-restart-stays-eligible',
-    what: 'a broker that comes back without proof of a clean stop stays in the ELR (KIP-966)',
+    what: 'a broker stays in the ELR after an unclean shutdown (KIP-966)',
     apply: () =>
       method(Controller.prototype, 'registerBroker', original => {
         return function (request, nextOffset, nowMs) {
@@ -125,7 +125,7 @@ export const inSyncMutations: readonly Mutation[] = [
   },
   {
     name: 'meta-answered-before-commit',
-    what: 'the controller answers what it has decided before it is committed',
+    what: 'the controller responds before its metadata records are committed',
     apply: () =>
       method(ControllerDriver.prototype, 'run', original => {
         return function (decide) {

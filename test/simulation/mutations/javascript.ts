@@ -16,7 +16,7 @@ const longestWaitMs = 2 ** 31 - 1
 export const javascriptMutations: readonly Mutation[] = [
   {
     name: 'int53-sequence-wrap',
-    what: 'after sequence 2³¹ − 1 a broker expects 2³¹, which no batch can say',
+    what: 'after sequence 2³¹ − 1 a broker expects 2³¹ instead of wrapping to 0',
     apply: () =>
       getter(ProducerRecord.prototype, 'nextSequence', original => {
         return function () {
@@ -42,7 +42,7 @@ export const javascriptMutations: readonly Mutation[] = [
   },
   {
     name: 'timer-overflow',
-    what: 'who waits for more than 2³¹ ms does not wait (`setTimeout`)',
+    what: 'a timer of 2³¹ ms or more fires immediately (`setTimeout`)',
     apply: () =>
       method(SimClock.prototype, 'setTimer', original => {
         return function (delayMs, run) {
@@ -52,7 +52,7 @@ export const javascriptMutations: readonly Mutation[] = [
   },
   {
     name: 'prototype-key',
-    what: 'metadata are looked up in plain objects, which know a `constructor`',
+    what: 'metadata lookups use plain objects, which inherit keys such as `constructor`',
     apply: () =>
       method(PersistentMap.prototype, 'get', original => {
         return function (key) {
@@ -63,7 +63,7 @@ export const javascriptMutations: readonly Mutation[] = [
   },
   {
     name: 'default-zero',
-    what: 'an append that took too long is answered with no error, and offset 0 (Bufstream)',
+    what: 'a produce request that timed out returns success with offset 0 (Bufstream)',
     apply: () =>
       method(produce, 'handle', original => {
         return async function (needs, context, request) {

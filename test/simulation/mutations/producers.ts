@@ -9,7 +9,7 @@ import { type Mutation, method } from './mutation.ts'
 export const producerMutations: readonly Mutation[] = [
   {
     name: 'idem-no-duplicate-check',
-    what: 'every batch is taken for a new one',
+    what: 'the broker does not detect duplicate batches',
     apply: () =>
       method(ProducerStates.prototype, 'check', () => {
         return () => ({ kind: 'accept' })
@@ -17,7 +17,7 @@ export const producerMutations: readonly Mutation[] = [
   },
   {
     name: 'idem-duplicate-gets-new-offset',
-    what: 'a retry is answered with where it would go now',
+    what: 'the response to a duplicate batch has a new offset instead of the original one',
     apply: () =>
       method(ProducerStates.prototype, 'check', original => {
         return function (batch, ...rest) {
@@ -29,7 +29,7 @@ export const producerMutations: readonly Mutation[] = [
   },
   {
     name: 'idem-state-lost-on-failover',
-    what: 'a new leader does not know what producers have sent to the one before (KAFKA-9144)',
+    what: 'a new leader loses the producer state of the previous leader (KAFKA-9144)',
     apply: () =>
       method(Partition.prototype, 'lead', original => {
         return function (partition, brokers) {
@@ -42,7 +42,7 @@ export const producerMutations: readonly Mutation[] = [
   },
   {
     name: 'idem-state-kept-after-truncation',
-    what: 'what was cut off the log still counts as sent',
+    what: 'producer state still includes truncated batches',
     apply: () =>
       method(ReplicaLog.prototype, 'truncate', original => {
         return function (toOffset) {
@@ -76,7 +76,7 @@ export const producerMutations: readonly Mutation[] = [
   },
   {
     name: 'idem-sequence-gap-accepted',
-    what: 'a batch may begin with any sequence that is not too old',
+    what: 'the broker accepts a batch that leaves a gap in the sequence numbers',
     apply: () =>
       method(ProducerStates.prototype, 'check', original => {
         return function (batch, ...rest) {

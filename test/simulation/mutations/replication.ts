@@ -10,7 +10,7 @@ import { getter, type Mutation, method, together } from './mutation.ts'
 export const replicationMutations: readonly Mutation[] = [
   {
     name: 'rep-truncate-to-hw-loses-acked',
-    what: 'who begins to follow cuts its log at the high watermark it knows (KIP-101)',
+    what: 'a new follower truncates its log to its own high watermark (KIP-101)',
     apply: () =>
       method(Partition.prototype, 'follow', original => {
         return function (partition) {
@@ -33,7 +33,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-fast-failover-unknown-epoch',
-    what: 'an epoch that the leader does not know is taken to go on to its end (KIP-279)',
+    what: 'the leader treats an unknown epoch as ending at its log end offset (KIP-279)',
     apply: () =>
       method(EpochCache.prototype, 'endOffsetFor', original => {
         return function (epoch, logEndOffset) {
@@ -45,7 +45,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-hw-before-truncate',
-    what: 'a follower adopts the marks of a leader before it cuts off what that lacks (KAFKA-14704)',
+    what: 'a follower advances its high watermark before truncating a divergent log (KAFKA-14704)',
     apply: () =>
       method(PartitionFollower.prototype, 'fetched', original => {
         return function (fetch, answer) {
@@ -59,7 +59,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-hw-regress-new-leader',
-    what: 'a new leader tells clients its own high watermark, which lags behind (KIP-207)',
+    what: 'a new leader returns its stale high watermark to clients (KIP-207)',
     apply: () =>
       method(PartitionLeader.prototype, 'clientHighWatermark', () => {
         return function () {
@@ -79,7 +79,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-hw-counts-what-was-sent',
-    what: 'a follower is taken to have what it was just sent',
+    what: 'the leader counts records as replicated as soon as it sends them',
     apply: () =>
       method(FollowerProgress.prototype, 'fetched', original => {
         return function (fetch) {
@@ -89,7 +89,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-ack-before-hw',
-    what: 'acks=all is answered when the leader alone has the records',
+    what: 'acks=all is acknowledged when only the leader has the records',
     apply: () =>
       method(Partition.prototype, 'whenCommitted', () => {
         return function (endOffset, answer) {
@@ -99,7 +99,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-visible-not-durable',
-    what: 'a leader counts itself as soon as it has appended, before the flush',
+    what: 'a leader counts its own unflushed records toward the high watermark',
     apply: () =>
       together(
         method(Partition.prototype, 'leaderAppended', original => {
@@ -118,7 +118,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-follower-acks-undurable',
-    what: 'a follower asks for more, which acknowledges, before what it has is flushed',
+    what: 'a follower acknowledges records with its next fetch before flushing them',
     apply: () =>
       together(
         method(PartitionFollower.prototype, 'appended', original => {
@@ -151,7 +151,7 @@ export const replicationMutations: readonly Mutation[] = [
   },
   {
     name: 'rep-acks-after-losing-leadership',
-    what: 'appends that wait when the leadership ends are acknowledged',
+    what: 'pending produce requests are acknowledged when the broker loses leadership',
     apply: () =>
       method(Partition.prototype, 'whenCommitted', original => {
         return function (endOffset, answer) {

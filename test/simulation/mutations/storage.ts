@@ -12,7 +12,7 @@ import { getter, type Mutation, method, together } from './mutation.ts'
 export const storageMutations: readonly Mutation[] = [
   {
     name: 'sto-durable-when-appended',
-    what: 'the store calls durable what it has only queued',
+    what: 'the store reports queued writes as durable',
     apply: () =>
       getter(LogState.prototype, 'durableEndOffset', () => {
         return function () {
@@ -22,7 +22,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'sto-buffer-reused',
-    what: 'the memory of a request is used again while its batch waits for the disk',
+    what: 'a request buffer is reused before its batch is written to disk',
     apply: () =>
       method(StoredLog.prototype, 'append', original => {
         return function (batch, header) {
@@ -33,7 +33,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'raft-acks-before-durable',
-    what: 'entries of the metadata log count before they are flushed (etcd #14370)',
+    what: 'metadata log entries are acknowledged before they are flushed (etcd #14370)',
     apply: () =>
       method(RaftStore.prototype, 'write', original => {
         return async function (write) {
@@ -53,7 +53,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'meta-begins-without-snapshot',
-    what: 'a broker that starts knows only the changes since the last snapshot of the metadata',
+    what: 'a starting broker skips the metadata snapshot and applies only later changes',
     apply: () =>
       method(MetadataLoader.prototype, 'restore', original => {
         return function (snapshot) {
@@ -63,7 +63,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'boot-id-trust',
-    what: 'LMDB is opened as it is by default, which trusts a file as long as the system runs',
+    what: 'LMDB is opened without safe restore, so it trusts a file until the next reboot',
     // Simulated disks know no LMDB: the processes that write to a real one are told by themselves.
     apply: () => together(),
     hunt: async seed => {
@@ -73,7 +73,7 @@ export const storageMutations: readonly Mutation[] = [
   },
   {
     name: 'sto-goes-on-after-failed-flush',
-    what: 'a broker whose disk failed does not end',
+    what: 'a broker keeps running after a disk failure',
     apply: () =>
       method(Broker.prototype, 'failed', () => {
         return () => {}

@@ -25,7 +25,7 @@ export const mutants = {
     rules: { mayCommit: () => true },
   },
   'raft-vote-not-durable': {
-    about: 'answers a vote request before the vote is durable (etcd, NATS)',
+    about: 'responds to a vote request before the vote is durable (etcd, NATS)',
     rules: {
       mustHold: (message, durableTerm) =>
         message.kind !== 'voteResponse' && soundRules.mustHold(message, durableTerm),
@@ -43,7 +43,7 @@ export const mutants = {
     },
   },
   'raft-votes-twice': {
-    about: 'gives more than one vote per term',
+    about: 'grants more than one vote per term',
     rules: { mayVoteFor: () => true },
   },
   'raft-votes-for-behind': {
@@ -80,7 +80,7 @@ export const mutants = {
     fromSeed: 20,
   },
   'raft-stale-catchup-truncates-committed': {
-    about: 'a late, shorter append cuts what newer ones brought (NATS parallel catch-ups)',
+    about: 'a delayed, shorter append truncates newer entries (NATS parallel catch-ups)',
     rules: {
       cutFrom: (firstNew, provenIndex, lastIndex) =>
         provenIndex < lastIndex
@@ -93,16 +93,16 @@ export const mutants = {
     rules: { heartbeatCommit: commitIndex => commitIndex },
   },
   'raft-late-answers-count': {
-    about: 'answers to an earlier term of the node count in its present one',
+    about: 'responses from an earlier term are counted in the current term',
     rules: { isOutdated: () => false },
     fromSeed: 180,
   },
   'raft-config-not-reverted': {
-    about: 'a truncated configuration stays in force (NATS)',
+    about: 'a truncated configuration stays in effect (NATS)',
     rules: { revertsConfiguration: () => false },
   },
   'raft-config-at-commit': {
-    about: 'counts the voters of the committed configuration instead of the one in force',
+    about: 'counts the voters of the committed configuration instead of the latest one',
     rules: { counted: (membership, commitIndex) => membership.at(commitIndex).voters },
   },
   'raft-config-before-own-term': {
@@ -110,47 +110,47 @@ export const mutants = {
     rules: { mayChangeConfiguration: (_hasCommitted, isPending) => !isPending },
   },
   'raft-configs-overlap': {
-    about: 'a second change of the voters begins before the first is committed',
+    about: 'a second membership change starts before the first is committed',
     rules: { mayChangeConfiguration: hasCommitted => hasCommitted },
   },
   'raft-leader-never-retires': {
-    about: 'a removed leader goes on leading',
+    about: 'a leader that was removed from the voters does not step down',
     rules: { mustRetire: () => false },
   },
   'raft-corrupt-snapshot-empty-voter': {
-    about: 'a damaged voter starts empty under its old identity (NATS)',
+    about: 'a voter with corrupt state restarts empty under its old identity (NATS)',
     habits: {
       load: (disk, bootstrap) => (disk.isDamaged ? bootstrapState(bootstrap) : disk.state),
     },
   },
   'raft-stale-read-after-pause': {
-    about: 'a leader answers reads without asking a quorum first (etcd)',
+    about: 'a leader serves reads without confirming its leadership with a quorum (etcd)',
     rules: { isReadConfirmed: () => true },
     fromSeed: 70,
   },
   'raft-reads-with-earlier-round': {
-    about: 'a read is confirmed by a round that began before it arrived',
+    about: 'a read is confirmed by a round that started before the read arrived',
     rules: { isReadConfirmed: (readRound, quorumRound) => readRound - 1 <= quorumRound },
     fromSeed: 75,
   },
   'raft-reads-before-own-term': {
-    about: 'a new leader answers reads before it knows what its predecessors committed',
+    about: 'a new leader serves reads before it has committed an entry in its own term',
     rules: { mayStartRead: () => true },
   },
   'raft-pre-vote-changes-term': {
-    about: 'a pre-vote moves the term of the voter that is asked',
+    about: 'a pre-vote request advances the term of the voter that receives it',
     rules: { termAfterPreVote: (term, candidateTerm) => Math.max(term, candidateTerm) },
   },
   'raft-disruptive-votes': {
-    about: 'a node that was cut off deposes a healthy leader (no leader stickiness)',
+    about: 'a previously isolated node deposes a healthy leader (no leader stickiness)',
     rules: { isDisruptive: () => false },
   },
   'raft-never-resigns': {
-    about: 'a leader that hears no majority goes on (no check-quorum)',
+    about: 'a leader that loses contact with the majority does not step down (no check-quorum)',
     rules: { mustResign: () => false },
   },
   'raft-applies-undurable': {
-    about: 'what was handed to storage counts as durable',
+    about: 'entries count as durable as soon as they are passed to storage',
     rules: { durableIndex: handedIndex => handedIndex },
   },
 } as const satisfies Record<string, Mutant>
