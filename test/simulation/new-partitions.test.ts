@@ -131,3 +131,44 @@ test('the KafkaJS entry reads an added partition from its beginning', () =>
     await bench.send(1, 'new')
     expect(await bench.settled()).toEqual(['new'])
   }))
+
+/** The error, if any, that ends a consumer with `fromBeginning: 'none'` when `t` grows. */
+async function growUnderStrictConsumer(bench: GroupBench, options: TextOptions): Promise<unknown> {
+  const partitions = [{ partition: 0, offset: 1 }]
+  await bench.admin.setOffsets({ groupId: 'g', topic: 't', partitions })
+  const consumer = bench.consumer({ fromBeginning: 'none', ...options }, attentive)
+  const ended = consumer
+    .run({ eachMessage: ({ value }) => bench.seen.push(value ?? '') })
+    .catch((error: unknown) => error)
+  await bench.sleep(2_500)
+  await bench.grow(2)
+  await bench.send(1, 'new')
+  return Promise.race([ended, bench.settled().then(() => undefined)])
+}
+
+test("with fromBeginning: 'none' a member fails on an added partition", () =>
+  GroupBench.run(1, async bench => {
+    expect(await growUnderStrictConsumer(bench, {})).toMatchObject({ code: 'ERR_NO_OFFSET' })
+    expect(bench.seen).toEqual([])
+    expect(await bench.committed(1)).toBe(-1)
+  }))
+
+test("with fromBeginning: 'none' a consumer of all partitions reads an added partition", () =>
+  GroupBench.run(1, async bench => {
+    expect(await growUnderStrictConsumer(bench, { partitions: 'all' })).toBeUndefined()
+    expect(bench.seen).toEqual(['new'])
+  }))
+
+test('a new topic that leaves the subscription and returns later starts at its end', () =>
+  GroupBench.run(1, async bench => {
+    const consumer = await bench.consume({ topics: ['t', 'later'], autoCommit: false })
+    await bench.create(1, 'later')
+    await bench.send(0, 'first', 'later')
+    await bench.until(() => bench.seen.length === 1)
+    await consumer.subscribe({ topics: ['t'] })
+    await bench.settled()
+    await consumer.subscribe({ topics: ['t', 'later'] })
+    await bench.settled()
+    await bench.send(0, 'second', 'later')
+    expect(await bench.settled()).toEqual(['first', 'second'])
+  }))

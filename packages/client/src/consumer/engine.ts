@@ -327,6 +327,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
       core: this.core,
       groupId: this.options.groupId,
       isMember,
+      readsAll: this.options.partitions === 'all',
       resetPolicy: this.options.resetPolicy,
       seeks: this.#overrides.seeks,
       fetching: this.driver.fetching,

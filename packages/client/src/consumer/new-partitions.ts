@@ -1,5 +1,5 @@
 // Which partitions appeared after the consumer or its group subscribed. None of their records is
-// old, so without a committed offset they start at the beginning, whatever `fromBeginning` is.
+// old, so without a committed offset they start at the beginning, even without `fromBeginning`.
 // See docs/decisions/0028-start-offsets-of-new-partitions.md.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
@@ -26,7 +26,10 @@ export class NewPartitions {
     for (const name of this.#initial.keys()) if (!matches(wanted, name)) this.#initial.delete(name)
     for (const topic of existing) {
       const isAdded = matches(wanted, topic.name) && !matches(this.#wanted, topic.name)
-      if (isAdded) this.#initial.set(topic.name, topic)
+      if (!isAdded) continue
+      this.#initial.set(topic.name, topic)
+      // What was new during an earlier subscription is not new to this one.
+      this.#ofGroup.delete(topic.topicId)
     }
     this.#wanted = wanted
   }
@@ -38,8 +41,8 @@ export class NewPartitions {
   /**
    * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
    * all its partitions, so those after the last committed one were added later. Offsets without a
-   * leader epoch prove nothing: they come from administrators or from clients that commit only the
-   * partitions with new records.
+   * leader epoch prove nothing: they come from administrators or from KafkaJS. Decision 28 lists
+   * the cases in which an old partition is taken for a new one.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1

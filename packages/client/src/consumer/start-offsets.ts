@@ -31,6 +31,8 @@ interface StartOffsetsOptions {
   readonly core: ClientCore
   readonly groupId: string | undefined
   readonly isMember: boolean
+  /** `partitions: 'all'`: such a consumer reads new partitions even with the policy `none`. */
+  readonly readsAll: boolean
   readonly resetPolicy: (topic: string) => ResetPolicy
   /** Pending seeks by `topic-partition`. Each is applied once. */
   readonly seeks: Map<string, PendingSeek>
@@ -83,11 +85,12 @@ export class StartOffsets {
   }
 
   #startWithoutCommit(fetch: FetchPartition): void {
-    const { fetching, newPartitions, resetPolicy, ownedOf, onUncommitted } = this.#options
+    const { fetching, newPartitions, readsAll, resetPolicy, ownedOf, onUncommitted } = this.#options
     const policy = resetPolicy(fetch.topic)
     const earlier = this.#earlierPosition(fetch)
+    const mayReset = policy !== 'none' || readsAll
     if (policy === 'latest' && earlier >= 0) fetch.seek(earlier)
-    else if (newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
+    else if (mayReset && newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
     else fetching.positions.committed(fetch, fetch.version, -1, -1)
     const owned = ownedOf(fetch)
     if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
