@@ -128,7 +128,7 @@ function compareKeys(messages: readonly KafkaMessage[]): string[] {
         `${name} is flexible since ${firstFlexible(kafka)}: ours ${row?.flexibleSince}`,
       )
     }
-    const isForPeers = row?.askedBy === 'peer'
+    const isForPeers = row?.allowedCallers === 'peer'
     if (!isForPeers && kafka.listeners?.includes('broker') !== true) {
       differences.push(`${name} is asked by peers only`)
     }

@@ -1,12 +1,13 @@
 // Which part may import which, as data. A package imports only downwards:
 //
-//   base ← protocol, raft ← broker, client ← cluster ← console ← cli;  sim: base, protocol
+//   base ← protocol, raft ← broker, client ← cluster ← cli;  sim: base, protocol
 //   examples: client, cluster
 //
-// What decides (the pure folders) imports next to nothing, and the machine (`node:*`, lmdb) is
-// reached from few files. `node scripts/layers.ts` prints every import against the order.
+// The folders of the broker have an order too. Pure code imports only pure code, and few files
+// import `node:*` or lmdb. `node scripts/layers.ts` prints every import that breaks a rule.
 
 import { dirname, join, matchesGlob } from 'node:path'
+import { isPure } from './pure.ts'
 import { filesBelow, readFile, report } from './repository.ts'
 import { lineAt, type Problem, type SourceFile, sourceFile } from './source-file.ts'
 
@@ -18,8 +19,7 @@ const below: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'protocol', 'raft'],
   client: ['base', 'protocol'],
   cluster: ['base', 'protocol', 'raft', 'broker', 'client', 'sim'],
-  console: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster'],
-  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster', 'console'],
+  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster'],
   sim: ['base', 'protocol'],
 }
 
@@ -29,48 +29,45 @@ const publicPackages: readonly string[] = ['client', 'cluster']
 /** Files that are no part of a running broker. */
 const proof = ['**/*.test.ts', '**/*.fuzz.ts', '**/*.bench.ts', '**/testing/**']
 
-interface PureFolder {
-  readonly folder: string
-  /** Modules of other packages. */
-  readonly imports: readonly string[]
-  /** Folders of the same package, all of it pure as well. */
-  readonly folders: readonly string[]
-}
+/** The entries of packages/broker/src. Each may import those before it, type imports included. */
+const brokerOrder: readonly string[] = [
+  'limits.ts',
+  'background',
+  'config',
+  'size-limits.ts',
+  'metadata',
+  'quota',
+  'metrics',
+  'storage',
+  'records',
+  'security',
+  'network',
+  'request',
+  'quorum',
+  'log',
+  'partition',
+  'produce',
+  'fetch',
+  'retention',
+  'compaction',
+  'replication',
+  'coordinator',
+  'inspect',
+  'apis',
+  'server',
+  'index.ts',
+]
 
+const brokerSource = 'packages/broker/src/'
+
+/** What pure code may import from other packages. */
 const pureModules = ['@klamm/base', '@klamm/protocol/errors', '@klamm/protocol/batch-header']
 
-/** The tables of configs: what they are called, what values they take. */
-const configFolder = 'packages/broker/src/config'
-
-/** Each may import itself and what is named; the machines of the broker not each other. */
-const pureFolders: readonly PureFolder[] = [
-  // Addresses are told apart by a library, there and in ACLs.
-  { folder: configFolder, imports: [...pureModules, 'ipaddr.js'], folders: [] },
-  {
-    folder: 'packages/broker/src/metadata',
-    imports: [...pureModules, 'ipaddr.js'],
-    folders: [configFolder],
-  },
-  { folder: 'packages/broker/src/replica', imports: pureModules, folders: [] },
-  { folder: 'packages/broker/src/coordinator', imports: pureModules, folders: [] },
-  { folder: 'packages/broker/src/quota', imports: pureModules, folders: [] },
-  { folder: 'packages/client/src/assignors', imports: pureModules, folders: [] },
-  {
-    folder: 'packages/client/src/membership',
-    imports: pureModules,
-    folders: ['packages/client/src/assignors'],
-  },
-  {
-    folder: 'packages/client/src/fetching',
-    imports: pureModules,
-    folders: ['packages/client/src/assignors'],
-  },
-  { folder: 'packages/client/src/accumulator', imports: pureModules, folders: [] },
-  { folder: 'packages/client/src/partitioners', imports: pureModules, folders: [] },
-  { folder: 'packages/base/src/timeline', imports: ['../assert.ts'], folders: [] },
-  // Messages of the quorum and snapshots are encoded with msgpackr.
-  { folder: 'packages/raft/src', imports: ['@klamm/base', 'msgpackr'], folders: [] },
-]
+/** Libraries that some pure code may import too. */
+const pureLibraries: Readonly<Record<string, string>> = {
+  'ipaddr.js': 'packages/broker/src/{config,metadata}/**',
+  msgpackr: 'packages/raft/src/**',
+}
 
 interface Permission {
   readonly files: readonly string[]
@@ -82,69 +79,60 @@ const nodeImporters: readonly Permission[] = [
   { files: ['packages/base/src/node/**'], why: 'the real Env' },
   { files: proof, why: 'tests and their tools' },
   {
-    files: [
-      'packages/protocol/src/records/compression.ts',
-      'packages/protocol/src/records/zlib-codecs.ts',
-    ],
-    why: 'zlib is deterministic',
+    files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs}.ts'],
+    why: 'compression is deterministic',
   },
-  { files: ['packages/protocol/src/records/native-codecs.ts'], why: 'loaded when one is used' },
   {
     files: [
       'packages/protocol/src/sasl/scram-keys.ts',
-      'packages/broker/src/security/credentials.ts',
+      'packages/broker/src/security/authentication/credentials.ts',
+      'packages/broker/src/compaction/key-offsets.ts',
       'packages/sim/src/secrets.ts',
     ],
-    why: 'hashing is deterministic; what is not comes with the options of a broker',
+    why: 'hashing is deterministic',
+  },
+  { files: ['packages/client/src/diagnostics.ts'], why: 'diagnostics channels' },
+  {
+    files: ['packages/broker/src/storage/{engine/*,disk/disk-files}.ts'],
+    why: 'the real storage engine',
   },
   {
-    files: ['packages/cluster/src/{listeners,jwks,tls/*}.ts'],
-    why: 'addresses, file URLs, and parsing keys and certificates',
-  },
-  { files: ['packages/client/src/diagnostics.ts'], why: 'channels for whoever observes' },
-  { files: ['packages/broker/src/compaction/key-offsets.ts'], why: 'hashing is deterministic' },
-  {
-    files: [
-      'packages/broker/src/storage/{data-directory,directory-lock,disk-files}.ts',
-      'packages/broker/src/storage/{lmdb-file,lmdb-pages,lmdb-reader,spare-files}.ts',
-      'packages/broker/src/storage/{salvage,unsynced-marker}.ts',
-    ],
-    why: 'directories, their locks and their files',
+    files: ['packages/cluster/src/{config/listeners,oauth/jwks,tls/*}.ts'],
+    why: 'addresses, file URLs, keys and certificates',
   },
   {
-    files: [
-      'packages/cluster/src/{launch-*,*-main,run-*,*-body,open-node,control-messages,broker-sockets}.ts',
-    ],
+    files: ['packages/cluster/src/{launch/*,node/open-node,hosts/*}.ts'],
     why: 'brokers in threads and processes',
   },
+  { files: ['packages/cluster/src/{members,directory/*}.ts'], why: 'data directories' },
   {
-    files: [
-      'packages/cluster/src/{members,cluster-directory,temporary-directory,first-start,hosts/*}.ts',
-    ],
-    why: 'where a cluster keeps its data, also when nobody said where',
-  },
-  {
-    files: ['packages/cluster/src/observe/{http,node-report,exposition}.ts'],
-    why: 'metrics of a process, and the listener for them',
+    files: ['packages/cluster/src/metrics/{http,node-report,exposition}.ts'],
+    why: 'process metrics and their HTTP listener',
   },
   {
     files: [
-      'packages/cluster/src/provision/{passwords,journal,log-keeper,provisioner,control,control-server,process-line,version,*-supervisor,*-main}.ts',
+      'packages/cluster/src/provision/{passwords,journal,control,*-main,supervisor/*,upgrade/*}.ts',
     ],
-    why: 'the process that has a cluster, what it remembers, and who asks it',
+    why: 'the supervisor process, its journal and its control socket',
   },
-  { files: ['packages/cluster/src/process-socket.ts'], why: 'KafkaJS knows streams of Node only' },
+  { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
-    files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', '*.config.ts'],
-    why: 'edge',
+    files: [
+      'packages/cli/src/**',
+      'scripts/**',
+      'bench/**',
+      'test/**',
+      'examples/**',
+      '*.config.ts',
+    ],
+    why: 'programs and tools',
   },
-  { files: ['examples/**'], why: 'programs as users write them' },
 ]
 
 /** Node's modules that are data types, not the world; pure code does without them all the same. */
 const dataModules = ['node:buffer']
 
-const lmdbImporters = ['packages/broker/src/storage/lmdb-environment.ts']
+const lmdbImporters = ['packages/broker/src/storage/engine/lmdb-environment.ts']
 
 interface Import {
   readonly specifier: string
@@ -168,8 +156,8 @@ export function layerProblems(path: string, text: string): Problem[] {
   for (const { specifier, line } of importsOf(sourceFile(path, text))) {
     const message =
       problemWithPackage(path, specifier) ??
-      problemWithPureFolder(path, specifier) ??
-      problemWithBase(path, specifier) ??
+      problemWithPurity(path, specifier) ??
+      problemWithBrokerOrder(path, specifier) ??
       problemWithWorld(path, specifier)
     if (message !== undefined) problems.push({ path, line, message })
   }
@@ -193,25 +181,25 @@ function problemWithPackage(path: string, specifier: string): string | undefined
   return `${from} may import ${list(allowed)}, not ${to}`
 }
 
-function problemWithPureFolder(path: string, specifier: string): string | undefined {
-  if (isIn(path, proof)) return undefined
-  const pure = pureFolders.find(({ folder }) => path.startsWith(`${folder}/`))
-  if (pure === undefined || pure.imports.includes(specifier)) return undefined
-  if (specifier.startsWith('.')) {
-    const target = join(dirname(path), specifier)
-    if ([pure.folder, ...pure.folders].some(folder => target.startsWith(`${folder}/`))) {
-      return undefined
-    }
-  }
-  const others = list([...pure.folders, ...pure.imports])
-  return `${pure.folder} is pure: it may import itself and ${others}, not ${specifier}`
+function problemWithPurity(path: string, specifier: string): string | undefined {
+  if (!isPure(path) || pureModules.includes(specifier)) return undefined
+  const isAllowed = specifier.startsWith('.')
+    ? isPure(join(dirname(path), specifier))
+    : matchesGlob(path, pureLibraries[specifier] ?? '')
+  return isAllowed ? undefined : `pure code must import only pure code, not ${specifier}`
 }
 
-/** The root folder of base is pure too, but holds other folders that are not. */
-function problemWithBase(path: string, specifier: string): string | undefined {
-  if (!matchesGlob(path, 'packages/base/src/*.ts') || isIn(path, proof)) return undefined
-  if (/^\.\/(?:timeline\/)?[\w-]+\.ts$/.test(specifier)) return undefined
-  return `the root of base is pure: it may import only itself, not ${specifier}`
+function problemWithBrokerOrder(path: string, specifier: string): string | undefined {
+  if (!path.startsWith(brokerSource) || !specifier.startsWith('.') || isIn(path, proof)) {
+    return undefined
+  }
+  const [from = '', to = ''] = [path, join(dirname(path), specifier)].map(
+    file => file.slice(brokerSource.length).split('/')[0],
+  )
+  const unlisted = [from, to].find(name => !brokerOrder.includes(name))
+  if (unlisted !== undefined) return `add ${unlisted} to brokerOrder in scripts/layers.ts`
+  if (brokerOrder.indexOf(to) <= brokerOrder.indexOf(from)) return undefined
+  return `${from} must not import ${to}, which is a higher layer of the broker`
 }
 
 function problemWithWorld(path: string, specifier: string): string | undefined {

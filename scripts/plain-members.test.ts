@@ -30,7 +30,7 @@ test.each([
   'packages/base/src/node/secrets.ts',
   'packages/base/src/node/socket-network.ts',
   'packages/protocol/src/sasl/scram.ts',
-  'packages/broker/src/security/sasl-session.ts',
+  'packages/broker/src/security/authentication/sasl-session.ts',
   'packages/client/src/network/connection.ts',
 ])('what knows of secrets keeps them to itself: %s', path => {
   expect(withPlainMembers(path, 'class A { #x = 1 }')).toBeUndefined()

@@ -12,7 +12,8 @@ const busyFiles = [
   'packages/base/src/{,env/}*.ts',
   'packages/base/src/node/{clock,socket-reads,socket-stream}.ts',
   'packages/protocol/src/{,records/}*.ts',
-  'packages/broker/src/{network,observe,partition,replica,replication,storage}/*.ts',
+  'packages/broker/src/{network,request,metrics,storage}/**/*.ts',
+  'packages/broker/src/{log,partition,produce,fetch,replication}/**/*.ts',
 ]
 
 /**

@@ -20,8 +20,8 @@ interface Manifest {
 /** What processes and threads begin with, each by a file of that name. */
 const programs = {
   klamm: 'packages/cli/src/main.ts',
-  'thread-main': 'packages/cluster/src/thread-main.ts',
-  'process-main': 'packages/cluster/src/process-main.ts',
+  'thread-main': 'packages/cluster/src/launch/thread-main.ts',
+  'process-main': 'packages/cluster/src/launch/process-main.ts',
   'supervisor-main': 'packages/cluster/src/provision/supervisor-main.ts',
 }
 /** What else is loaded by its path. */

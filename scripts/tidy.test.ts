@@ -3,7 +3,7 @@ import { tidyProblems } from './tidy.ts'
 
 const head = '// What this is for.\n'
 const somewhere = 'packages/broker/src/network/frames.ts'
-const pure = 'packages/broker/src/replica/leader.ts'
+const pure = 'packages/broker/src/partition/core/leader.ts'
 
 function messages(text: string, path = somewhere): string[] {
   return tidyProblems(path, head + text).map(({ line, message }) => `${line}: ${message}`)

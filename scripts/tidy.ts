@@ -3,6 +3,7 @@
 
 import { matchesGlob } from 'node:path'
 import { functionLengths } from './function-lengths.ts'
+import { isPure } from './pure.ts'
 import { filesBelow, readFile, report } from './repository.ts'
 import { lineAt, matchesIn, type Problem, type SourceFile, sourceFile } from './source-file.ts'
 
@@ -10,9 +11,9 @@ interface Rule {
   /** Finds each place where the rule is broken. The flag g is needed. */
   readonly pattern: RegExp
   readonly message: string
-  /** Where it applies; everywhere when left out. */
-  readonly files?: readonly string[]
-  /** Where it does not. */
+  /** Default: every file. */
+  readonly appliesTo?: (path: string) => boolean
+  /** Files to which it does not apply. */
   readonly except?: readonly string[]
 }
 
@@ -35,20 +36,6 @@ const realTime = [
   '**/main.ts',
 ]
 
-/** Synchronous code that decides; the same folders compile without Node's types. */
-const pure = [
-  'packages/base/src/*.ts',
-  'packages/base/src/timeline/**',
-  'packages/raft/src/**',
-  'packages/broker/src/{config,metadata,replica,coordinator}/**',
-  'packages/client/src/{assignors,membership,fetching,accumulator,partitioners}/**',
-]
-const notPure = [
-  ...tests,
-  'packages/raft/src/testing/**',
-  'packages/{broker,client}/src/*/testing/**',
-]
-
 /** Files that may be longer than the rules allow, each with its reason. */
 const longFiles: Readonly<Record<string, string>> = {}
 
@@ -60,11 +47,11 @@ const bannedGlobals: readonly Rule[] = [
   // KafkaJS's log entries have times as text, and only a Date makes it of a Clock's.
   banned('new Date(', 'Clock.wallMs', [
     'packages/client/src/kafkajs/logger.ts',
-    'packages/cluster/src/bearer-tokens.ts',
+    'packages/cluster/src/oauth/bearer-tokens.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),
   // A socket has a method of that name.
-  banned('setTimeout', 'Clock or Timers', ['packages/cluster/src/process-socket.ts']),
+  banned('setTimeout', 'Clock or Timers', ['packages/cluster/src/clients/process-socket.ts']),
   banned('setInterval', 'Clock or Timers'),
   // To go on when all promises have settled needs one, in the simulator's clock as in tests.
   banned('setImmediate', 'the scheduler of a Clock', [
@@ -84,8 +71,7 @@ const otherRules: readonly Rule[] = [
   {
     pattern: /\b(?:async|await|Promise)\b/g,
     message: 'pure code is synchronous',
-    files: pure,
-    except: notPure,
+    appliesTo: isPure,
   },
   {
     pattern: /\bexport\s+default\b|\bexport\s*\{[^}]*\bas\s+default\b/g,
@@ -131,7 +117,7 @@ export function tidyProblems(path: string, text: string): Problem[] {
   if (!path.endsWith('.ts')) return problems
   const file = sourceFile(path, text)
   for (const rule of [...bannedGlobals, ...otherRules]) {
-    if (rule.files !== undefined && !isIn(path, rule.files)) continue
+    if (rule.appliesTo?.(path) === false) continue
     if (rule.except !== undefined && isIn(path, rule.except)) continue
     for (const { line, text: found } of matchesIn(file, rule.pattern)) {
       const excerpt = found.replaceAll(/\s+/g, ' ').slice(0, 40)

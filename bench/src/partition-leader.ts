@@ -2,8 +2,9 @@
 // both followers, and so committed; against the checksum of a small batch.
 
 import { assert, seededRandom } from '@klamm/base'
-import { EpochCache, PartitionLeader } from '@klamm/broker/replica'
 import { crc32c } from '@klamm/protocol'
+import { EpochCache } from '../../packages/broker/src/log/core/epoch-cache.ts'
+import { PartitionLeader } from '../../packages/broker/src/partition/core/partition-leader.ts'
 import type { Comparison } from './compare.ts'
 
 const batchRecords = 10

@@ -15,7 +15,9 @@ test.each([1, 3])('clients that may have little get just that (seed %d)', async 
 })
 
 test('of every API it is said what its answers tell, but for those that tell nothing', () => {
-  const asked = handlers.filter(({ askedBy }) => askedBy === 'anyone').map(({ schema }) => schema)
+  const asked = handlers
+    .filter(({ allowedCallers }) => allowedCallers === 'anyone')
+    .map(({ schema }) => schema)
   const unread = asked.filter(schema => readingOf(schema) === undefined).map(({ name }) => name)
   // Whoever could ask for the last three would end the brokers of the simulation.
   expect(unread).toEqual([

@@ -7,7 +7,7 @@ import type { AclDescription } from '@klamm/client'
 export type Operation = AclDescription['operation']
 export type ResourceType = AclDescription['resourceType']
 
-export interface Asker {
+export interface Requester {
   readonly principal: string
   /** An IPv4 address. */
   readonly host: string
@@ -15,7 +15,7 @@ export interface Asker {
 
 export function may(
   acls: readonly AclDescription[],
-  { principal, host }: Asker,
+  { principal, host }: Requester,
   operation: Operation,
   resourceType: ResourceType,
   name: string,

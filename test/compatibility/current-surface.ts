@@ -11,7 +11,7 @@ import {
 import { exitCodes } from '../../packages/cli/src/exit-codes.ts'
 import { newProgram } from '../../packages/cli/src/program.ts'
 import { brokerFileSchema } from '../../packages/cluster/src/hosts/broker-file.ts'
-import { paths } from '../../packages/cluster/src/observe/answer.ts'
+import { paths } from '../../packages/cluster/src/metrics/routes.ts'
 import { RawClient } from '../integration/raw-client.ts'
 import { leaves, type Surface } from './surface.ts'
 import { typedSurface } from './typed-surface.ts'

@@ -1,7 +1,7 @@
 // 100,000 frames, half of them with a meaning: the broker lives, answers and serves the honest.
 
 import { expect, test } from 'vitest'
-import { RequestMeter } from '../../packages/broker/src/observe/request-meter.ts'
+import { RequestMeter } from '../../packages/broker/src/metrics/request-meter.ts'
 import { method } from '../simulation/mutations/mutation.ts'
 import { fuzz } from './fuzz.ts'
 

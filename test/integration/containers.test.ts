@@ -16,9 +16,9 @@ const source = (path: string): string =>
 
 /** Each way to take a directory, as an expression. */
 const openers = {
-  broker: `new (await import(${source('broker/src/storage/data-directory.ts')})).DataDirectory(directory, 'os')`,
+  broker: `new (await import(${source('broker/src/storage/engine/data-directory.ts')})).DataDirectory(directory, 'os')`,
   cluster: `await (await import(${source('base/src/node/process-lock.ts')})).lockDirectory(directory)`,
-  reader: `(await import(${source('broker/src/storage/lmdb-reader.ts')})).openLmdbReader(directory)`,
+  reader: `(await import(${source('broker/src/storage/engine/lmdb-reader.ts')})).openLmdbReader(directory)`,
 }
 
 let directory = ''

@@ -55,13 +55,13 @@ topics: [{ name: orders, partitions: 3 }]`
       await producer.send({ topic: 'orders', messages: [{ value: `${sent}` }] })
   })()
 
-  const main = join(packages, 'cluster/src/process-main.ts')
+  const main = join(packages, 'cluster/src/launch/process-main.ts')
   appendFileSync(main, `\nthrow new Error('it has started, and that is all')\n`)
   await expect(apply()).rejects.toThrow('the broker process exited')
   const between = await cluster.status()
   expect(between).toMatchObject({ state: 'ACTIVE', brokers: before?.brokers })
 
-  cpSync(join(root, 'packages/cluster/src/process-main.ts'), main)
+  cpSync(join(root, 'packages/cluster/src/launch/process-main.ts'), main)
   await apply()
   const after = await cluster.status()
   expect(after).toMatchObject({ state: 'ACTIVE', brokers: before?.brokers })

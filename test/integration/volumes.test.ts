@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
 import { Journal } from '../../packages/cluster/src/provision/journal.ts'
-import { Volumes } from '../../packages/cluster/src/provision/volumes.ts'
+import { Volumes } from '../../packages/cluster/src/provision/supervisor/volumes.ts'
 import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
 

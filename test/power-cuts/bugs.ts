@@ -2,11 +2,11 @@
 // power is cut.
 
 import { present } from '@klamm/base'
-import { ReplicaLog } from '../../packages/broker/src/partition/replica-log.ts'
-import { DataDirectory } from '../../packages/broker/src/storage/data-directory.ts'
-import { LmdbEnvironment } from '../../packages/broker/src/storage/lmdb-environment.ts'
-import { SegmentFlusher } from '../../packages/broker/src/storage/segment-flusher.ts'
-import { Segments } from '../../packages/broker/src/storage/segments.ts'
+import { ReplicaLog } from '../../packages/broker/src/log/replica-log.ts'
+import { DataDirectory } from '../../packages/broker/src/storage/engine/data-directory.ts'
+import { LmdbEnvironment } from '../../packages/broker/src/storage/engine/lmdb-environment.ts'
+import { SegmentFlusher } from '../../packages/broker/src/storage/segments/segment-flusher.ts'
+import { Segments } from '../../packages/broker/src/storage/segments/segments.ts'
 import { settled } from '../../packages/broker/src/testing/turns.ts'
 import { type Mutation, method, together } from '../simulation/mutations/mutation.ts'
 

@@ -4,7 +4,6 @@
 import { silentLogger } from '@klamm/base/env'
 import { inlineCleaner } from '../../packages/broker/src/compaction/cleaner.ts'
 import { CompactionTask } from '../../packages/broker/src/compaction/compaction-task.ts'
-import { appendProduced } from '../../packages/broker/src/partition/append.ts'
 import {
   brokers,
   logId,
@@ -12,7 +11,8 @@ import {
   partitionImage,
   type Replica,
 } from '../../packages/broker/src/partition/testing/replica.ts'
-import type { SegmentStore } from '../../packages/broker/src/storage/segment-store.ts'
+import { appendProduced } from '../../packages/broker/src/produce/append.ts'
+import type { SegmentStore } from '../../packages/broker/src/storage/segments/segment-store.ts'
 import { keyedBatchAt } from './written.ts'
 
 export interface CompactedLogOptions {

@@ -3,7 +3,7 @@
 // twice where the log says that it is done.
 
 import { type NewRecord, readRecords, type StoredRecord, splitBatches } from '@klamm/protocol'
-import type { PartitionLog } from '../../packages/broker/src/storage/segment-store.ts'
+import type { PartitionLog } from '../../packages/broker/src/storage/segments/segment-store.ts'
 import { keyedRecordAt } from './written.ts'
 
 /** Many states have the same. */

@@ -4,13 +4,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { silentLogger } from '@klamm/base/env'
 import { logId as compactedLogId } from '../../packages/broker/src/partition/testing/replica.ts'
-import { openLmdbEngine } from '../../packages/broker/src/storage/lmdb-engine.ts'
-import { openRaftStore } from '../../packages/broker/src/storage/raft-store.ts'
+import { openLmdbEngine } from '../../packages/broker/src/storage/engine/lmdb-engine.ts'
+import { openRaftStore } from '../../packages/broker/src/storage/raft/raft-store.ts'
 import {
   openSegmentStore,
   type PartitionLog,
   type SegmentStore,
-} from '../../packages/broker/src/storage/segment-store.ts'
+} from '../../packages/broker/src/storage/segments/segment-store.ts'
 import { raftHistory } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { checkCompacted } from './compacted-records.ts'
 import type { LogPromise, Promises } from './promises.ts'

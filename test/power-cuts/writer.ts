@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { type Random, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
-import { openLmdbEngine } from '../../packages/broker/src/storage/lmdb-engine.ts'
-import { openRaftStore } from '../../packages/broker/src/storage/raft-store.ts'
+import { openLmdbEngine } from '../../packages/broker/src/storage/engine/lmdb-engine.ts'
+import { openRaftStore } from '../../packages/broker/src/storage/raft/raft-store.ts'
 import {
   openSegmentStore,
   type PartitionLog,
-} from '../../packages/broker/src/storage/segment-store.ts'
+} from '../../packages/broker/src/storage/segments/segment-store.ts'
 import {
   firstRaftState,
   raftHistory,

@@ -3,11 +3,11 @@
 // batches the headers may be kept.
 
 import type { Broker } from '@klamm/broker'
-import { Offsets } from '../../packages/broker/src/coordinator/groups/offsets.ts'
-import { groupCodec } from '../../packages/broker/src/coordinators/group-codec.ts'
-import { EpochCache, epochCacheOf } from '../../packages/broker/src/replica/epoch-cache.ts'
-import type { ProducerEntry } from '../../packages/broker/src/replica/producer-record.ts'
-import { ProducerStates } from '../../packages/broker/src/replica/producer-state.ts'
+import { Offsets } from '../../packages/broker/src/coordinator/group/core/offsets.ts'
+import { groupCodec } from '../../packages/broker/src/coordinator/group/group-codec.ts'
+import { EpochCache, epochCacheOf } from '../../packages/broker/src/log/core/epoch-cache.ts'
+import type { ProducerEntry } from '../../packages/broker/src/log/core/producer-record.ts'
+import { ProducerStates } from '../../packages/broker/src/log/core/producer-state.ts'
 import { batchesOf, type Replica } from './log-reading.ts'
 import { demand } from './violation.ts'
 

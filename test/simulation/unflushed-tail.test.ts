@@ -7,7 +7,7 @@ import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
 import type { Partition } from '../../packages/broker/src/partition/partition.ts'
-import { SegmentFlusher } from '../../packages/broker/src/storage/segment-flusher.ts'
+import { SegmentFlusher } from '../../packages/broker/src/storage/segments/segment-flusher.ts'
 import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
 import { method } from './mutations/mutation.ts'
 
@@ -20,12 +20,12 @@ const tailMs = 1_100
 interface Case {
   readonly brokerCount: number
   /** How many of them lose power together. */
-  readonly cutCount: number
+  readonly truncationCount: number
   readonly seed: number
 }
 
 /** For each acknowledged record that was lost, how long before the power cut that was, in ms. */
-async function agesOfLost({ brokerCount, cutCount, seed }: Case): Promise<number[]> {
+async function agesOfLost({ brokerCount, truncationCount, seed }: Case): Promise<number[]> {
   const world = new SimWorld({ seed, disk: { durability: 'os' } })
   const { scheduler } = world
   const random = world.random('cuts')
@@ -51,7 +51,7 @@ async function agesOfLost({ brokerCount, cutCount, seed }: Case): Promise<number
     }
     const cutAtMs = scheduler.nowMs
     const first = random.below(brokerCount)
-    const victims = [...brokerIds, ...brokerIds].slice(first, first + cutCount)
+    const victims = [...brokerIds, ...brokerIds].slice(first, first + truncationCount)
     for (const id of victims) cluster.crash(id, 'power')
     for (const id of victims) {
       await scheduler.runFor(random.pick([0, 100, 5_000]))
@@ -96,20 +96,21 @@ test.each([1, 3])(
   async count => {
     const ages: number[] = []
     for (const seed of seeds)
-      ages.push(...(await agesOfLost({ brokerCount: count, cutCount: count, seed })))
+      ages.push(...(await agesOfLost({ brokerCount: count, truncationCount: count, seed })))
     expect(ages.length).toBeGreaterThan(0)
     expect(Math.max(...ages)).toBeLessThan(tailMs)
   },
 )
 
-test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async cutCount => {
-  for (const seed of seeds) expect(await agesOfLost({ brokerCount: 3, cutCount, seed })).toEqual([])
+test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async truncationCount => {
+  for (const seed of seeds)
+    expect(await agesOfLost({ brokerCount: 3, truncationCount, seed })).toEqual([])
 })
 
 test('a store that does not flush by time is caught', async () => {
   const undo = method(SegmentFlusher.prototype, 'committed', () => () => {})
   try {
-    const ages = await agesOfLost({ brokerCount: 1, cutCount: 1, seed: 1 })
+    const ages = await agesOfLost({ brokerCount: 1, truncationCount: 1, seed: 1 })
     expect(Math.max(...ages)).toBeGreaterThan(tailMs)
   } finally {
     undo()

@@ -24,9 +24,6 @@ export { type Random, seededRandom } from './random.ts'
 export { RollingHash } from './rolling-hash.ts'
 export { type SortedEntry, SortedMap } from './sorted-map.ts'
 export { type Cell, textTable } from './text-table.ts'
-export { TimelineRegistry } from './timeline/registry.ts'
-export { TimelineMap } from './timeline/timeline-map.ts'
-export { TimelineValue } from './timeline/timeline-value.ts'
 export { Timers } from './timers.ts'
 export {
   isUuid,

@@ -1,7 +1,6 @@
 // The configs that limit the size of requests and responses, within the bounds of limits.ts.
 
-import { staticLayers } from './broker-options.ts'
-import { brokerValue } from './config/effective.ts'
+import { brokerValue, staticLayers } from './config/effective.ts'
 import { numberOf } from './config/topic-config.ts'
 import { maxConfiguredFrameBytes, noRoomBytes } from './limits.ts'
 

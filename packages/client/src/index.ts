@@ -96,22 +96,27 @@ export type {
   NewTopic,
 } from './admin/topics.ts'
 export type { QuorumVoter } from './admin/voters.ts'
-export type { Assignor, AssignorInput, GroupAssignment, GroupMember } from './assignors/assignor.ts'
-export type { Partitions, TopicPartition } from './assignors/partitions.ts'
-export type { AssignorName } from './assignors/registry.ts'
 export type { ClientOwner, OwnedClient } from './client-owner.ts'
-export type { OffsetToCommit } from './consumer/commit-request.ts'
+export type { OffsetToCommit } from './consumer/commit/commit-request.ts'
 export type { Consumer, SignalOptions } from './consumer/consumer.ts'
 export type { ConsumerOptions } from './consumer/consumer-options.ts'
+export type { RecordErrorAction, RecordFailure } from './consumer/delivery/record-failure.ts'
+export type { BatchContext, HandlerContext, RunOptions } from './consumer/delivery/run-loop.ts'
+export type { PartitionStream } from './consumer/delivery/streams.ts'
 export type { ConsumerEventName, ConsumerEvents } from './consumer/events.ts'
+export type { SeekTarget } from './consumer/fetch/start-offsets.ts'
+export type {
+  Assignor,
+  AssignorInput,
+  GroupAssignment,
+  GroupMember,
+} from './consumer/group/assignors/assignor.ts'
+export type { Partitions, TopicPartition } from './consumer/group/assignors/partitions.ts'
+export type { AssignorName } from './consumer/group/assignors/registry.ts'
+export type { PatientAssignor } from './consumer/group/leader.ts'
 export type { ConsumerHealth, ConsumerState, PartitionLag } from './consumer/health.ts'
-export type { PatientAssignor } from './consumer/leader.ts'
 export type { Batch, Headers, Message } from './consumer/message.ts'
-export type { RecordErrorAction, RecordFailure } from './consumer/record-failure.ts'
-export type { BatchContext, HandlerContext, RunOptions } from './consumer/run-loop.ts'
-export type { SeekTarget } from './consumer/start-offsets.ts'
-export type { PartitionStream } from './consumer/streams.ts'
-export type { TopicPartitions } from './consumer/wishes.ts'
+export type { TopicPartitions } from './consumer/partition-overrides.ts'
 export type { ClientEnv } from './env.ts'
 export {
   type ClientErrorCode,
@@ -128,13 +133,6 @@ export type {
   SaslOptions,
 } from './network/sasl-options.ts'
 export type { KafkaOptions } from './options.ts'
-export type { PartitionerName } from './partitioners/named.ts'
-export type {
-  Partitioner,
-  PartitionFunction,
-  PartitionsView,
-  RecordToPlace,
-} from './partitioners/partitioner.ts'
 export type {
   HeaderValue,
   ProducerBatch,
@@ -147,6 +145,13 @@ export type {
   SendSettings,
   SingleRecord,
 } from './producer/messages.ts'
+export type { PartitionerName } from './producer/partitioners/named.ts'
+export type {
+  Partitioner,
+  PartitionFunction,
+  PartitionsView,
+  RecordToPlace,
+} from './producer/partitioners/partitioner.ts'
 export type { CloseOptions, Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-options.ts'
 export { bytes, float64, int32, int64, string } from './serde/formats.ts'

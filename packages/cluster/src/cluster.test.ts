@@ -7,8 +7,8 @@ import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
 import { Cluster, type ClusterMembers } from './cluster.ts'
 import type { NodeFaultList } from './faults/fault.ts'
-import type { Launcher, NodeEvents } from './launcher.ts'
-import type { NodeOptions } from './node-options.ts'
+import type { Launcher, NodeEvents } from './launch/launcher.ts'
+import type { NodeOptions } from './node/node-options.ts'
 
 /** A launcher whose nodes do nothing; what is done to them is written down. */
 class Script implements Launcher {

@@ -4,19 +4,19 @@ import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
+import { InProcessNetwork } from './clients/in-process.ts'
+import { OpenClients } from './clients/open-clients.ts'
+import { type SocketFactory, socketFactoryOn } from './clients/process-socket.ts'
 import { checkPositive, checkText } from './faults/checks.ts'
 import { Faults } from './faults/faults.ts'
-import { ReachingWithin } from './in-process.ts'
-import type { Launcher, NodeHandle } from './launcher.ts'
+import type { MovableClock } from './faults/movable-clock.ts'
+import type { Launcher, NodeHandle } from './launch/launcher.ts'
 import type { Members } from './members.ts'
-import type { MovableClock } from './movable-clock.ts'
+import { askState } from './metrics/ask-state.ts'
+import type { NodeState } from './metrics/health.ts'
+import type { ObserveServer } from './metrics/http.ts'
 import { emptyBroker, forgetBroker, spreadPartitions } from './moves/move-partitions.ts'
-import type { NodeOptions } from './node-options.ts'
-import { askState } from './observe/ask-state.ts'
-import type { NodeState } from './observe/health.ts'
-import type { ObserveServer } from './observe/http.ts'
-import { OpenClients } from './open-clients.ts'
-import { type SocketFactory, socketFactoryOn } from './process-socket.ts'
+import type { NodeOptions } from './node/node-options.ts'
 import { type ClusterSpec, checkSpec } from './spec.ts'
 import { Supervisor, type SupervisorOptions } from './supervise/supervisor.ts'
 
@@ -164,7 +164,7 @@ export class Cluster implements AsyncDisposable {
 
   /** The metrics of all brokers in Prometheus' text format, to serve from your own HTTP server. */
   async metrics(): Promise<string> {
-    const { metricsText } = await import('./observe/exposition.ts')
+    const { metricsText } = await import('./metrics/exposition.ts')
     return metricsText((await this.#states()).flatMap(({ report }) => report ?? []))
   }
 
@@ -174,7 +174,7 @@ export class Cluster implements AsyncDisposable {
    */
   async serveMetrics(port?: number): Promise<void> {
     this.#assertOpen('serve metrics')
-    const { defaultPort, ObserveServer } = await import('./observe/http.ts')
+    const { defaultPort, ObserveServer } = await import('./metrics/http.ts')
     const host = '127.0.0.1'
     const states = () => this.#states()
     await this.#server?.[Symbol.asyncDispose]()
@@ -438,7 +438,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   get #within(): Network {
-    return new ReachingWithin(this.#launcher.clients, address => this.#brokerIdAt(address))
+    return new InProcessNetwork(this.#launcher.clients, address => this.#brokerIdAt(address))
   }
 
   #brokerIdAt(address: Address): number | undefined {

@@ -1,9 +1,9 @@
 // @klamm/cluster: a cluster of brokers in one process.
 
+export type { SocketFactory, SocketRequest } from './clients/process-socket.ts'
 export { type BrokerAddress, Cluster } from './cluster.ts'
 export type { AnswerFault } from './faults/fault.ts'
 export type { Fault, Faults } from './faults/faults.ts'
-export type { HealthPage } from './observe/answer.ts'
-export type { SocketFactory, SocketRequest } from './process-socket.ts'
+export type { HealthPage } from './metrics/routes.ts'
 export type { ClusterMode, ClusterSpec, Durability } from './spec.ts'
 export { startCluster } from './start-cluster.ts'

@@ -4,10 +4,10 @@
 import { ConfigError } from '@klamm/base/env'
 import type { ListenerPlan } from '@klamm/broker/config'
 import { z } from 'zod'
-import { defaultConfig } from './config-defaults.ts'
-import { checkedConfig } from './config-names.ts'
-import { checkedListeners, shifted } from './listeners.ts'
-import { areOverlapping, firstAddress, sizeOf } from './subnet.ts'
+import { defaultConfig } from './config/config-defaults.ts'
+import { checkedConfig } from './config/config-names.ts'
+import { checkedListeners, shifted } from './config/listeners.ts'
+import { areOverlapping, firstAddress, sizeOf } from './config/subnet.ts'
 
 /** Where brokers run: in this event loop, or each in a worker thread or a process of its own. */
 export type ClusterMode = 'inline' | 'worker' | 'process'

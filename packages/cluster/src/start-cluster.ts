@@ -2,11 +2,11 @@
 
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import { Cluster } from './cluster.ts'
-import { warnOfIgnoredConfigs } from './ignored-configs.ts'
-import type { Launcher } from './launcher.ts'
+import { warnOfIgnoredConfigs } from './config/ignored-configs.ts'
+import { sweepTemporaryDirectories } from './directory/temporary-directory.ts'
+import type { Launcher } from './launch/launcher.ts'
 import { Members } from './members.ts'
 import { type CheckedSpec, type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
-import { sweepTemporaryDirectories } from './temporary-directory.ts'
 
 /** How long a start waits for large abandoned directories to be removed, in ms. */
 const sweepWaitMs = 1_000
@@ -69,7 +69,7 @@ async function sweep(stack: AsyncDisposableStack): Promise<void> {
 
 /** Loads only the mode's launcher, so that broker code is loaded in this thread only for inline. */
 async function newLauncher(mode: ClusterMode): Promise<Launcher> {
-  if (mode === 'worker') return new (await import('./launch-worker.ts')).WorkerLauncher()
-  if (mode === 'process') return (await import('./launch-process.ts')).ProcessLauncher.open()
-  return new (await import('./launch-inline.ts')).InlineLauncher()
+  if (mode === 'worker') return new (await import('./launch/launch-worker.ts')).WorkerLauncher()
+  if (mode === 'process') return (await import('./launch/launch-process.ts')).ProcessLauncher.open()
+  return new (await import('./launch/launch-inline.ts')).InlineLauncher()
 }

@@ -1,9 +1,12 @@
 // Bugs by which clients get what they must not have. Clients that try to are sent to find them.
 
-import { Access, type AccessRules } from '../../../packages/broker/src/access/access.ts'
-import { AccessControl } from '../../../packages/broker/src/access/access-control.ts'
 import { AclsImage } from '../../../packages/broker/src/metadata/index.ts'
-import { Dispatch } from '../../../packages/broker/src/network/dispatch.ts'
+import { Dispatch } from '../../../packages/broker/src/request/dispatch.ts'
+import {
+  Access,
+  type AccessRules,
+} from '../../../packages/broker/src/security/authorization/access.ts'
+import { AccessControl } from '../../../packages/broker/src/security/authorization/access-control.ts'
 import { intrude } from '../../authorization/intruders.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 

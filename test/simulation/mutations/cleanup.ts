@@ -2,10 +2,10 @@
 
 import { inlineCleaner } from '../../../packages/broker/src/compaction/cleaner.ts'
 import { KeyOffsets } from '../../../packages/broker/src/compaction/key-offsets.ts'
-import { ReplicaLog } from '../../../packages/broker/src/partition/replica-log.ts'
-import { PartitionFollower } from '../../../packages/broker/src/replica/partition-follower.ts'
-import { PartitionLeader } from '../../../packages/broker/src/replica/partition-leader.ts'
-import { StoredLog } from '../../../packages/broker/src/storage/stored-log.ts'
+import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'
+import { PartitionFollower } from '../../../packages/broker/src/partition/core/partition-follower.ts'
+import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
+import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 
 export const cleanupMutations: readonly Mutation[] = [

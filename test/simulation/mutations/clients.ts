@@ -1,17 +1,17 @@
 // Bugs in the client: what it commits and when, what it hands out, how it sends again, how it ends.
 
 import { zeroUuid } from '@klamm/base'
-import { Accumulator } from '../../../packages/client/src/accumulator/accumulator.ts'
-import { PartitionQueue } from '../../../packages/client/src/accumulator/partition-queue.ts'
 import { Assignment } from '../../../packages/client/src/consumer/assignment.ts'
-import { AutoCommit } from '../../../packages/client/src/consumer/auto-commit.ts'
-import { Commits } from '../../../packages/client/src/consumer/commits.ts'
-import { Group } from '../../../packages/client/src/consumer/group.ts'
-import { NewPartitions } from '../../../packages/client/src/consumer/new-partitions.ts'
+import { AutoCommit } from '../../../packages/client/src/consumer/commit/auto-commit.ts'
+import { Commits } from '../../../packages/client/src/consumer/commit/commits.ts'
+import { PartitionReader } from '../../../packages/client/src/consumer/delivery/partition-reader.ts'
+import { Positions } from '../../../packages/client/src/consumer/fetch/core/positions.ts'
+import { NewPartitions } from '../../../packages/client/src/consumer/fetch/new-partitions.ts'
+import { Group } from '../../../packages/client/src/consumer/group/group.ts'
+import { Membership } from '../../../packages/client/src/consumer/group/membership/membership.ts'
 import { OwnedPartition } from '../../../packages/client/src/consumer/owned-partition.ts'
-import { PartitionReader } from '../../../packages/client/src/consumer/partition-reader.ts'
-import { Positions } from '../../../packages/client/src/fetching/positions.ts'
-import { Membership } from '../../../packages/client/src/membership/membership.ts'
+import { Accumulator } from '../../../packages/client/src/producer/accumulator/accumulator.ts'
+import { PartitionQueue } from '../../../packages/client/src/producer/accumulator/partition-queue.ts'
 import { type Mutation, method } from './mutation.ts'
 
 export const clientMutations: readonly Mutation[] = [

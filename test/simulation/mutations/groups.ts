@@ -1,11 +1,11 @@
 // Bugs in the coordinators of groups, and in what is left of topics that are gone.
 
 import { KafkaError } from '@klamm/protocol'
-import { Groups } from '../../../packages/broker/src/coordinator/groups/groups.ts'
-import { groupCodec } from '../../../packages/broker/src/coordinators/group-codec.ts'
-import { GroupPublisher } from '../../../packages/broker/src/coordinators/group-publisher.ts'
-import { GroupService } from '../../../packages/broker/src/coordinators/group-service.ts'
-import { PartitionShardLog } from '../../../packages/broker/src/coordinators/partition-shard-log.ts'
+import { Groups } from '../../../packages/broker/src/coordinator/group/core/groups.ts'
+import { groupCodec } from '../../../packages/broker/src/coordinator/group/group-codec.ts'
+import { GroupPublisher } from '../../../packages/broker/src/coordinator/group/group-publisher.ts'
+import { GroupService } from '../../../packages/broker/src/coordinator/group/group-service.ts'
+import { PartitionShardLog } from '../../../packages/broker/src/coordinator/runtime/partition-shard-log.ts'
 import { Registration } from '../../../packages/broker/src/quorum/registration.ts'
 import { type Mutation, method, together } from './mutation.ts'
 

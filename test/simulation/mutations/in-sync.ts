@@ -3,9 +3,9 @@
 import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
 import { BrokerHeartbeats } from '../../../packages/broker/src/metadata/controller/heartbeats.ts'
 import { ElectionConfigs } from '../../../packages/broker/src/metadata/controller/state.ts'
+import { IsrState } from '../../../packages/broker/src/partition/core/isr-state.ts'
+import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { ControllerDriver } from '../../../packages/broker/src/quorum/controller-driver.ts'
-import { IsrState } from '../../../packages/broker/src/replica/isr-state.ts'
-import { PartitionLeader } from '../../../packages/broker/src/replica/partition-leader.ts'
 import { IsrProposals } from '../../../packages/broker/src/replication/isr-proposals.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 

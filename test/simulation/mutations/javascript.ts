@@ -2,11 +2,11 @@
 // names that every plain object knows, results that nobody has filled in.
 
 import { errorCodes } from '@klamm/protocol'
-import { noResponse } from '../../../packages/broker/src/apis/handler.ts'
 import { produce } from '../../../packages/broker/src/apis/produce.ts'
-import { GroupService } from '../../../packages/broker/src/coordinators/group-service.ts'
+import { GroupService } from '../../../packages/broker/src/coordinator/group/group-service.ts'
+import { ProducerRecord } from '../../../packages/broker/src/log/core/producer-record.ts'
 import { PersistentMap } from '../../../packages/broker/src/metadata/image/persistent-map.ts'
-import { ProducerRecord } from '../../../packages/broker/src/replica/producer-record.ts'
+import { noResponse } from '../../../packages/broker/src/request/handler.ts'
 import { SimClock } from '../../../packages/sim/src/clock.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 

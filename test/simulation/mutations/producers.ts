@@ -1,9 +1,9 @@
 // Bugs in what brokers know of idempotent producers.
 
+import { ProducerStates } from '../../../packages/broker/src/log/core/producer-state.ts'
+import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'
 import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
-import { ReplicaLog } from '../../../packages/broker/src/partition/replica-log.ts'
-import { ProducerStates } from '../../../packages/broker/src/replica/producer-state.ts'
 import { type Mutation, method } from './mutation.ts'
 
 export const producerMutations: readonly Mutation[] = [

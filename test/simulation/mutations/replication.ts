@@ -1,10 +1,10 @@
 // Bugs in what leaders and followers of partitions do.
 
+import { EpochCache } from '../../../packages/broker/src/log/core/epoch-cache.ts'
+import { FollowerProgress } from '../../../packages/broker/src/partition/core/follower-progress.ts'
+import { PartitionFollower } from '../../../packages/broker/src/partition/core/partition-follower.ts'
+import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
-import { EpochCache } from '../../../packages/broker/src/replica/epoch-cache.ts'
-import { FollowerProgress } from '../../../packages/broker/src/replica/follower-progress.ts'
-import { PartitionFollower } from '../../../packages/broker/src/replica/partition-follower.ts'
-import { PartitionLeader } from '../../../packages/broker/src/replica/partition-leader.ts'
 import { getter, type Mutation, method, together } from './mutation.ts'
 
 export const replicationMutations: readonly Mutation[] = [

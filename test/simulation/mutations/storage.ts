@@ -1,11 +1,11 @@
 // Bugs in when a broker takes something for stored.
 
-import { Broker } from '../../../packages/broker/src/broker.ts'
 import { MetadataImage } from '../../../packages/broker/src/metadata/index.ts'
 import { MetadataLoader } from '../../../packages/broker/src/quorum/metadata-loader.ts'
-import { LogState } from '../../../packages/broker/src/storage/log-state.ts'
-import { RaftStore } from '../../../packages/broker/src/storage/raft-store.ts'
-import { StoredLog } from '../../../packages/broker/src/storage/stored-log.ts'
+import { Broker } from '../../../packages/broker/src/server/broker.ts'
+import { RaftStore } from '../../../packages/broker/src/storage/raft/raft-store.ts'
+import { LogState } from '../../../packages/broker/src/storage/segments/log-state.ts'
+import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { explore, trustingLmdb } from '../../power-cuts/explore.ts'
 import { getter, type Mutation, method, together } from './mutation.ts'
 

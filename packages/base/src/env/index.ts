@@ -2,7 +2,6 @@
 
 export { hostProblem } from '../host.ts'
 export { addressText } from './address.ts'
-export { Bell } from './bell.ts'
 export type { Clock, Timer } from './clock.ts'
 export { Deadline } from './deadline.ts'
 export type { Env } from './env.ts'
@@ -15,13 +14,14 @@ export {
   TimeoutError,
 } from './errors.ts'
 export { LocalNetwork } from './local-network.ts'
+export { LogThrottle } from './log-throttle.ts'
 export { type LogFields, type Logger, silentLogger } from './logger.ts'
 export type { Address, ByteStream, Listener, Network, StreamHandlers } from './network.ts'
 export { NextTurn } from './next-turn.ts'
+export { Notifier } from './notifier.ts'
 export { once } from './once.ts'
 export { RoutedNetwork, type Routes } from './routed-network.ts'
 export type { Secrets } from './secrets.ts'
-export { Seldom } from './seldom.ts'
 export { sleepOn } from './sleep.ts'
 export type {
   Durability,

@@ -21,7 +21,7 @@ export {
   type TlsSource,
 } from './socket-network.ts'
 export { SocketStream } from './socket-stream.ts'
-export { tcpPlace } from './tcp-place.ts'
+export { tcpListenOptions } from './tcp-listen-options.ts'
 export { decodeText, detectEncoding, readTextFile, readUserFile } from './text-file.ts'
 export { LineTooLongError, linesOf } from './text-lines.ts'
 export { type TrackedTask, trackedTask } from './tracked-task.ts'

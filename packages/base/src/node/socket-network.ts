@@ -27,7 +27,7 @@ import { rotatingLookup } from './rotating-lookup.ts'
 import { networkError } from './socket-errors.ts'
 import { SocketReads } from './socket-reads.ts'
 import { highMarkBytes, SocketStream } from './socket-stream.ts'
-import { tcpPlace } from './tcp-place.ts'
+import { tcpListenOptions } from './tcp-listen-options.ts'
 import { createTlsListener, type TlsSource } from './tls-listener.ts'
 
 /**
@@ -219,7 +219,7 @@ function listenOnce(
     reject(networkError(error, `listening on ${addressText(address)}`, 'unreachable'))
   })
   server.listen(
-    address.kind === 'tcp' ? tcpPlace(address.host, address.port) : { path: address.path },
+    address.kind === 'tcp' ? tcpListenOptions(address.host, address.port) : { path: address.path },
     backlog,
     () => {
       // Once listening, errors such as too many open files affect only single connections.

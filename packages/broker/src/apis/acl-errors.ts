@@ -1,7 +1,7 @@
 // Errors shared by the ACL APIs.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
-import type { Access } from '../access/access.ts'
+import type { Access } from '../security/authorization/access.ts'
 
 /**
  * Throws SECURITY_DISABLED, as Kafka does: unenforced ACLs would give a false sense of security.

@@ -1,9 +1,9 @@
 // AddRaftVoter (80, KIP-853): promotes a caught-up metadata replica to voter. Rarely needed,
-// because missing voters are added automatically; see `quorum/voter-keeper.ts`.
+// because missing voters are added automatically; see `quorum/voter-manager.ts`.
 
 import { AddRaftVoter, type AddRaftVoterRequest, type AddRaftVoterResponse } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 import { votersChanged } from './voters-changed.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>

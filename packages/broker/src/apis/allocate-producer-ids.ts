@@ -7,8 +7,8 @@ import {
   type AllocateProducerIdsResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 
@@ -16,7 +16,7 @@ export const allocateProducerIds = handler({
   schema: AllocateProducerIds,
   versions: [0, 0],
   runsOn: 'controller',
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle(
     { controller }: Needs,
     _context,

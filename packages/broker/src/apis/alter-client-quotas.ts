@@ -8,8 +8,8 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import type { QuotaAlteration } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

@@ -3,9 +3,9 @@
 
 import { AlterConfigs, type AlterConfigsRequest } from '@klamm/protocol'
 import type { ResourceReplacement } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
+import { handler } from '../request/handler.ts'
 import { alterResources, refuseResources } from './alter-resources.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

@@ -9,8 +9,8 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import type { AlteredPartition, LeaderRecoveryState, ProposedPartition } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type Partition = AlterPartitionRequest['topics'][number]['partitions'][number]
@@ -19,7 +19,7 @@ export const alterPartition = handler({
   schema: AlterPartition,
   versions: [2, 3],
   runsOn: 'controller',
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle(
     { controller }: Needs,
     { apiVersion },

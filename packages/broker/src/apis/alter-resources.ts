@@ -2,8 +2,8 @@
 // controller and returns a result for every requested resource.
 
 import { errorCodes } from '@klamm/protocol'
+import { configResourceTypes } from '../metadata/config-codes.ts'
 import type { ConfigResourceType, ItemResult } from '../metadata/index.ts'
-import { configResourceTypes } from './config-codes.ts'
 
 interface Resource {
   readonly resourceType: number

@@ -9,9 +9,9 @@ import {
   verifierOf,
 } from '@klamm/protocol'
 import { type CredentialAlteration, scramMechanisms } from '../metadata/index.ts'
-import { credentialIn } from '../security/credentials.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import { credentialIn } from '../security/authentication/credentials.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller' | 'decoyKey'>
 

@@ -4,10 +4,11 @@
 // v3 adds the client software name (KIP-511) and features (KIP-584); v4 allows features with
 // minimum level 0 (KIP-1022); v5 adds the cluster and broker id that the client expects (KIP-1242).
 
-import { ApiVersions, type ApiVersionsResponse, errorCodes } from '@klamm/protocol'
+import { ApiVersions, errorCodes } from '@klamm/protocol'
 import { supportedFeatures } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { type Handler, handler } from './handler.ts'
+import { apiVersionsAnswer } from '../request/advertised-versions.ts'
+import { type Handler, handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'advertisedApis' | 'metadata' | 'clusterId' | 'brokerId'>
 
@@ -54,30 +55,3 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
   },
   refuse: (_request, errorCode) => apiVersionsAnswer(errorCode, []),
 })
-
-/** A response without feature information. */
-export function apiVersionsAnswer(
-  errorCode: number,
-  apiKeys: ApiVersionsResponse['apiKeys'],
-): ApiVersionsResponse {
-  return {
-    errorCode,
-    apiKeys,
-    throttleTimeMs: 0,
-    supportedFeatures: [],
-    finalizedFeaturesEpoch: -1,
-    finalizedFeatures: [],
-    zkMigrationReady: false,
-  }
-}
-
-/** The version ranges advertised to clients. Produce is advertised from v0 (KAFKA-18659). */
-export function advertised(handlers: readonly Handler<never>[]): ApiVersionsResponse['apiKeys'] {
-  return handlers
-    .filter(({ askedBy }) => askedBy === 'anyone')
-    .map(({ schema, versions }) => ({
-      apiKey: schema.key,
-      minVersion: schema.key === 0 ? 0 : versions[0],
-      maxVersion: versions[1],
-    }))
-}

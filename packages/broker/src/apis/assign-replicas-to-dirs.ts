@@ -9,8 +9,8 @@ import {
   type AssignReplicasToDirsResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type Directory = AssignReplicasToDirsRequest['directories'][number]
@@ -20,7 +20,7 @@ export const assignReplicasToDirs = handler({
   schema: AssignReplicasToDirs,
   versions: [0, 0],
   runsOn: 'controller',
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle(
     { controller }: Needs,
     _context,

@@ -1,7 +1,7 @@
 // The operations that a client may perform on a resource, as KIP-430 bit fields.
 
-import type { Access } from '../access/access.ts'
 import { type AclOperation, aclOperations, clusterResource } from '../metadata/index.ts'
+import type { Access } from '../security/authorization/access.ts'
 
 /** The value for authorized operations that were not requested. */
 export const notAsked = -0x80000000

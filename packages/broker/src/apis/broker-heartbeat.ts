@@ -9,8 +9,8 @@ import {
   type BrokerHeartbeatResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 
@@ -18,7 +18,7 @@ export const brokerHeartbeat = handler({
   schema: BrokerHeartbeat,
   versions: [0, 2],
   runsOn: 'controller',
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle(
     { controller }: Needs,
     _context,

@@ -9,8 +9,8 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import type { RegisterBrokerRequest } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 
@@ -18,7 +18,7 @@ export const brokerRegistration = handler({
   schema: BrokerRegistration,
   versions: [0, 4],
   runsOn: 'controller',
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle(
     { controller }: Needs,
     _context,

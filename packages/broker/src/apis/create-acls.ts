@@ -7,10 +7,10 @@ import {
   type CreateAclsResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { aclOf } from './acl-codes.ts'
+import { aclOf } from '../metadata/acl-codes.ts'
+import { handler } from '../request/handler.ts'
 import { mustBeEnforced, unknownCode } from './acl-errors.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

@@ -7,8 +7,8 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { PartitionChanges } from '../quota/partition-changes.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

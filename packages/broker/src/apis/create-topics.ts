@@ -9,11 +9,11 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { type BrokerLayers, topicEntries } from '../config/effective.ts'
+import { commonConfigFields } from '../metadata/config-codes.ts'
 import { type CreatedTopic, clusterLayers, type NewTopic } from '../metadata/index.ts'
 import { PartitionChanges } from '../quota/partition-changes.ts'
-import type { BrokerServices } from '../services.ts'
-import { commonConfigFields } from './config-codes.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller' | 'metadata' | 'staticConfigs'>
 type Topic = CreateTopicsResponse['topics'][number]

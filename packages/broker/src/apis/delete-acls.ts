@@ -7,11 +7,11 @@ import {
   type DeleteAclsResponse,
   errorCodes,
 } from '@klamm/protocol'
+import { aclCodes, aclFilterOf } from '../metadata/acl-codes.ts'
 import type { Acl } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { aclCodes, aclFilterOf } from './acl-codes.ts'
+import { handler } from '../request/handler.ts'
 import { mustBeEnforced, unknownCode } from './acl-errors.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

@@ -11,10 +11,10 @@ import {
 } from '@klamm/protocol'
 import { isInternalTopic } from '../metadata/index.ts'
 import type { Partition } from '../partition/partition.ts'
-import { deleteRecords as deleteFrom } from '../partition/retention.ts'
-import type { BrokerServices } from '../services.ts'
-import { type Handler, handler } from './handler.ts'
-import { PendingAnswers } from './pending-answers.ts'
+import { type Handler, handler } from '../request/handler.ts'
+import { deleteRecords as deleteFrom } from '../retention/retention-task.ts'
+import { PendingResponses } from './pending-responses.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced'>
 type Answer = DeleteRecordsResponse['topics'][number]['partitions'][number]
@@ -33,7 +33,7 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   schema: DeleteRecords,
   versions: [0, 2],
   async handle({ clock, partitions, confirmNotFenced }: Needs, { signal }, request) {
-    const pending = new PendingAnswers()
+    const pending = new PendingResponses()
     const missing: Missing[] = []
     const topics = request.topics.map(({ name, partitions: asked }) => ({
       name,
@@ -67,7 +67,7 @@ function begin(
   partition: Partition,
   requested: number,
   draft: Draft,
-  pending: PendingAnswers,
+  pending: PendingResponses,
 ): void {
   const deletion = deleteFrom(partition, requested)
   if (deletion.error !== 'NONE') {

@@ -10,8 +10,8 @@ import {
 } from '@klamm/protocol'
 import type { DeletedTopic, TopicReference } from '../metadata/index.ts'
 import { PartitionChanges } from '../quota/partition-changes.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 

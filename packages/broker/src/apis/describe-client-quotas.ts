@@ -9,8 +9,8 @@ import {
 } from '@klamm/protocol'
 import { addressOf } from '../config/addresses.ts'
 import { quotaEntityTypes } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata'>
 type Component = DescribeClientQuotasRequest['components'][number]

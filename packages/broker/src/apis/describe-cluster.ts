@@ -7,9 +7,9 @@ import {
   type DescribeClusterResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOnCluster, notAsked } from './authorized-operations.ts'
-import { handler, type RequestContext } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor } from './topic-view.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'clusterId' | 'metadata'>

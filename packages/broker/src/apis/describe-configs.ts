@@ -17,17 +17,17 @@ import {
   topicEntries,
 } from '../config/effective.ts'
 import { maxDescribedGroups } from '../limits.ts'
-import { brokerLayers, problemWithTopicName } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { once } from './asked-once.ts'
 import {
   commonConfigFields,
   configResourceTypes,
   configSourceCodes,
   configTypeCodes,
-} from './config-codes.ts'
-import { handler } from './handler.ts'
+} from '../metadata/config-codes.ts'
+import { brokerLayers, problemWithTopicName } from '../metadata/index.ts'
+import { handler } from '../request/handler.ts'
+import { once } from './deduplicate.ts'
 import { ownConfigs } from './own-configs.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'metadata' | 'staticConfigs'>
 type Resource = DescribeConfigsRequest['resources'][number]

@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { DescribedGroup } from '../coordinator/groups/types.ts'
+import type { DescribedGroup } from '../coordinator/group/core/types.ts'
 import { describeGroups } from './describe-groups.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -7,11 +7,11 @@ import {
   type DescribeGroupsResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { DescribedGroup } from '../coordinator/groups/types.ts'
-import type { BrokerServices } from '../services.ts'
-import { once } from './asked-once.ts'
+import type { DescribedGroup } from '../coordinator/group/core/types.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOperations, notAsked } from './authorized-operations.ts'
-import { handler, type RequestContext } from './handler.ts'
+import { once } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups'>
 type GroupResponse = DescribeGroupsResponse['groups'][number]

@@ -1,7 +1,7 @@
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { appendProduced } from '../partition/append.ts'
 import { batchOf } from '../partition/testing/replica.ts'
+import { appendProduced } from '../produce/append.ts'
 import { describeLogDirs } from './describe-log-dirs.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { ledTopic } from './testing/led-topic.ts'

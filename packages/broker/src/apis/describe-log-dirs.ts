@@ -10,9 +10,9 @@ import {
   type DescribeLogDirsResponse,
   errorCodes,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { once } from './asked-once.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import { once } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata' | 'brokerId' | 'partitions' | 'staticConfigs' | 'disk'>
 type Topic = DescribeLogDirsResponse['results'][number]['topics'][number]

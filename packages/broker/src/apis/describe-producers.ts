@@ -8,9 +8,9 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
-import type { BrokerServices } from '../services.ts'
-import { firstTime } from './asked-once.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import { firstTime } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions'>
 type Described = DescribeProducersResponse['topics'][number]['partitions'][number]

@@ -14,8 +14,8 @@ import {
   KafkaError,
 } from '@klamm/protocol'
 import type { FollowerStatus } from '@klamm/raft'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'metadata' | 'quorumStatus'>
 type Partition = DescribeQuorumResponse['topics'][number]['partitions'][number]

@@ -10,7 +10,6 @@ import {
   errorCodes,
   KafkaError,
 } from '@klamm/protocol'
-import type { Access } from '../access/access.ts'
 import { brokerValue } from '../config/effective.ts'
 import { numberOf } from '../config/topic-config.ts'
 import {
@@ -20,9 +19,10 @@ import {
   problemWithTopicName,
   type TopicImage,
 } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
+import { handler } from '../request/handler.ts'
+import type { Access } from '../security/authorization/access.ts'
 import { authorizedOperations, notAsked } from './authorized-operations.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 import { partitionView } from './topic-view.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'metadata' | 'staticConfigs'>

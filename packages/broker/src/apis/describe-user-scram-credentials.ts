@@ -9,8 +9,8 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { repeated, scramMechanisms, type UserCredential } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata'>
 type Result = DescribeUserScramCredentialsResponse['results'][number]

@@ -9,8 +9,8 @@ import {
   KafkaError,
 } from '@klamm/protocol'
 import type { ElectedPartition, ElectionType } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type TopicResult = ElectLeadersResponse['replicaElectionResults'][number]

@@ -3,15 +3,15 @@
 
 import { DecodeError, Envelope, errorCodes, KafkaError, type ResponseOf } from '@klamm/protocol'
 import { fromEnvelope } from '../network/envelope-sender.ts'
-import type { BrokerServices } from '../services.ts'
-import { CloseConnection, type Handler, handler } from './handler.ts'
+import { CloseConnection, type Handler, handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'answerEnvelope'>
 
 export const envelope: Handler<Needs, typeof Envelope> = handler({
   schema: Envelope,
   versions: [0, 0],
-  askedBy: 'peer',
+  allowedCallers: 'peer',
   async handle({ answerEnvelope }: Needs, context, request) {
     try {
       const sender = { ...context, listener: 'client' as const, ...fromEnvelope(request) }

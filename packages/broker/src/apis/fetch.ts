@@ -9,17 +9,17 @@
 
 import { zeroUuid } from '@klamm/base'
 import { errorCodes, Fetch, type FetchRequest, type FetchResponse } from '@klamm/protocol'
-import { freeRequestBytesPerConnection, noRoomBytes } from '../limits.ts'
+import type { FetchPartition, SessionPartition } from '../fetch/core/fetch-session.ts'
 import {
   type FetchedData,
   FetchReader,
   type FollowerId,
   isolationOf,
-} from '../partition/fetch-reader.ts'
-import type { FetchPartition, SessionPartition } from '../replica/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { type Handler, handler, type RequestContext } from './handler.ts'
+} from '../fetch/fetch-reader.ts'
+import { freeRequestBytesPerConnection, noRoomBytes } from '../limits.ts'
+import { type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<
   BrokerServices,
@@ -29,8 +29,8 @@ type Needs = Pick<
   | 'metadata'
   | 'fetchSessions'
   | 'parkedFetches'
-  | 'copyThrottle'
-  | 'answerMemory'
+  | 'replicationThrottle'
+  | 'responseMemory'
   | 'maxFetchBytes'
 >
 type TopicResponse = FetchResponse['responses'][number]
@@ -87,12 +87,12 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       },
       maxWaitMs: Math.min(request.maxWaitMs, longestWait(context)),
       follower,
-      throttle: needs.copyThrottle,
+      throttle: needs.replicationThrottle,
       parkedFetches,
       leaderOnly: context.apiVersion < 11,
       nearZone: nearZoneOf(request, metadata.image),
       // Followers bypass the pool: they fetch only a few MiB, and clients must not starve them.
-      memory: context.listener === 'peer' ? undefined : needs.answerMemory,
+      memory: context.listener === 'peer' ? undefined : needs.responseMemory,
       signal: context.signal,
     })
     const data = await reader.answer()

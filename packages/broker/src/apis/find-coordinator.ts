@@ -10,10 +10,10 @@ import {
   type FindCoordinatorRequest,
   type FindCoordinatorResponse,
 } from '@klamm/protocol'
-import { shardPartition } from '../coordinator/shard/placement.ts'
+import { shardPartition } from '../coordinator/runtime/core/placement.ts'
 import { noLeader } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler, type RequestContext } from './handler.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 import { endpointFor } from './topic-view.ts'
 
 type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand'>

@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { HeartbeatRequest } from '../coordinator/groups/types.ts'
+import type { HeartbeatRequest } from '../coordinator/group/core/types.ts'
 import { heartbeat } from './heartbeat.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -7,8 +7,8 @@ import {
   type HeartbeatRequest,
   type HeartbeatResponse,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups'>
 

@@ -2,11 +2,11 @@
 // topics, brokers and groups. Runs on the active controller. Loggers are not supported.
 
 import { IncrementalAlterConfigs, type IncrementalAlterConfigsRequest } from '@klamm/protocol'
+import { configOperations } from '../metadata/config-codes.ts'
 import type { ConfigChange, ConfigResourceType, ResourceChange } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
+import { handler } from '../request/handler.ts'
 import { alterResources, refuseResources } from './alter-resources.ts'
-import { configOperations } from './config-codes.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type Resource = IncrementalAlterConfigsRequest['resources'][number]

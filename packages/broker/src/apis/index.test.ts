@@ -2,7 +2,7 @@
 
 import { apiNameOf } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { advertised } from './api-versions.ts'
+import { advertised } from '../request/advertised-versions.ts'
 import { handlers } from './index.ts'
 
 test('every API is advertised from the oldest to the newest version that clients need', () => {

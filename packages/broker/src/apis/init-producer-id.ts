@@ -4,8 +4,8 @@
 // with a transactional id is rejected.
 
 import { errorCodes, InitProducerId, type InitProducerIdResponse } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { type Handler, handler } from './handler.ts'
+import { type Handler, handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'producerIds'>
 

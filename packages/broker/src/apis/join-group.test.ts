@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { JoinReply, JoinRequest } from '../coordinator/groups/types.ts'
+import type { JoinReply, JoinRequest } from '../coordinator/group/core/types.ts'
 import { joinGroup } from './join-group.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -10,11 +10,11 @@ import {
   type JoinGroupRequest,
   type JoinGroupResponse,
 } from '@klamm/protocol'
-import type { JoinReply } from '../coordinator/groups/types.ts'
-import { hostOf } from '../network/connection-limits.ts'
+import type { JoinReply } from '../coordinator/group/core/types.ts'
+import { handler } from '../request/handler.ts'
 import { owner } from '../security/principal.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { hostOf } from '../security/remote-host.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups'>
 

@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { LeaveRequest } from '../coordinator/groups/types.ts'
+import type { LeaveRequest } from '../coordinator/group/core/types.ts'
 import { leaveGroup } from './leave-group.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -8,10 +8,10 @@ import {
   type ListConfigResourcesRequest,
   type ListConfigResourcesResponse,
 } from '@klamm/protocol'
+import { configResourceTypes } from '../metadata/config-codes.ts'
 import type { ConfigResourceType, MetadataImage } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { configResourceTypes } from './config-codes.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata'>
 

@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { ListGroupsRequest } from '../coordinator/groups/types.ts'
+import type { ListGroupsRequest } from '../coordinator/group/core/types.ts'
 import { listGroups } from './list-groups.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

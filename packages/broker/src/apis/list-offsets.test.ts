@@ -2,7 +2,6 @@
 
 import { errorCodes, filterBatch, readBatchHeader } from '@klamm/protocol'
 import { expect, test, vi } from 'vitest'
-import { appendProduced } from '../partition/append.ts'
 import type { Partition } from '../partition/partition.ts'
 import {
   batchOf,
@@ -12,6 +11,7 @@ import {
   storeUnvalidated,
   type TestBatch,
 } from '../partition/testing/replica.ts'
+import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
 import { listOffsets } from './list-offsets.ts'
 import { ask, versionsOf } from './testing/ask.ts'

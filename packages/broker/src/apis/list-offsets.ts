@@ -13,13 +13,18 @@ import {
   type ListOffsetsRequest,
   type ListOffsetsResponse,
 } from '@klamm/protocol'
+import {
+  isEarliest,
+  listOffset,
+  type OffsetAnswer,
+  type OffsetQuestion,
+} from '../fetch/core/list-offsets.ts'
+import { TimestampLookup } from '../fetch/timestamp-lookup.ts'
 import { decompressionCredit } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
-import { TimestampLookup } from '../partition/timestamp-lookup.ts'
-import { isEarliest, listOffset, type OffsetAnswer, type OffsetQuestion } from '../replica/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { firstTime } from './asked-once.ts'
-import { type Handler, handler } from './handler.ts'
+import { type Handler, handler } from '../request/handler.ts'
+import { firstTime } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions' | 'confirmNotFenced' | 'recordWork'>
 

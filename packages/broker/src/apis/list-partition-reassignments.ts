@@ -8,9 +8,9 @@ import {
   type ListPartitionReassignmentsResponse,
 } from '@klamm/protocol'
 import { isReassigning, type TopicImage } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { once } from './asked-once.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import { once } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller'>
 type Topic = ListPartitionReassignmentsResponse['topics'][number]

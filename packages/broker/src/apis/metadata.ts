@@ -12,7 +12,6 @@ import {
   type MetadataRequest,
   type MetadataResponse,
 } from '@klamm/protocol'
-import type { Access } from '../access/access.ts'
 import { brokerValue } from '../config/effective.ts'
 import { isTrue } from '../config/topic-config.ts'
 import {
@@ -23,9 +22,10 @@ import {
   problemWithTopicName,
   type TopicImage,
 } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
+import { handler } from '../request/handler.ts'
+import type { Access } from '../security/authorization/access.ts'
 import { authorizedOnCluster, authorizedOperations, notAsked } from './authorized-operations.ts'
-import { handler } from './handler.ts'
+import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor, partitionView } from './topic-view.ts'
 
 type Needs = Pick<

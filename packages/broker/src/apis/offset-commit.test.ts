@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { OffsetCommitRequest } from '../coordinator/groups/types.ts'
+import type { OffsetCommitRequest } from '../coordinator/group/core/types.ts'
 import { offsetCommit } from './offset-commit.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

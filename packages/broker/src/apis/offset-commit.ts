@@ -10,8 +10,8 @@ import {
   type OffsetCommitResponse,
 } from '@klamm/protocol'
 import type { MetadataImage, TopicImage } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp'>
 type AskedTopic = OffsetCommitRequest['topics'][number]

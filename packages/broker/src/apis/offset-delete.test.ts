@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { OffsetDeleteRequest } from '../coordinator/groups/types.ts'
+import type { OffsetDeleteRequest } from '../coordinator/group/core/types.ts'
 import { offsetDelete } from './offset-delete.ts'
 import { ask } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -6,8 +6,8 @@ import {
   type OffsetDeleteRequest,
   type OffsetDeleteResponse,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata'>
 

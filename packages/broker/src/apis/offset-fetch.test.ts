@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError, zeroUuid } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { OffsetFetchReply, OffsetFetchRequest } from '../coordinator/groups/types.ts'
+import type { OffsetFetchReply, OffsetFetchRequest } from '../coordinator/group/core/types.ts'
 import { offsetFetch } from './offset-fetch.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

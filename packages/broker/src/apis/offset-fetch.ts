@@ -12,11 +12,11 @@ import {
   type OffsetFetchResponse,
   zeroUuid,
 } from '@klamm/protocol'
-import type { OffsetFetchReply, OffsetFetchTopic } from '../coordinator/groups/types.ts'
+import type { OffsetFetchReply, OffsetFetchTopic } from '../coordinator/group/core/types.ts'
 import type { MetadataImage } from '../metadata/index.ts'
-import type { BrokerServices } from '../services.ts'
-import { once } from './asked-once.ts'
-import { handler, type RequestContext } from './handler.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
+import { once } from './deduplicate.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'confirmNotFenced'>
 type GroupResponse = OffsetFetchResponse['groups'][number]

@@ -2,8 +2,8 @@
 
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { appendProduced } from '../partition/append.ts'
 import { batchOf, brokers, partitionImage } from '../partition/testing/replica.ts'
+import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts'
 import { ask, versionsOf } from './testing/ask.ts'

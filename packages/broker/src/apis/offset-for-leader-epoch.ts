@@ -8,8 +8,8 @@ import {
   type OffsetForLeaderEpochRequest,
   type OffsetForLeaderEpochResponse,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { type Handler, handler } from './handler.ts'
+import { type Handler, handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions'>
 type Question = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number]

@@ -13,13 +13,13 @@ import {
 } from '@klamm/protocol'
 import { decompressionCredit } from '../limits.ts'
 import { isInternalTopic } from '../metadata/index.ts'
-import type { AppendOutcome } from '../partition/append.ts'
 import type { Located } from '../partition/lookup.ts'
-import type { BrokerServices } from '../services.ts'
-import { firstTime } from './asked-once.ts'
-import { CloseConnection, type Handler, handler, noResponse } from './handler.ts'
+import type { AppendOutcome } from '../produce/append.ts'
+import { CloseConnection, type Handler, handler, noResponse } from '../request/handler.ts'
+import { firstTime } from './deduplicate.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
-import { PendingAnswers } from './pending-answers.ts'
+import { PendingResponses } from './pending-responses.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<
   BrokerServices,
@@ -41,7 +41,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
       const refused = refusal(request, errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
       return acks === 0 ? answerNothing(refused.responses) : refused
     }
-    const pending = new PendingAnswers()
+    const pending = new PendingResponses()
     const hints = new Set<number>()
     const isFirst = firstTime()
     const credit = context.requestBytes * decompressionCredit.perRequestByte
@@ -100,7 +100,7 @@ function respondWhenStored(
   outcome: AppendOutcome,
   acks: number,
   draft: Draft,
-  pending: PendingAnswers,
+  pending: PendingResponses,
 ): void {
   if (outcome.error !== 'NONE') {
     fail(draft, outcome.error, outcome.message)

@@ -6,8 +6,8 @@ import {
   type RemoveRaftVoterRequest,
   type RemoveRaftVoterResponse,
 } from '@klamm/protocol'
-import type { BrokerServices } from '../services.ts'
-import { handler } from './handler.ts'
+import { handler } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
 import { votersChanged } from './voters-changed.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>

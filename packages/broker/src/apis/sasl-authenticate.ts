@@ -1,7 +1,7 @@
 // SaslAuthenticate (36, KIP-152): exchanges one SASL token. v1 adds the session lifetime (KIP-368).
 
 import { errorCodes, SaslAuthenticate } from '@klamm/protocol'
-import { type Handler, handler } from './handler.ts'
+import { type Handler, handler } from '../request/handler.ts'
 
 export const saslAuthenticate: Handler<unknown, typeof SaslAuthenticate> = handler({
   schema: SaslAuthenticate,

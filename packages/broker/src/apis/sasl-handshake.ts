@@ -3,7 +3,7 @@
 // advertised but uses v1 (KIP-152).
 
 import { errorCodes, SaslHandshake } from '@klamm/protocol'
-import { type Handler, handler } from './handler.ts'
+import { type Handler, handler } from '../request/handler.ts'
 
 export const saslHandshake: Handler<unknown, typeof SaslHandshake> = handler({
   schema: SaslHandshake,

@@ -1,6 +1,6 @@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import type { SyncRequest } from '../coordinator/groups/types.ts'
+import type { SyncRequest } from '../coordinator/group/core/types.ts'
 import { syncGroup } from './sync-group.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { fakeGroups } from './testing/fake-groups.ts'

@@ -4,7 +4,7 @@
 import { Deadline, TimeoutError } from '@klamm/base/env'
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import type { ConfigChange } from '@klamm/raft'
-import type { BrokerServices } from '../services.ts'
+import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'clock' | 'clusterId' | 'changeVoters'>
 

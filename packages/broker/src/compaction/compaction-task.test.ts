@@ -4,8 +4,8 @@ import { silentLogger } from '@klamm/base/env'
 import { readRecords, splitBatches } from '@klamm/protocol'
 import { malformedRecords } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
-import { appendProduced } from '../partition/append.ts'
-import { ReplicaLog } from '../partition/replica-log.ts'
+import { ReplicaLog } from '../log/replica-log.ts'
+import { describeEpochs } from '../partition/core/describe.ts'
 import {
   batchOf,
   brokers,
@@ -16,7 +16,7 @@ import {
   storeUnvalidated,
   topicId,
 } from '../partition/testing/replica.ts'
-import { describeEpochs } from '../replica/index.ts'
+import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
 import { type Cleaner, inlineCleaner } from './cleaner.ts'
 import { CompactionTask } from './compaction-task.ts'

@@ -4,16 +4,12 @@
 import { assert, concatBytes } from '@klamm/base'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
 import { readBatchHeader, splitBatches } from '@klamm/protocol'
+import { pause } from '../background/pause.ts'
+import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
 import type { Partition } from '../partition/partition.ts'
-import { pause } from '../pause.ts'
-import {
-  batchTimeOf,
-  type CompactionPlan,
-  compactionPlan,
-  withAppendTime,
-} from '../replica/index.ts'
-import type { BatchInfo, StoredBatch } from '../storage/segment-store.ts'
+import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
 import type { Cleaned, Cleaner } from './cleaner.ts'
+import { type CompactionPlan, compactionPlan } from './core/compaction-plan.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
 export interface CompactionSettings {
@@ -128,9 +124,9 @@ export class CompactionTask implements AsyncDisposable {
   ): Promise<boolean> {
     const { cleaner, clock, partitions, settings, log: logger } = this.#options
     const { topicId, topicName, partitionIndex, log } = partition
-    const { cutCount, sizeBytes: sizeBefore } = log
+    const { truncationCount, sizeBytes: sizeBefore } = log
     const isSame = (): boolean => {
-      if (!settings().isEnabled || log.cutCount !== cutCount) return false
+      if (!settings().isEnabled || log.truncationCount !== truncationCount) return false
       return partitions.get(topicId, partitionIndex) === partition
     }
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))

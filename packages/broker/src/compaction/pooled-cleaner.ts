@@ -1,7 +1,7 @@
 // Runs the cleaner in a worker thread, so that compaction does not block the broker's event loop.
 
 import { siblingUrl } from '@klamm/base/node'
-import { WorkerThread } from '../worker-thread.ts'
+import { WorkerThread } from '../background/worker-thread.ts'
 import type { Cleaned, Cleaner, CleanTask, NoteKeysTask } from './cleaner.ts'
 
 export class PooledCleaner implements Cleaner {

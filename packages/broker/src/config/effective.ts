@@ -217,3 +217,8 @@ function inMs(name: string, value: string): string {
   const unitMs = unitsMs.get(name)
   return unitMs === undefined || value.startsWith('-') ? value : `${Number(value) * unitMs}`
 }
+
+/** The layers of a broker that has only the configs it was started with. */
+export function staticLayers(config: ReadonlyMap<string, string>): BrokerLayers {
+  return { broker: new Map(), brokerDefault: new Map(), static: config }
+}

@@ -1,6 +1,6 @@
 // The metadata of the cluster: records, images, and the decisions of the active controller. Pure.
 
-export { type AclPolicy, type Asker, isAllowed, isAnyAllowed } from './acls/authorizer.ts'
+export { type AclPolicy, isAllowed, isAnyAllowed, type Requester } from './acls/authorizer.ts'
 export { isHostMatching } from './acls/hosts.ts'
 export { superUsersIn } from './acls/super-users.ts'
 export { isAclMatching } from './controller/acls.ts'
@@ -37,7 +37,7 @@ export {
 export { isReassigning, type PartitionImage } from './image/partition.ts'
 export { QuotasImage } from './image/quotas.ts'
 export { type TopicImage, TopicsImage } from './image/topics.ts'
-export { type LoginWay, type UserCredential, UsersImage } from './image/users.ts'
+export { type ScramProfile, type UserCredential, UsersImage } from './image/users.ts'
 export {
   type Acl,
   type AclOperation,

@@ -5,12 +5,12 @@ import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test, vi } from 'vitest'
 import { freeRequestBytesPerConnection } from '../limits.ts'
-import { SaslSession } from '../security/sasl-session.ts'
+import { SaslSession } from '../security/authentication/sasl-session.ts'
 import { settled, turns } from '../testing/turns.ts'
-import { AnswerMemory } from './answer-memory.ts'
 import type { ConnectionLimits } from './connection-limits.ts'
 import { idleCheckMs, refusalDelayMs } from './listener.ts'
 import { RequestMemory } from './request-memory.ts'
+import { ResponseMemory } from './response-memory.ts'
 import { ids, listening, request } from './testing/listening.ts'
 import { frameOf } from './testing/raw-client.ts'
 
@@ -45,8 +45,8 @@ async function withRequestMemory(limitBytes: number) {
 
 async function withAnswerMemory(limitBytes: number) {
   const clock = new TestClock()
-  const memory = new AnswerMemory(limitBytes, clock)
-  return { memory, ...(await listening({ answerMemory: memory, limits: () => limits }, clock)) }
+  const memory = new ResponseMemory(limitBytes, clock)
+  return { memory, ...(await listening({ responseMemory: memory, limits: () => limits }, clock)) }
 }
 
 test('when requests take all the memory, no more of large ones is read until some end', async () => {

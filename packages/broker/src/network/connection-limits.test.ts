@@ -5,7 +5,8 @@ import { expect, test } from 'vitest'
 import { problemWith } from '../config/definition.ts'
 import { brokerDefinitions } from '../config/definitions.ts'
 import { maxConnections } from '../limits.ts'
-import { connectionLimits, hostOf, mayConnect, refusalOf } from './connection-limits.ts'
+import { hostOf } from '../security/remote-host.ts'
+import { connectionLimits, mayConnect, refusalOf } from './connection-limits.ts'
 
 function limitsOf(configs: Readonly<Record<string, string>>) {
   const nothing = new Map<string, string>()

@@ -75,18 +75,6 @@ export function mayConnect({ allowed }: ConnectionLimits, host: string, port: nu
   })
 }
 
-/**
- * Extracts the host: `127.0.0.1:51234` and `[::ffff:127.0.0.1]:51234` give `127.0.0.1`, and
- * `[::1]:51234` gives `::1`.
- */
-export function hostOf(remoteAddress: string): string {
-  const end = remoteAddress.lastIndexOf(':')
-  const host = end < 0 ? remoteAddress : remoteAddress.slice(0, end)
-  // Fast path for IPv4, since this runs for every request.
-  if (!host.startsWith('[')) return host
-  return host.replace(/^\[(?:::ffff:(?=\d+\.))?(.*)\]$/, '$1')
-}
-
 /** Parses allowed.connections. A malformed entry allows nothing. */
 function allowedOf(text: string): readonly AllowedSource[] | undefined {
   const pairs = listOf(text)

@@ -10,11 +10,11 @@ import {
 import { heldBytes, TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { maxRequestsInFlightPerConnection, maxResponseBytesQueuedPerConnection } from '../limits.ts'
-import { RequestMeter } from '../observe/request-meter.ts'
-import { unmetered } from '../observe/testing/unmetered.ts'
+import { RequestMeter } from '../metrics/request-meter.ts'
+import { unmetered } from '../metrics/testing/unmetered.ts'
 import { anonymous } from '../security/principal.ts'
 import { settled, turns } from '../testing/turns.ts'
-import { ConnectionCensus } from './connection-census.ts'
+import { ConnectionCounts } from './connection-counts.ts'
 import { BrokerListener } from './listener.ts'
 import { ids, listening, request } from './testing/listening.ts'
 import { frameOf } from './testing/raw-client.ts'
@@ -170,7 +170,7 @@ test('a connection that comes when the listener has stopped is not kept', async 
     kind: 'client',
     name: undefined,
     identify: () => ({ principal: anonymous }),
-    census: new ConnectionCensus(),
+    census: new ConnectionCounts(),
     network: { listen, connect: at => network.connect(at) },
     address,
     clock: new TestClock(),
@@ -181,7 +181,7 @@ test('a connection that comes when the listener has stopped is not kept', async 
     limits: undefined,
     admits: undefined,
     requestMemory: undefined,
-    answerMemory: undefined,
+    responseMemory: undefined,
     requestTurns: undefined,
     meter: unmetered,
   })

@@ -12,7 +12,6 @@ import {
   tlsMismatchAlert,
 } from '@klamm/base/env'
 import { DecodeError, FrameReader } from '@klamm/protocol'
-import type { ListenerKind } from '../apis/handler.ts'
 import {
   freeRequestBytesPerConnection,
   maxPeerRequestBytesInFlight,
@@ -21,12 +20,13 @@ import {
   maxRequestsInFlightPerConnection,
   maxResponseBytesQueuedPerConnection,
 } from '../limits.ts'
-import type { RequestMeter, RequestTimes } from '../observe/request-meter.ts'
+import type { RequestMeter, RequestTimes } from '../metrics/request-meter.ts'
+import { SaslSession } from '../security/authentication/sasl-session.ts'
 import type { Principal } from '../security/principal.ts'
-import { SaslSession } from '../security/sasl-session.ts'
-import type { AnswerMemory } from './answer-memory.ts'
+import type { ListenerKind } from './listener-kind.ts'
 import type { RequestClaim, RequestMemory } from './request-memory.ts'
 import type { RequestTurns } from './request-turns.ts'
+import type { ResponseMemory } from './response-memory.ts'
 import { ResponseQueue } from './response-queue.ts'
 
 /** Chunks ready for the socket, length prefix included; undefined when nothing is to be sent. */
@@ -51,7 +51,7 @@ export interface ConnectionOptions {
   readonly log: Logger
   /** Shared by client connections. Brokers bound their own requests to each other. */
   readonly requestMemory: RequestMemory | undefined
-  readonly answerMemory: AnswerMemory | undefined
+  readonly responseMemory: ResponseMemory | undefined
   readonly requestTurns: RequestTurns | undefined
   /** Shared by all connections of a kind. */
   readonly meter: RequestMeter
@@ -120,7 +120,7 @@ export class Connection {
   /** Set while the connection is throttled by a quota. */
   #muted: Timer | undefined
   #mutedUntilMs = 0
-  /** This connection's bytes as counted in `AnswerMemory`. */
+  /** This connection's bytes as counted in `ResponseMemory`. */
   #answerBytes = 0
   /** When `#answerBytes` last decreased or rose from zero. */
   #lastTakenMs = 0
@@ -178,7 +178,7 @@ export class Connection {
     const isUnauthenticated = this.sasl?.hasOpened === false
     if (isUnauthenticated && nowMs - this.#openedMs >= limits.loginMs)
       return 'authentication timed out'
-    if (this.#answerBytes > 0 && this.#options.answerMemory?.isShort === true) {
+    if (this.#answerBytes > 0 && this.#options.responseMemory?.isShort === true) {
       if (nowMs - this.#lastTakenMs >= limits.stalledMs)
         return 'client is not reading its responses'
     }
@@ -338,7 +338,7 @@ export class Connection {
     // The result of a SASL exchange determines how the next frame is interpreted.
     if (this.sasl?.isExchanging === true && this.#requestsInFlight > 0) return true
     // Response memory is exhausted: the client must read its pending responses first.
-    if (this.#answerBytes > 0 && this.#options.answerMemory?.isShort === true) return true
+    if (this.#answerBytes > 0 && this.#options.responseMemory?.isShort === true) return true
     return (
       this.#muted !== undefined ||
       this.#requestsInFlight >= this.#maxRequests ||
@@ -379,7 +379,7 @@ export class Connection {
   }
 
   #countAnswers(): void {
-    const memory = this.#options.answerMemory
+    const memory = this.#options.responseMemory
     if (memory === undefined) return
     const queuedBytes = this.#mustDrain ? this.#stream.queuedBytes : 0
     const bytes = this.#isGone ? 0 : queuedBytes + this.#responses.bytes

@@ -2,7 +2,7 @@
 // request's deadline.
 
 import { Backoff, ByteBudget, type Random } from '@klamm/base'
-import { Bell, type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
+import { type Clock, Deadline, NetworkError, Notifier, TimeoutError } from '@klamm/base/env'
 import {
   type ApiSchema,
   Envelope,
@@ -13,7 +13,8 @@ import {
   type ResponseOf,
 } from '@klamm/protocol'
 import { maxForwardedBytes } from '../limits.ts'
-import { type Sender, toEnvelope } from './envelope-sender.ts'
+import type { Sender } from '../security/principal.ts'
+import { toEnvelope } from './envelope-sender.ts'
 import type { PeerChannels } from './peer-channels.ts'
 import { untilAborted } from './until-aborted.ts'
 
@@ -48,11 +49,11 @@ export class ControllerChannel {
   /** Repeatable requests in flight, each with the id of the broker it was sent to. */
   readonly #inFlight = new Map<AbortController, number>()
   /** Signaled when a controller is discovered. */
-  readonly #controllerFound: Bell
+  readonly #controllerFound: Notifier
 
   constructor(options: ControllerChannelOptions) {
     this.#options = options
-    this.#controllerFound = new Bell(options.clock)
+    this.#controllerFound = new Notifier(options.clock)
   }
 
   /**
@@ -62,7 +63,7 @@ export class ControllerChannel {
   controllerChanged(): void {
     const now = this.#options.controllerId()
     if (now === -1) return
-    this.#controllerFound.ring()
+    this.#controllerFound.notify()
     for (const [attempt, brokerId] of this.#inFlight) {
       if (brokerId === now) continue
       attempt.abort(new NetworkError('unreachable', `broker ${brokerId} is not the controller`))

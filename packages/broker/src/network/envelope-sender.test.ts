@@ -3,7 +3,7 @@
 import { encodePrincipal } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { anonymous, brokerPrincipal } from '../security/principal.ts'
-import { hostOf } from './connection-limits.ts'
+import { hostOf } from '../security/remote-host.ts'
 import { fromEnvelope, toEnvelope } from './envelope-sender.ts'
 
 const alice = { type: 'User', name: 'alice' }

@@ -9,11 +9,9 @@ import {
   type RequestOf,
 } from '@klamm/protocol'
 import ipaddr from 'ipaddr.js'
-import type { RequestContext } from '../apis/handler.ts'
+import type { Sender } from '../security/principal.ts'
 import { anonymous, brokerPrincipal } from '../security/principal.ts'
-import { hostOf } from './connection-limits.ts'
-
-export type Sender = Pick<RequestContext, 'principal' | 'remoteAddress'>
+import { hostOf } from '../security/remote-host.ts'
 
 type EnvelopeSender = Pick<RequestOf<typeof Envelope>, 'requestPrincipal' | 'clientHostAddress'>
 

@@ -7,14 +7,15 @@ import {
   type Clock,
   type Listener,
   type Logger,
+  LogThrottle,
   type Network,
-  Seldom,
   type Timer,
 } from '@klamm/base/env'
-import type { ListenerKind } from '../apis/handler.ts'
+import { hostOf } from '../security/remote-host.ts'
 import { Connection, type ConnectionOptions, type Identity } from './connection.ts'
-import type { ConnectionCensus } from './connection-census.ts'
-import { type ConnectionLimits, hostOf, mayConnect, refusalOf } from './connection-limits.ts'
+import type { ConnectionCounts } from './connection-counts.ts'
+import { type ConnectionLimits, mayConnect, refusalOf } from './connection-limits.ts'
+import type { ListenerKind } from './listener-kind.ts'
 
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
@@ -25,7 +26,7 @@ export interface BrokerListenerOptions {
   /** Returns the connection's identity or SASL session; undefined rejects the connection. */
   readonly identify: (stream: ByteStream) => Identity | undefined
   /** Connection counts across all listeners that share the limits. */
-  readonly census: ConnectionCensus
+  readonly census: ConnectionCounts
   readonly clock: Clock
   readonly log: Logger
   readonly answer: ConnectionOptions['answer']
@@ -36,7 +37,7 @@ export interface BrokerListenerOptions {
   readonly admits: ((host: string, maxRate: number) => boolean) | undefined
   readonly maxFrameBytes: number
   readonly requestMemory: ConnectionOptions['requestMemory']
-  readonly answerMemory: ConnectionOptions['answerMemory']
+  readonly responseMemory: ConnectionOptions['responseMemory']
   readonly requestTurns: ConnectionOptions['requestTurns']
   readonly meter: ConnectionOptions['meter']
 }
@@ -65,12 +66,12 @@ export class BrokerListener implements AsyncDisposable {
   #idleTimer: Timer | undefined
   /** Connections over the rate limit that are waiting to be closed. */
   readonly #refused = new Map<ByteStream, Timer>()
-  readonly #refusals: Seldom
+  readonly #refusals: LogThrottle
   #isClosed = false
 
   private constructor(options: BrokerListenerOptions) {
     this.#options = options
-    this.#refusals = new Seldom(options.clock, refusalPauseMs)
+    this.#refusals = new LogThrottle(options.clock, refusalPauseMs)
   }
 
   /** Fails with NetworkError `addressInUse` if the address is already bound. */
@@ -108,7 +109,7 @@ export class BrokerListener implements AsyncDisposable {
       return
     }
     const { kind, name, clock, log, answer, meter } = this.#options
-    const { maxFrameBytes, requestMemory, answerMemory, requestTurns } = this.#options
+    const { maxFrameBytes, requestMemory, responseMemory, requestTurns } = this.#options
     const connection = new Connection({
       id: this.#options.nextConnectionId(),
       stream,
@@ -119,7 +120,7 @@ export class BrokerListener implements AsyncDisposable {
       clock,
       log,
       requestMemory,
-      answerMemory,
+      responseMemory,
       requestTurns,
       meter,
       answer,

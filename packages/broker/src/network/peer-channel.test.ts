@@ -11,8 +11,8 @@ import {
   peekRequestHeader,
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { apiVersionsAnswer } from '../apis/api-versions.ts'
 import { maxPeerBytesQueued, peerConnectTimeoutMs, peerDeadMs, peerSilenceMs } from '../limits.ts'
+import { apiVersionsAnswer } from '../request/advertised-versions.ts'
 import { settled, turns } from '../testing/turns.ts'
 import { PeerChannel } from './peer-channel.ts'
 

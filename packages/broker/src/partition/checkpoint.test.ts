@@ -2,12 +2,12 @@
 
 import { silentLogger } from '@klamm/base/env'
 import { expect, test } from 'vitest'
-import { staticLayers } from '../broker-options.ts'
+import { staticLayers } from '../config/effective.ts'
 import { topicConfig } from '../config/topic-config.ts'
-import { TopicTraffic } from '../observe/topic-traffic.ts'
+import { ReplicaLog } from '../log/replica-log.ts'
+import { TopicTraffic } from '../metrics/topic-traffic.ts'
 import { settled } from '../testing/turns.ts'
 import { Partition } from './partition.ts'
-import { ReplicaLog } from './replica-log.ts'
 import { managed } from './testing/managed.ts'
 import {
   appendTo,

@@ -5,6 +5,7 @@ import type { Clock, Logger, StorageError, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { brokerValue } from '../config/effective.ts'
 import { numberOf, type TopicConfig, topicConfig } from '../config/topic-config.ts'
+import { ReplicaLog } from '../log/replica-log.ts'
 import {
   brokerLayers,
   changesBetween,
@@ -14,14 +15,13 @@ import {
   type MetadataImage,
   noLeader,
 } from '../metadata/index.ts'
-import { type TopicCounts, TopicTraffics } from '../observe/topic-traffic.ts'
-import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
-import type { SegmentStore } from '../storage/segment-store.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
+import { type TopicCounts, TopicTraffics } from '../metrics/topic-traffic.ts'
+import type { SegmentStore } from '../storage/segments/segment-store.ts'
 import { DeletedTopics } from './deleted-topics.ts'
-import { HeldReplicas, type HeldReplicasOptions } from './held-replicas.ts'
 import { type BrokersView, Partition, type PartitionOptions } from './partition.ts'
+import { type HeldReplicasOptions, QuarantinedReplicas } from './quarantined-replicas.ts'
 import { logIdOf, type ReplicaId } from './replica-id.ts'
-import { ReplicaLog } from './replica-log.ts'
 
 export interface PartitionManagerOptions {
   readonly brokerId: number
@@ -50,7 +50,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   /** By topic id, then by index. */
   readonly #partitions = new Map<string, Map<number, Partition>>()
   #all: readonly Partition[] | undefined
-  readonly #held: HeldReplicas
+  readonly #held: QuarantinedReplicas
   readonly #deletedTopics = new DeletedTopics()
   readonly #traffics = new TopicTraffics()
   /** Topic configs by topic name, computed from `#image`. */
@@ -67,7 +67,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   constructor(options: PartitionManagerOptions) {
     this.#options = options
     const { store, log, reportLosses, onFailure } = options
-    this.#held = new HeldReplicas({
+    this.#held = new QuarantinedReplicas({
       store,
       log,
       report: reportLosses,

@@ -5,24 +5,21 @@ import { assert } from '@klamm/base'
 import { type Clock, type Logger, StorageError } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { TopicConfig } from '../config/topic-config.ts'
+import type { EpochEnd } from '../log/core/epoch-cache.ts'
+import type { ReplicaLog } from '../log/replica-log.ts'
 import type { PartitionImage } from '../metadata/index.ts'
-import type { TopicTraffic } from '../observe/topic-traffic.ts'
-import {
-  type EpochEnd,
-  epochEndOnLeader,
-  expectsConsumers,
-  type IsrProposal,
-  type LogOffsets,
-  PartitionFollower,
-  PartitionLeader,
-  type ReadableLog,
-} from '../replica/index.ts'
-import type { Appender } from '../storage/disk-room.ts'
-import type { DiskWatch } from '../storage/disk-watch.ts'
-import type { ReadResult } from '../storage/segment-store.ts'
+import type { TopicTraffic } from '../metrics/topic-traffic.ts'
+import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
+import type { Appender } from '../storage/disk/disk-space.ts'
+import type { ReadResult } from '../storage/segments/segment-store.ts'
+import type { IsrProposal } from './core/isr-state.ts'
+import { PartitionFollower } from './core/partition-follower.ts'
+import { PartitionLeader } from './core/partition-leader.ts'
+import { expectsConsumers, type ReadableLog } from './core/readable-log.ts'
+import { epochEndOnLeader } from './core/truncation.ts'
+import type { LogOffsets } from './core/watermarks.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
 import { logIdOf } from './replica-id.ts'
-import type { ReplicaLog } from './replica-log.ts'
 
 export interface PartitionOptions {
   readonly topicId: string
@@ -39,7 +36,7 @@ export interface PartitionOptions {
   /** Shared by all local partitions of the topic. */
   readonly traffic: TopicTraffic
   /** Returns the message for the client if the disk cannot take an append, else undefined. */
-  readonly refusal: DiskWatch['refusal']
+  readonly refusal: DiskMonitor['refusal']
   /** Sends an AlterPartition request and passes the response to `leader`. */
   readonly propose: (partition: Partition, leader: PartitionLeader, proposal: IsrProposal) => void
   /** Called when a read finds corrupt data. The log must no longer be served. */

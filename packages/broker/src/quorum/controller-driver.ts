@@ -13,8 +13,8 @@ import {
   type Outcome,
   type Predecessor,
 } from '../metadata/index.ts'
-import type { ControllerService, DecisionContext } from '../services.ts'
 import { encodeRecords } from './metadata-codec.ts'
+import type { ControllerService, DecisionContext } from './quorum-services.ts'
 import type { RaftDriver } from './raft-driver.ts'
 
 export interface ControllerDriverOptions {

@@ -3,20 +3,10 @@
 
 import { assert } from '@klamm/base'
 import type { Entry, Snapshot } from '@klamm/raft'
-import {
-  changesBetween,
-  type MetadataChanges,
-  MetadataDelta,
-  MetadataImage,
-} from '../metadata/index.ts'
+import { changesBetween, MetadataDelta, MetadataImage } from '../metadata/index.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
 import { decodeImage, decodeRecords, encodeImage } from './metadata-codec.ts'
 import type { StateMachine } from './raft-driver.ts'
-
-/** A broker component that acts on new metadata, synchronously. Never throws for a peer's fault. */
-export interface MetadataPublisher {
-  readonly name: string
-  publish(changes: MetadataChanges): void
-}
 
 export interface MetadataLoaderOptions {
   /** Notified in this order. */

@@ -16,16 +16,17 @@ import {
   type VoterId,
 } from '@klamm/raft'
 import type { ControllerOptions, MetadataImage, MetadataRecord } from '../metadata/index.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
+import type { RaftRates } from '../metrics/raft-meter.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
-import type { MetadataService } from '../services.ts'
 import { Campaigns } from './campaigns.ts'
 import { ControllerDriver } from './controller-driver.ts'
-import { MetadataLoader, type MetadataPublisher } from './metadata-loader.ts'
+import { MetadataLoader } from './metadata-loader.ts'
+import type { MetadataService } from './quorum-services.ts'
 import { RaftDriver, type RaftWriter } from './raft-driver.ts'
-import type { RaftRates } from './raft-meter.ts'
 import { packetOf, sendPacket } from './raft-transport.ts'
 import { voterError } from './voter-errors.ts'
-import { VoterKeeper } from './voter-keeper.ts'
+import { VoterManager } from './voter-manager.ts'
 
 export interface QuorumOptions {
   readonly id: VoterId
@@ -82,7 +83,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   readonly #loader: MetadataLoader
   readonly #raft: RaftDriver
   readonly #campaigns: Campaigns
-  readonly #voterKeeper: VoterKeeper
+  readonly #voterKeeper: VoterManager
   readonly controller: ControllerDriver
   #hasStarted = false
   #isStopped = false
@@ -138,7 +139,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       status: () => node.status(),
       campaign: () => this.#raft.campaign(),
     })
-    this.#voterKeeper = new VoterKeeper({
+    this.#voterKeeper = new VoterManager({
       clock,
       log,
       brokers: () => this.image.cluster.brokers,

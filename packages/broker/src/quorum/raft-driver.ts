@@ -15,7 +15,7 @@ import type {
   Snapshot,
   Write,
 } from '@klamm/raft'
-import { RaftMeter, type RaftRates } from './raft-meter.ts'
+import { RaftMeter, type RaftRates } from '../metrics/raft-meter.ts'
 import { WriteWatch } from './write-watch.ts'
 
 /** Persistent storage for the Raft state. */

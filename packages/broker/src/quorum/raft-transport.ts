@@ -4,8 +4,8 @@
 import { putInt32 } from '@klamm/base'
 import type { Logger } from '@klamm/base/env'
 import { decodePacket, encodePacket, type Packet, RaftDecodeError } from '@klamm/raft'
-import { raftMessageKey } from '../network/dispatch.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
+import { raftMessageKey } from '../request/dispatch.ts'
 
 /** Frame: length, API key, packet. */
 export function frameOf(packet: Packet): readonly Uint8Array[] {

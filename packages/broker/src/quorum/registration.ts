@@ -2,7 +2,14 @@
 // tracks whether it is fenced, and requests controlled shutdown.
 
 import { assert } from '@klamm/base'
-import { Bell, type Clock, type Logger, Seldom, TaskScope, TimeoutError } from '@klamm/base/env'
+import {
+  type Clock,
+  type Logger,
+  LogThrottle,
+  Notifier,
+  TaskScope,
+  TimeoutError,
+} from '@klamm/base/env'
 import {
   BrokerHeartbeat,
   BrokerRegistration,
@@ -60,14 +67,14 @@ export class Registration implements AsyncDisposable {
   readonly #unfenced = Promise.withResolvers<void>()
   readonly #mayShutDown = Promise.withResolvers<void>()
   /** Signaled to send a heartbeat early. */
-  readonly #heartbeatDue: Bell
+  readonly #heartbeatDue: Notifier
   /** Signaled when a heartbeat response arrives. */
-  readonly #responses: Bell
+  readonly #responses: Notifier
 
   private constructor(options: RegistrationOptions) {
     this.#options = options
-    this.#heartbeatDue = new Bell(options.clock)
-    this.#responses = new Bell(options.clock)
+    this.#heartbeatDue = new Notifier(options.clock)
+    this.#responses = new Notifier(options.clock)
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
     // Failures are reported through `onFailure`, so these rejections need no handler.
     this.#unfenced.promise.catch(() => undefined)
@@ -102,7 +109,7 @@ export class Registration implements AsyncDisposable {
     while (this.#confirmedMs < sinceMs) {
       const leftMs = sinceMs + confirmTimeoutMs - clock.monotonicMs()
       if (leftMs <= 0) return false
-      this.#heartbeatDue.ring()
+      this.#heartbeatDue.notify()
       await this.#responses.wait(leftMs, signal)
     }
     return true
@@ -116,7 +123,7 @@ export class Registration implements AsyncDisposable {
   /** Requests a controlled shutdown; resolves once the controller has moved all leaderships. */
   requestShutDown(): Promise<void> {
     this.#wantsShutDown = true
-    this.#heartbeatDue.ring()
+    this.#heartbeatDue.notify()
     return this.#mayShutDown.promise
   }
 
@@ -135,7 +142,7 @@ export class Registration implements AsyncDisposable {
 
   async #register(signal: AbortSignal): Promise<void> {
     const { controller, request, log, clock } = this.#options
-    const waiting = new Seldom(clock, waitingPauseMs)
+    const waiting = new LogThrottle(clock, waitingPauseMs)
     for (;;) {
       signal.throwIfAborted()
       try {
@@ -199,7 +206,7 @@ export class Registration implements AsyncDisposable {
         } else {
           if (response.isCaughtUp && !response.isFenced) this.#confirmedMs = sentMs
           this.#updateState(response.isFenced, response.shouldShutDown)
-          this.#responses.ring()
+          this.#responses.notify()
         }
       } catch (error) {
         if (!(error instanceof TimeoutError)) throw error

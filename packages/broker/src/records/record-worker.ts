@@ -2,7 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import { siblingUrl } from '@klamm/base/node'
-import { WorkerThread } from '../worker-thread.ts'
+import { WorkerThread } from '../background/worker-thread.ts'
 import { type RecordTask, runRecordTask, type TaskResult } from './record-tasks.ts'
 
 export interface RecordWorker extends AsyncDisposable {

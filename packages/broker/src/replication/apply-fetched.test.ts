@@ -3,10 +3,14 @@
 import { StorageError } from '@klamm/base/env'
 import { readBatchHeader } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { appendProduced } from '../partition/append.ts'
+import type {
+  FollowerAction,
+  FollowerFetch,
+  PartitionFollower,
+} from '../partition/core/partition-follower.ts'
 import type { Partition } from '../partition/partition.ts'
 import { batchOf, brokers, partitionImage } from '../partition/testing/replica.ts'
-import type { FollowerAction, FollowerFetch, PartitionFollower } from '../replica/index.ts'
+import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
 import { applyFetched } from './apply-fetched.ts'
 import { follow, ledBatch, openReplicas } from './testing/followed.ts'

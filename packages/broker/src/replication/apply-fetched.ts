@@ -2,8 +2,8 @@
 
 import { unreachable } from '@klamm/base'
 import { readBatches } from '@klamm/protocol'
+import type { FollowerAction, PartitionFollower } from '../partition/core/partition-follower.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { FollowerAction, PartitionFollower } from '../replica/index.ts'
 
 type Applicable = Exclude<FollowerAction, { readonly kind: 'retry' | 'fail' }>
 

@@ -4,7 +4,7 @@
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
-import { Bell, Deadline, NetworkError, TaskScope, TimeoutError } from '@klamm/base/env'
+import { Deadline, NetworkError, Notifier, TaskScope, TimeoutError } from '@klamm/base/env'
 import {
   DecodeError,
   errorNameOf,
@@ -14,23 +14,17 @@ import {
   readBatches,
   verifyCrcs,
 } from '@klamm/protocol'
+import { wantedWaitMs } from '../fetch/core/fetch-wait.ts'
+import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
 import { noRoomBytes } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
-import type { CopyThrottle } from '../partition/fetch-reader.ts'
+import type { FetchedPartition, PartitionFollower } from '../partition/core/partition-follower.ts'
 import type { Partition } from '../partition/partition.ts'
 import { logIdOf } from '../partition/replica-id.ts'
-import {
-  type FetchedPartition,
-  type FetchPlan,
-  FetchPlanner,
-  FetchSessionClient,
-  type PartitionFollower,
-  type PlannedFetch,
-  type SessionFetchRequest,
-  wantedWaitMs,
-} from '../replica/index.ts'
 import type { SizeLimits } from '../size-limits.ts'
 import { applyFetched } from './apply-fetched.ts'
+import { type FetchPlan, FetchPlanner, type PlannedFetch } from './core/fetch-planner.ts'
+import { FetchSessionClient, type SessionFetchRequest } from './core/fetch-session-client.ts'
 
 export interface FetcherOptions {
   readonly brokerId: number
@@ -43,7 +37,7 @@ export interface FetcherOptions {
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
   /** The follower-side replication throttle. */
-  readonly throttle: CopyThrottle
+  readonly throttle: ReplicationThrottle
   readonly fetchLimits: SizeLimits['replicaFetch']
   /** Called before each request is planned: the last chance to add partitions. */
   readonly beforeRequest?: () => void
@@ -75,7 +69,7 @@ export class Fetcher implements AsyncDisposable {
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
   /** Signalled when a partition becomes ready. */
-  readonly #news: Bell
+  readonly #news: Notifier
   /** The partitions of the in-flight request; undefined if there is none or it was released. */
   #inFlight: ReadonlyMap<string, PlannedFetch> | undefined
   readonly #recalls = new Set<Timer>()
@@ -85,7 +79,7 @@ export class Fetcher implements AsyncDisposable {
 
   constructor(options: FetcherOptions) {
     this.#options = options
-    this.#news = new Bell(options.clock)
+    this.#news = new Notifier(options.clock)
     this.#planner = new FetchPlanner({
       ...options.fetchLimits,
       backoffMs,
@@ -116,7 +110,7 @@ export class Fetcher implements AsyncDisposable {
     const wasHere = this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
     // The next request may have been waiting for this partition.
-    this.#news.ring()
+    this.#news.notify()
     return wasHere
   }
 
@@ -134,7 +128,7 @@ export class Fetcher implements AsyncDisposable {
     const { throttle, brokerId, clock } = this.#options
     const heldUpMs = throttle.waitMs(partition, brokerId)
     if (heldUpMs > 0) this.#planner.delayed(partition, clock.monotonicMs(), heldUpMs)
-    this.#news.ring()
+    this.#news.notify()
     if (heldUpMs > 0) return
     if (this.#inFlight?.has(partition.key) === false) this.#releaseInFlight()
   }

@@ -9,8 +9,9 @@ import {
   errorNameOf,
 } from '@klamm/protocol'
 import type { ControllerChannel } from '../network/controller-channel.ts'
+import type { IsrProposal } from '../partition/core/isr-state.ts'
+import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { IsrProposal, PartitionLeader } from '../replica/index.ts'
 
 export interface IsrProposalsOptions {
   readonly brokerId: number

@@ -7,7 +7,7 @@ import { listOf } from '../config/definition.ts'
 import { brokerValue } from '../config/effective.ts'
 import { numberOf } from '../config/topic-config.ts'
 import { brokerLayers, type MetadataChanges, type MetadataImage } from '../metadata/index.ts'
-import type { MetadataPublisher } from '../quorum/metadata-loader.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
 import { TokenBucket } from '../quota/token-bucket.ts'
 
 /** The side of replication that a throttle applies to. Each has a rate and a replica list. */

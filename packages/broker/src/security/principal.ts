@@ -26,3 +26,9 @@ export const owner: Principal = { type: 'Owner', name: 'CLUSTER' }
  * this type.
  */
 export const brokerPrincipal: Principal = { type: 'Broker', name: 'CLUSTER' }
+
+/** The client that a request came from, also when a broker forwarded it. */
+export interface Sender {
+  readonly principal: Principal
+  readonly remoteAddress: string
+}

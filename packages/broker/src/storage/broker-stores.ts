@@ -1,11 +1,11 @@
 // All persistent stores of a broker, opened in order: meta store, Raft state, partition logs.
 
 import type { Env } from '@klamm/base/env'
-import type { BrokerOptions } from '../broker-options.ts'
-import { DiskPace } from './disk-pace.ts'
+import type { VoterId } from '@klamm/raft'
+import { DiskThrottle } from './disk/disk-throttle.ts'
 import { type MetaStore, openMetaStore } from './meta-store.ts'
-import { openRaftState, type RaftState } from './raft-state.ts'
-import { openSegmentStore, type SegmentStore } from './segment-store.ts'
+import { openRaftState, type RaftState } from './raft/raft-state.ts'
+import { openSegmentStore, type SegmentStore } from './segments/segment-store.ts'
 
 /** Keys in the meta store. */
 const lastBrokerEpoch = 'lastBrokerEpoch'
@@ -19,16 +19,27 @@ export function knownEndSequence(facts: { get(name: string): unknown }): number 
 }
 
 /** The identity of the data directory and its initial voters. */
-type StoresOptions = Pick<
-  BrokerOptions,
-  'brokerId' | 'clusterId' | 'directoryId' | 'mayFormat' | 'voters'
->
+export interface StoresOptions {
+  readonly brokerId: number
+  readonly clusterId: string
+  /**
+   * The id of the initial data directory, which identifies this broker among the initial voters.
+   */
+  readonly directoryId: string
+  /**
+   * Whether an empty data directory is this broker's initial one. If false, the previous contents
+   * count as lost and the directory gets a new id. Default: true.
+   */
+  readonly mayFormat?: boolean
+  /** The initial voters of the metadata quorum. Later changes are in the metadata log. */
+  readonly voters: readonly VoterId[]
+}
 
 export class BrokerStores implements AsyncDisposable {
   readonly segments: SegmentStore
   readonly raft: RaftState
   /** Throttles writes to partition logs. Raft writes are never throttled. */
-  readonly pace: DiskPace
+  readonly pace: DiskThrottle
   /** The broker epoch of the last clean shutdown; -1 if none is recorded (KIP-966). */
   readonly cleanBrokerEpoch: number
   readonly #env: Env
@@ -41,7 +52,7 @@ export class BrokerStores implements AsyncDisposable {
     env: Env,
     meta: MetaStore,
     raft: RaftState,
-    { segments, pace }: { readonly segments: SegmentStore; readonly pace: DiskPace },
+    { segments, pace }: { readonly segments: SegmentStore; readonly pace: DiskThrottle },
   ) {
     this.#env = env
     this.pace = pace
@@ -89,7 +100,7 @@ export class BrokerStores implements AsyncDisposable {
     })
     stack.defer(() => raft.store.close())
     const minEndSequence = meta.wasCleanlyClosed ? knownEndSequence(meta) : 0
-    const pace = new DiskPace(clock)
+    const pace = new DiskThrottle(clock)
     const segments = await openSegmentStore(storage, {
       log,
       clock,

@@ -1,7 +1,7 @@
 import { isUuid, seededRandom } from '@klamm/base'
 import type { StorageEngine } from '@klamm/base/env'
 import { expect, test } from 'vitest'
-import { MemoryEngine } from './memory-engine.ts'
+import { MemoryEngine } from './engine/memory-engine.ts'
 import { type MetaStore, type MetaStoreOptions, openMetaStore } from './meta-store.ts'
 import { CrashEngine, dropKey, flipBit } from './testing/crash-engine.ts'
 

@@ -2,18 +2,18 @@
 // its partition and the partition is reassigned, delivery waits until that handler returns.
 
 import type { TaskScope } from '@klamm/base/env'
-import { listOf, type Partitions, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { isOtherTopic, type TopicInfo } from '../metadata/topic-info.ts'
-import { within } from '../network/within.ts'
-import { type Bookmark, Bookmarks } from './bookmarks.ts'
-import type { Delivery } from './delivery.ts'
-import type { FetchDriver } from './fetch-driver.ts'
+import { within } from '../network/with-timeout.ts'
+import type { Delivery } from './delivery/delivery.ts'
+import type { Deserializers } from './delivery/partition-reader.ts'
+import { Stragglers } from './delivery/stragglers.ts'
+import { type Bookmark, Bookmarks } from './fetch/bookmarks.ts'
+import type { FetchDriver } from './fetch/fetch-driver.ts'
+import { listOf, type Partitions, type TopicPartition } from './group/assignors/partitions.ts'
 import { OwnedPartition, type Owner } from './owned-partition.ts'
-import type { Deserializers } from './partition-reader.ts'
-import { Stragglers } from './stragglers.ts'
-import type { Wishes } from './wishes.ts'
+import type { PartitionOverrides } from './partition-overrides.ts'
 
 interface AssignmentOptions<K, V> {
   readonly core: ClientCore
@@ -22,7 +22,7 @@ interface AssignmentOptions<K, V> {
   readonly owner: Owner<K, V>
   readonly delivery: Delivery<K, V>
   readonly driver: FetchDriver
-  readonly overrides: Wishes
+  readonly overrides: PartitionOverrides
   /** Commits processed offsets. The caller bounds the wait. Never rejects. */
   readonly flush: (partitions: readonly OwnedPartition<K, V>[]) => Promise<void>
   /** Called after partitions are removed. */

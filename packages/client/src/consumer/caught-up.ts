@@ -4,7 +4,7 @@
 import { type FoundOffset, listOffsets } from '../admin/topic-offsets.ts'
 import { isOtherTopic } from '../metadata/topic-info.ts'
 import { retrying } from '../network/retry.ts'
-import { unlessAborted } from '../network/within.ts'
+import { unlessAborted } from '../network/with-timeout.ts'
 import type { Engine } from './engine.ts'
 
 /**

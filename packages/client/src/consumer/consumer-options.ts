@@ -1,17 +1,17 @@
 // The consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
-import type { TopicPartition } from '../assignors/partitions.ts'
-import { type AssignorName, assignorNamed } from '../assignors/registry.ts'
 import { KafkaError } from '../errors.ts'
-import type { ResetPolicy } from '../fetching/effects.ts'
 import type { Deserializer } from '../serde/serde.ts'
-import type { PatientAssignor } from './leader.ts'
 import {
   isRecordErrorAction,
   type RecordErrorAction,
   type RecordFailure,
-} from './record-failure.ts'
+} from './delivery/record-failure.ts'
+import type { ResetPolicy } from './fetch/core/effects.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
+import { type AssignorName, assignorNamed } from './group/assignors/registry.ts'
+import type { PatientAssignor } from './group/leader.ts'
 
 type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErrorAction>
 

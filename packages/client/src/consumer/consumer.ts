@@ -2,36 +2,36 @@
 
 import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
-import type { TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { unlessAborted } from '../network/within.ts'
+import { unlessAborted } from '../network/with-timeout.ts'
 import { caughtUp } from './caught-up.ts'
-import type { OffsetToCommit } from './commit-request.ts'
+import { CloseDeadlines } from './close-deadlines.ts'
+import type { OffsetToCommit } from './commit/commit-request.ts'
 import {
   type ConsumerOptions,
   invalid,
   type ResolvedConsumerOptions,
   resolveConsumerOptions,
 } from './consumer-options.ts'
-import { Engine } from './engine.ts'
-import { type ConsumerEventName, type ConsumerEvents, EventHub } from './events.ts'
-import { type ConsumerHealth, healthOf, type PartitionLag, partitionLag } from './health.ts'
-import type { Batch, Message } from './message.ts'
-import type { OwnedPartition } from './owned-partition.ts'
-import { PartitionStreams } from './partition-streams.ts'
-import { Patience } from './patience.ts'
-import { RecordErrors } from './record-errors.ts'
-import { RunLoop, type RunOptions } from './run-loop.ts'
-import { checkTarget, type SeekTarget } from './start-offsets.ts'
+import { PartitionStreams } from './delivery/partition-streams.ts'
+import { RecordErrors } from './delivery/record-errors.ts'
+import { RunLoop, type RunOptions } from './delivery/run-loop.ts'
 import {
   batchSource,
   messageSource,
   type PartitionStream,
   RecordStream,
   type Source,
-} from './streams.ts'
-import { Pauses, type TopicPartitions, type Wishes } from './wishes.ts'
+} from './delivery/streams.ts'
+import { Engine } from './engine.ts'
+import { type ConsumerEventName, type ConsumerEvents, EventHub } from './events.ts'
+import { checkTarget, type SeekTarget } from './fetch/start-offsets.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
+import { type ConsumerHealth, healthOf, type PartitionLag, partitionLag } from './health.ts'
+import type { Batch, Message } from './message.ts'
+import type { OwnedPartition } from './owned-partition.ts'
+import { type PartitionOverrides, Pauses, type TopicPartitions } from './partition-overrides.ts'
 
 export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
@@ -59,11 +59,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #options: ResolvedConsumerOptions<K, V>
   readonly #events: EventHub
   readonly #recordErrors: RecordErrors
-  readonly #overrides: Wishes = { pauses: new Pauses(), seeks: new Map() }
+  readonly #overrides: PartitionOverrides = { pauses: new Pauses(), seeks: new Map() }
   #topics: readonly (string | RegExp)[]
   #engine: Engine<K, V> | undefined
   /** The deadlines of the current stop. Only one stop runs at a time. */
-  #deadlines = new Patience()
+  #deadlines = new CloseDeadlines()
   #stopped: Promise<void> | undefined
   #failure: KafkaError | undefined
   #isClosed = false
@@ -338,7 +338,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     } finally {
       this.#engine = undefined
       this.#stopped = undefined
-      this.#deadlines = new Patience()
+      this.#deadlines = new CloseDeadlines()
       this.#isConsuming = false
       this.#events.emit('stop', { error: engine.failure })
     }

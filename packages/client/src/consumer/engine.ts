@@ -3,35 +3,35 @@
 
 import { zeroUuid } from '@klamm/base'
 import { TaskScope } from '@klamm/base/env'
-import { listOf, type Partitions, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import type { FetchPartition } from '../fetching/fetch-partition.ts'
-import type { Owning } from '../membership/effects.ts'
 import type { MetadataChange } from '../metadata/watch.ts'
 import { retrying } from '../network/retry.ts'
-import { within } from '../network/within.ts'
+import { within } from '../network/with-timeout.ts'
 import { Assignment } from './assignment.ts'
-import { AutoCommit } from './auto-commit.ts'
-import type { OffsetToCommit } from './commit-request.ts'
-import { Commits } from './commits.ts'
+import type { CloseDeadlines } from './close-deadlines.ts'
+import { AutoCommit } from './commit/auto-commit.ts'
+import type { OffsetToCommit } from './commit/commit-request.ts'
+import { Commits } from './commit/commits.ts'
+import { StartCommits } from './commit/start-commits.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
-import { Delivery } from './delivery.ts'
+import { Delivery } from './delivery/delivery.ts'
+import { type Caller, RunningHandlers } from './delivery/running-handlers.ts'
 import type { EventHub } from './events.ts'
-import { FetchDriver } from './fetch-driver.ts'
-import { Group, type GroupHost } from './group.ts'
+import type { FetchPartition } from './fetch/core/fetch-partition.ts'
+import { FetchDriver } from './fetch/fetch-driver.ts'
+import type { NewPartitions } from './fetch/new-partitions.ts'
+import { PartitionHistory } from './fetch/partition-history.ts'
+import { applySeek, type SeekTarget, StartOffsets } from './fetch/start-offsets.ts'
+import { listOf, type Partitions, type TopicPartition } from './group/assignors/partitions.ts'
+import { Group, type GroupHost } from './group/group.ts'
+import type { Owning } from './group/membership/effects.ts'
+import { TopicSubscription } from './group/subscription.ts'
 import { Milestones } from './milestones.ts'
-import type { NewPartitions } from './new-partitions.ts'
 import type { OwnedPartition, Owner } from './owned-partition.ts'
-import { PartitionHistory } from './partition-history.ts'
-import type { Patience } from './patience.ts'
+import type { PartitionOverrides } from './partition-overrides.ts'
 import { Reports } from './reports.ts'
-import { type Caller, RunningHandlers } from './running-handlers.ts'
 import { standaloneChange } from './standalone.ts'
-import { StartCommits } from './start-commits.ts'
-import { applySeek, type SeekTarget, StartOffsets } from './start-offsets.ts'
-import { TopicSubscription } from './subscription.ts'
-import type { Wishes } from './wishes.ts'
 
 /** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
 const callerCheckMs = 100
@@ -56,7 +56,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
   rebalances = 0
   lastHeartbeatAtMs: number | undefined
   lastProgressAtMs: number | undefined
-  readonly #overrides: Wishes
+  readonly #overrides: PartitionOverrides
   readonly #reports: Reports
   readonly #startOffsets: StartOffsets
   readonly #scope: TaskScope
@@ -73,7 +73,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
     options: ResolvedConsumerOptions<K, V>,
     topics: readonly (string | RegExp)[],
     events: EventHub,
-    overrides: Wishes,
+    overrides: PartitionOverrides,
   ) {
     this.#scope = new TaskScope((task, error) => this.#taskFailed(task, error))
     this.core = { ...core, scope: this.#scope }
@@ -185,7 +185,7 @@ export class Engine<K, V> implements GroupHost, Owner<K, V> {
    * Waits for handlers, commits their offsets and leaves the group, within the given deadlines.
    * Afterwards no background task is left running.
    */
-  async stop(deadlines: Patience): Promise<void> {
+  async stop(deadlines: CloseDeadlines): Promise<void> {
     const { work: signal } = deadlines
     const reason = this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer is stopping')
     this.stopping.abort(reason)

@@ -1,8 +1,8 @@
 // The events that a consumer emits. An error thrown by a listener is logged and otherwise ignored.
 
 import type { Logger } from '@klamm/base/env'
-import type { TopicPartition } from '../assignors/partitions.ts'
-import type { RecordErrorAction, RecordFailure } from './record-failure.ts'
+import type { RecordErrorAction, RecordFailure } from './delivery/record-failure.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
 
 export interface ConsumerEvents {
   /** The consumer joined the group and received its assignment. */

@@ -1,7 +1,7 @@
 // A consumer's state and figures for health checks.
 
-import type { TopicPartition } from '../assignors/partitions.ts'
 import type { Engine } from './engine.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
 
 /**
  * - `idle`: not running.

@@ -1,7 +1,7 @@
 // Lets callers wait for a condition on the consumer, such as having joined or caught up.
 
 import type { KafkaError } from '../errors.ts'
-import { unlessAborted } from '../network/within.ts'
+import { unlessAborted } from '../network/with-timeout.ts'
 
 interface Waiter {
   readonly isReached: () => boolean

@@ -2,10 +2,10 @@
 // running on it, and whether it is being revoked.
 
 import type { KafkaError } from '../errors.ts'
-import type { FetchPartition } from '../fetching/fetch-partition.ts'
-import type { CommitOwner } from './commits.ts'
+import type { CommitOwner } from './commit/commits.ts'
+import { type Deserializers, PartitionReader } from './delivery/partition-reader.ts'
+import type { FetchPartition } from './fetch/core/fetch-partition.ts'
 import type { MessageOwner } from './message.ts'
-import { type Deserializers, PartitionReader } from './partition-reader.ts'
 
 /** `revoking`: delivery has stopped, but processed offsets are still committed. */
 export type OwnedState = 'active' | 'revoking' | 'gone'

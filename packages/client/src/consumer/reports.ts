@@ -1,9 +1,9 @@
 // Reports consumer events to the logger, event listeners and diagnostics channels.
 
-import { listOf, type TopicPartition } from '../assignors/partitions.ts'
 import type { ClientCore } from '../core.ts'
-import type { Owning } from '../membership/effects.ts'
 import type { EventHub } from './events.ts'
+import { listOf, type TopicPartition } from './group/assignors/partitions.ts'
+import type { Owning } from './group/membership/effects.ts'
 
 export class Reports {
   readonly #core: ClientCore

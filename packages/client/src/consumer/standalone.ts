@@ -1,14 +1,14 @@
 // The assignment of a consumer that is not a group member: the partitions it was given, or all
 // current partitions of its topics.
 
+import type { Metadata } from '../metadata/metadata.ts'
 import {
   difference,
   listOf,
   type Partitions,
   partitionsOf,
   type TopicPartition,
-} from '../assignors/partitions.ts'
-import type { Metadata } from '../metadata/metadata.ts'
+} from './group/assignors/partitions.ts'
 
 interface Change {
   readonly added: readonly TopicPartition[]

@@ -9,7 +9,7 @@ import { KafkaError } from '../errors.ts'
 import { askAny } from '../network/ask-any.ts'
 import type { Brokers, Target } from '../network/brokers.ts'
 import { retrying } from '../network/retry.ts'
-import { within } from '../network/within.ts'
+import { within } from '../network/with-timeout.ts'
 import { Batcher } from './batcher.ts'
 
 export type CoordinatorType = 'group' | 'transaction'

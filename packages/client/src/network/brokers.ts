@@ -7,13 +7,13 @@ import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import { diagnostics } from '../diagnostics.ts'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
+import { AuthProbe } from './auth-probe.ts'
 import { Call, type RequestObserver, type RequestTrace } from './call.ts'
 import { Channel } from './channel.ts'
-import { Door } from './door.ts'
 import { firstReady } from './first-ready.ts'
 import { Login } from './login.ts'
 import type { SaslOptions } from './sasl-options.ts'
-import { within } from './within.ts'
+import { within } from './with-timeout.ts'
 
 /**
  * Each lane is a separate connection to the same broker. Responses arrive in request order, so a
@@ -68,7 +68,7 @@ export interface BrokersOptions {
 export class Brokers implements AsyncDisposable {
   readonly #options: BrokersOptions
   readonly #login: Login | undefined
-  readonly #door = new Door()
+  readonly #door = new AuthProbe()
   /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()

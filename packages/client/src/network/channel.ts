@@ -8,9 +8,9 @@ import { diagnostics } from '../diagnostics.ts'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
 import { maxQueuedRequests } from '../limits.ts'
+import type { AuthProbe } from './auth-probe.ts'
 import { Call } from './call.ts'
 import { Connection } from './connection.ts'
-import type { Door } from './door.ts'
 import type { Ask, Login } from './login.ts'
 import type { Versions } from './versions.ts'
 
@@ -24,7 +24,7 @@ export interface ChannelOptions {
   readonly retry: BackoffOptions
   /** Undefined if SASL is not configured. */
   readonly login: Login | undefined
-  readonly door: Door
+  readonly door: AuthProbe
   /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
   /**

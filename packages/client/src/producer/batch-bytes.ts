@@ -10,8 +10,8 @@ import {
   readBatchHeader,
   stampProducer,
 } from '@klamm/protocol'
-import type { Batch, RecordSink } from '../accumulator/batch.ts'
-import type { Sinks } from '../accumulator/parts.ts'
+import type { Batch, RecordSink } from './accumulator/batch.ts'
+import type { Sinks } from './accumulator/parts.ts'
 
 /** Minimum initial capacity of a builder. */
 const minInitialBytes = 512

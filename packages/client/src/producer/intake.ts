@@ -2,11 +2,11 @@
 // metadata and then for buffer space, in call order.
 
 import type { NewRecord } from '@klamm/protocol'
-import type { Accumulator } from '../accumulator/accumulator.ts'
-import type { Failure } from '../accumulator/reactions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { TopicInfo, Watch } from '../metadata/metadata.ts'
+import type { Accumulator } from './accumulator/accumulator.ts'
+import type { Failure } from './accumulator/reactions.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import { Placement } from './placement.ts'
 import type { ResolvedProducerOptions } from './resolve-options.ts'

@@ -1,7 +1,7 @@
 // The producer's argument and result types, which use KafkaJS's names.
 
 import type { CompressionName } from '@klamm/protocol'
-import type { Acks } from '../accumulator/batch.ts'
+import type { Acks } from './accumulator/batch.ts'
 
 /**
  * A key or value for a producer without a serializer. Bytes are copied only when the record is

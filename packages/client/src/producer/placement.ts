@@ -2,7 +2,7 @@
 // one record must not leave the call partly sent.
 
 import { KafkaError } from '../errors.ts'
-import type { Partitioner, RecordToPlace } from '../partitioners/partitioner.ts'
+import type { Partitioner, RecordToPlace } from './partitioners/partitioner.ts'
 import type { SendCall } from './send-call.ts'
 import type { TopicState } from './topic-state.ts'
 

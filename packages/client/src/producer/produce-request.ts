@@ -2,8 +2,8 @@
 
 import { zeroUuid } from '@klamm/base'
 import { errorNameOf, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
-import type { BatchAnswer } from '../accumulator/reactions.ts'
-import type { Shipment } from '../accumulator/shipping.ts'
+import type { BatchAnswer } from './accumulator/reactions.ts'
+import type { Shipment } from './accumulator/shipping.ts'
 import type { BatchBytes } from './batch-bytes.ts'
 import type { SendCall } from './send-call.ts'
 

@@ -1,10 +1,10 @@
 // Producer options and their defaults.
 
 import type { CompressionName } from '@klamm/protocol'
-import type { Acks } from '../accumulator/batch.ts'
-import type { PartitionerName } from '../partitioners/named.ts'
-import type { Partitioner, PartitionFunction } from '../partitioners/partitioner.ts'
 import type { Serializer } from '../serde/serde.ts'
+import type { Acks } from './accumulator/batch.ts'
+import type { PartitionerName } from './partitioners/named.ts'
+import type { Partitioner, PartitionFunction } from './partitioners/partitioner.ts'
 
 export interface ProducerOptions<K, V> {
   /** Serializers for keys and values. Default: strings are sent as UTF-8, bytes unchanged. */

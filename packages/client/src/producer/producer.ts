@@ -2,11 +2,11 @@
 // sender delivers them.
 
 import { Deadline, once } from '@klamm/base/env'
-import { Accumulator } from '../accumulator/accumulator.ts'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
 import { abortedError, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
+import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
 import { CallMaker } from './call-maker.ts'
 import { Flushes } from './flushes.ts'

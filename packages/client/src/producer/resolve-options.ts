@@ -2,11 +2,11 @@
 
 import type { Random } from '@klamm/base'
 import { type CompressionName, compressionNames } from '@klamm/protocol'
-import type { Acks, BatchSettings } from '../accumulator/batch.ts'
 import { KafkaError } from '../errors.ts'
-import { partitionerNamed } from '../partitioners/named.ts'
-import type { Partitioner } from '../partitioners/partitioner.ts'
+import type { Acks, BatchSettings } from './accumulator/batch.ts'
 import type { SendSettings } from './messages.ts'
+import { partitionerNamed } from './partitioners/named.ts'
+import type { Partitioner } from './partitioners/partitioner.ts'
 import type { ProducerOptions } from './producer-options.ts'
 
 export interface ResolvedProducerOptions {

@@ -3,9 +3,9 @@
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
-import type { BatchSettings } from '../accumulator/batch.ts'
-import type { Failure } from '../accumulator/reactions.ts'
 import { KafkaError, type KafkaErrorCode } from '../errors.ts'
+import type { BatchSettings } from './accumulator/batch.ts'
+import type { Failure } from './accumulator/reactions.ts'
 import type { Generation } from './flushes.ts'
 import type { RecordMetadata } from './messages.ts'
 import { recordBytesBound } from './record-bytes.ts'

@@ -1,11 +1,11 @@
 // One topic as its producer sees it: its partitions for the partitioner, their queues, and the
 // calls that wait until it is known.
 
-import type { PartitionQueue } from '../accumulator/partition-queue.ts'
-import type { Failure } from '../accumulator/reactions.ts'
 import type { TopicInfo } from '../metadata/metadata.ts'
-import type { PartitionsView } from '../partitioners/partitioner.ts'
+import type { PartitionQueue } from './accumulator/partition-queue.ts'
+import type { Failure } from './accumulator/reactions.ts'
 import type { BatchBytes } from './batch-bytes.ts'
+import type { PartitionsView } from './partitioners/partitioner.ts'
 import type { SendCall } from './send-call.ts'
 
 export class TopicState implements PartitionsView {

@@ -3,19 +3,19 @@
 import type { Clock, Network, StorageEngine } from '@klamm/base/env'
 import type { Interception } from '@klamm/broker'
 import type { NodeFaultList, NodeRule } from './fault.ts'
-import { IllLinks } from './ill-links.ts'
+import { FaultyLinks } from './faulty-links.ts'
 
 export class NodeFaults {
   /** The inter-broker network with this node's link faults applied. */
   readonly peers: Network
-  readonly #links: IllLinks
+  readonly #links: FaultyLinks
   #rules: readonly NodeRule[] = []
   /** The number of requests that each rule has matched, by rule id. */
   readonly #counts = new Map<number, number>()
   #isDiskFull = false
 
   constructor(peers: Network, clock: Clock) {
-    this.#links = new IllLinks(peers, clock)
+    this.#links = new FaultyLinks(peers, clock)
     this.peers = this.#links
   }
 

@@ -4,13 +4,13 @@
 import { type Address, addressText, ConfigError, hostProblem } from '@klamm/base/env'
 import { type ListenerPlan, securityProtocols } from '@klamm/broker/config'
 import { z } from 'zod'
-import { replicationDefaults } from '../config-defaults.ts'
-import { checkedConfig } from '../config-names.ts'
-import { checkedListeners, isLoopback } from '../listeners.ts'
+import { replicationDefaults } from '../config/config-defaults.ts'
+import { checkedConfig } from '../config/config-names.ts'
+import { checkedListeners, isLoopback } from '../config/listeners.ts'
+import { configs } from '../config/yaml/configs.ts'
+import { readYaml } from '../config/yaml/read-yaml.ts'
+import { validationError } from '../config/yaml/validation-error.ts'
 import type { Durability } from '../spec.ts'
-import { configs } from '../yaml/configs.ts'
-import { readYaml } from '../yaml/read-yaml.ts'
-import { validationError } from '../yaml/validation-error.ts'
 
 export type TcpAddress = Address & { readonly kind: 'tcp' }
 

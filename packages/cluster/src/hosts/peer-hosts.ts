@@ -9,9 +9,9 @@ import {
   type Clock,
   type Listener,
   type Logger,
+  LogThrottle,
   type Network,
   NetworkError,
-  Seldom,
 } from '@klamm/base/env'
 import { DecodeError, FrameReader } from '@klamm/protocol'
 import {
@@ -20,7 +20,7 @@ import {
   maxGreetingBytes,
   readGreeting,
   type Standing,
-} from './greeting.ts'
+} from './handshake.ts'
 
 export interface PeerHostsOptions {
   readonly clusterId: string
@@ -55,7 +55,7 @@ export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
   /** Addresses from greetings. An entry is dropped when a connection to it fails. */
   readonly #learned = new Map<number, Address>()
-  readonly #refusals: Seldom
+  readonly #refusals: LogThrottle
   /** Deadline for those retries. Undefined: the period starts with the next connection attempt. */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: Standing = 'started'
@@ -64,7 +64,7 @@ export class PeerHosts implements Network {
 
   constructor(options: PeerHostsOptions) {
     this.#options = options
-    this.#refusals = new Seldom(options.clock, refusalPauseMs)
+    this.#refusals = new LogThrottle(options.clock, refusalPauseMs)
   }
 
   async listen(_self: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {

@@ -10,7 +10,7 @@ import {
   type TlsSource,
 } from '@klamm/base/node'
 import { peerListener } from '@klamm/broker'
-import { tlsSourceOf } from '../certificates.ts'
+import { tlsSourceOf } from '../tls/certificates.ts'
 import type { BrokerSettings } from './broker-file.ts'
 
 type PeerTls = NonNullable<BrokerSettings['peers']['tls']>

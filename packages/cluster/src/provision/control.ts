@@ -7,13 +7,10 @@ import { json } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { ConfigError, silentLogger } from '@klamm/base/env'
 import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
-import { checkedConfig } from '../config-names.ts'
-import type { AskedPlan, ZoneCut } from './control-server.ts'
+import { checkedConfig } from '../config/config-names.ts'
 import { interrupt, type Operation, readJournal } from './journal.ts'
-import { logName, type SupervisorProgram, spawnSupervisor } from './next-supervisor.ts'
-import { newCluster, planSteps, textOfStep } from './plan-steps.ts'
-import type { ProvisionStatus } from './provisioner.ts'
-import { startSpec, wantedCluster } from './settings.ts'
+import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
+import { startSpec, wantedCluster } from './plan/settings.ts'
 import {
   type CheckedProvision,
   checkChange,
@@ -22,7 +19,10 @@ import {
   type ProvisionSpec,
 } from './spec.ts'
 import { stateOf } from './state.ts'
-import { versionHere } from './version.ts'
+import type { AskedPlan, ZoneCut } from './supervisor/control-server.ts'
+import type { ProvisionStatus } from './supervisor/provisioner.ts'
+import { logName, type SupervisorProgram, spawnSupervisor } from './upgrade/next-supervisor.ts'
+import { versionHere } from './upgrade/version.ts'
 
 /** Every operating system limits the length of a Unix socket path. */
 const maxSocketPath = 100
@@ -196,7 +196,7 @@ async function checkFiles(spec: CheckedProvision): Promise<void> {
     }
   }
   for (const { protocol } of listeners.filter(each => each.protocol.endsWith('SSL'))) {
-    const { certificatesOf } = await import('../certificates.ts')
+    const { certificatesOf } = await import('../tls/certificates.ts')
     certificatesOf(checkedConfig(startSpec(spec, '').config ?? {}), protocol, silentLogger)
   }
 }

@@ -2,6 +2,6 @@
 
 export { ProvisionedCluster } from './control.ts'
 export type { Operation } from './journal.ts'
-export type { ProvisionStatus } from './provisioner.ts'
 export { type ProvisionSpec, parseProvision, textOfProvision } from './spec.ts'
 export { configWarnings } from './stored-configs.ts'
+export type { ProvisionStatus } from './supervisor/provisioner.ts'

@@ -7,7 +7,7 @@ import { assert } from '@klamm/base'
 import { type Clock, ConfigError } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
 import { z } from 'zod'
-import type { FullAcl } from './plan-steps.ts'
+import type { FullAcl } from './plan/plan-steps.ts'
 import type { withoutSecrets } from './spec.ts'
 
 const formatVersion = 1

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { wantedCluster } from './settings.ts'
+import { wantedCluster } from './plan/settings.ts'
 import {
   checkChange,
   checkProvision,

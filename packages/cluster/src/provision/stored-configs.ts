@@ -8,8 +8,8 @@ import {
   planListeners,
   staticConfigRejection,
 } from '@klamm/broker/config'
-import type { ConfigValues } from '../config-names.ts'
-import { noEffectWarning } from '../ignored-configs.ts'
+import type { ConfigValues } from '../config/config-names.ts'
+import { noEffectWarning } from '../config/ignored-configs.ts'
 import type { ProvisionSpec } from './spec.ts'
 
 /** Stored in place of a rejected secret, so that the next `apply` still knows the name. */

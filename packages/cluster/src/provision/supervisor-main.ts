@@ -3,4 +3,6 @@
 import { openCompileCache } from '@klamm/base/compile-cache'
 
 openCompileCache()
-void import('./run-supervisor.ts').then(({ runSupervisor }) => runSupervisor(process.argv[2] ?? ''))
+void import('./supervisor/run-supervisor.ts').then(({ runSupervisor }) =>
+  runSupervisor(process.argv[2] ?? ''),
+)

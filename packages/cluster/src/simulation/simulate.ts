@@ -1,8 +1,8 @@
 // Runs one program many times, each with a different seed.
 
 import { ConfigError } from '@klamm/base/env'
-import { checkedConfig, unknownName } from '../config-names.ts'
-import { lengthMs } from '../movable-clock.ts'
+import { checkedConfig, unknownName } from '../config/config-names.ts'
+import { lengthMs } from '../faults/movable-clock.ts'
 import { type FaultKind, faultKinds } from './faults.ts'
 import { Simulation } from './simulation.ts'
 

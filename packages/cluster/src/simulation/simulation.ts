@@ -4,8 +4,8 @@ import type { Random } from '@klamm/base'
 import { addressText, type Clock, ConfigError, type Env } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
-import { defaultConfig } from '../config-defaults.ts'
-import { lengthMs } from '../movable-clock.ts'
+import { defaultConfig } from '../config/config-defaults.ts'
+import { lengthMs } from '../faults/movable-clock.ts'
 import { ClientNemesis } from './client-nemesis.ts'
 import {
   type ClientFaultKind,

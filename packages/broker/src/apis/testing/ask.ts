@@ -14,11 +14,16 @@ import {
   type RequestOf,
   type ResponseOf,
 } from '@klamm/protocol'
-import { type Access, unrestricted } from '../../access/access.ts'
-import { handleAllowed } from '../../access/guard.ts'
 import type { ClientAccount } from '../../quota/client-account.ts'
+import { handleAllowed } from '../../request/guard.ts'
+import {
+  type Handler,
+  noResponse,
+  type RequestContext,
+  type ServedSchema,
+} from '../../request/handler.ts'
+import { type Access, unrestricted } from '../../security/authorization/access.ts'
 import { anonymous, type Principal } from '../../security/principal.ts'
-import { type Handler, noResponse, type RequestContext, type ServedSchema } from '../handler.ts'
 
 export interface AskOptions {
   readonly apiVersion: number

@@ -1,7 +1,7 @@
 // Services of a broker next to a controller that commits at once, for tests of admin handlers.
 
 import { TestCluster } from '../../metadata/testing/test-cluster.ts'
-import type { BrokerServices } from '../../services.ts'
+import type { BrokerServices } from '../services.ts'
 
 export type AdminServices = Pick<
   BrokerServices,

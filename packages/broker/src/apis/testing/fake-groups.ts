@@ -1,6 +1,6 @@
 // A group coordinator that gives the answers a test prepares and remembers what it was asked.
 
-import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts'
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
 
 /** Methods that are not given fail the test when they are called. */
 export function fakeGroups(methods: Partial<GroupCoordinator>): GroupCoordinator {

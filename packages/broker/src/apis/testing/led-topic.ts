@@ -3,16 +3,16 @@
 
 import { seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
-import { AnswerMemory } from '../../network/answer-memory.ts'
+import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
+import { ParkedFetches } from '../../fetch/parked-fetches.ts'
+import { ResponseMemory } from '../../network/response-memory.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
-import { ParkedFetches } from '../../partition/parked-fetches.ts'
-import { ProduceQueue } from '../../partition/produce-queue.ts'
 import { brokers, openReplica, partitionImage, topicId } from '../../partition/testing/replica.ts'
 import { unthrottled } from '../../partition/testing/unthrottled.ts'
+import { ProduceQueue } from '../../produce/produce-queue.ts'
 import { RecordWork } from '../../records/record-work.ts'
 import { simulatedRecordWorker } from '../../records/record-worker.ts'
-import { FetchSessionCache } from '../../replica/index.ts'
-import type { BrokerServices } from '../../services.ts'
+import type { BrokerServices } from '../services.ts'
 import { metadataOf } from './metadata.ts'
 
 export { topicId }
@@ -29,8 +29,8 @@ type Services = Pick<
   | 'produceQueue'
   | 'fetchSessions'
   | 'parkedFetches'
-  | 'copyThrottle'
-  | 'answerMemory'
+  | 'replicationThrottle'
+  | 'responseMemory'
   | 'maxFetchBytes'
 >
 
@@ -62,8 +62,8 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
     }),
     maxFetchBytes: 55 * 1024 * 1024,
     parkedFetches: new ParkedFetches(),
-    copyThrottle: unthrottled,
-    answerMemory: new AnswerMemory(1_000_000, clock),
+    replicationThrottle: unthrottled,
+    responseMemory: new ResponseMemory(1_000_000, clock),
   }
   return { ...replica, services, worker }
 }

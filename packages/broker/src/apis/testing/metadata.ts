@@ -1,7 +1,7 @@
 // Metadata for tests of handlers: a few topics whose leaders are said.
 
 import { imageAfter, MetadataImage, type MetadataRecord } from '../../metadata/index.ts'
-import type { MetadataService } from '../../services.ts'
+import type { MetadataService } from '../../quorum/quorum-services.ts'
 
 export interface TestTopic {
   readonly name: string

@@ -1,7 +1,7 @@
 // The smallest machine a shard can have: it adds numbers up. For tests of what is around machines.
 
-import { answer, type Instant, type Outcome, type Ticket } from '../shard/outcome.ts'
-import type { Machine } from '../shard/shard.ts'
+import { answer, type Instant, type Outcome, type Ticket } from '../runtime/core/outcome.ts'
+import type { Machine } from '../runtime/core/shard.ts'
 
 export interface CounterOperation {
   /** `arm` sets a timer that adds 100 after `amount` ms; `bug` cannot be decided. */

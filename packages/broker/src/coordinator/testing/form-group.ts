@@ -1,7 +1,7 @@
 // Brings a group to where a test begins.
 
 import { assert } from '@klamm/base'
-import type { JoinReply, JoinRequest } from '../groups/types.ts'
+import type { JoinReply, JoinRequest } from '../group/core/types.ts'
 import type { Asked, TestShard } from './test-shard.ts'
 
 /** One byte that tells whose assignment it is. */

@@ -12,8 +12,8 @@
 //
 // A member's generation is the one it was told last; `generation=n` says another.
 
-import { groupStateNames } from '../groups/classic/state.ts'
-import { subscribedTopics } from '../groups/subscription.ts'
+import { groupStateNames } from '../group/core/classic/state.ts'
+import { subscribedTopics } from '../group/core/subscription.ts'
 import {
   type DescribedGroup,
   defaultGroupConfig,
@@ -23,7 +23,7 @@ import {
   type ListedGroup,
   type OffsetFetchReply,
   type SyncReply,
-} from '../groups/types.ts'
+} from '../group/core/types.ts'
 import { subscription } from './form-group.ts'
 import { type Asked, TestShard } from './test-shard.ts'
 

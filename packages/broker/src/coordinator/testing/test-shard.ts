@@ -3,10 +3,10 @@
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { GroupChange } from '../groups/effects.ts'
-import { Groups } from '../groups/groups.ts'
-import type { GroupOperation, RequestOperation } from '../groups/operation.ts'
-import type { GroupRecord } from '../groups/records.ts'
+import type { GroupChange } from '../group/core/effects.ts'
+import { Groups } from '../group/core/groups.ts'
+import type { GroupOperation, RequestOperation } from '../group/core/operation.ts'
+import type { GroupRecord } from '../group/core/records.ts'
 import {
   defaultGroupConfig,
   type GroupConfig,
@@ -20,10 +20,10 @@ import {
   type OffsetFetchReply,
   type SyncReply,
   type SyncRequest,
-} from '../groups/types.ts'
-import type { Instant, Ticket } from '../shard/outcome.ts'
-import { type Machine, Shard } from '../shard/shard.ts'
-import type { DueTimer } from '../shard/timers.ts'
+} from '../group/core/types.ts'
+import type { Instant, Ticket } from '../runtime/core/outcome.ts'
+import { type Machine, Shard } from '../runtime/core/shard.ts'
+import type { DueTimer } from '../runtime/core/timers.ts'
 
 /** Something asked of the shard, and what has become of it. */
 export class Asked<Reply> implements Ticket<Reply> {

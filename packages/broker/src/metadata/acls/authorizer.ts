@@ -6,7 +6,7 @@ import { type Acl, type AclOperation, type AclResourceType, anyName } from '../r
 import { isHostMatching } from './hosts.ts'
 
 /** The principal and host of a request. */
-export interface Asker {
+export interface Requester {
   /** `User:alice`. */
   readonly principal: string
   /** A second principal of the same client: the rules for either one apply, DENY included. */
@@ -36,7 +36,7 @@ const everybody = `User:${anyName}`
 export function isAllowed(
   acls: AclsImage,
   policy: AclPolicy,
-  asker: Asker,
+  asker: Requester,
   operation: AclOperation,
   resourceType: AclResourceType,
   name: string,
@@ -62,7 +62,7 @@ export function isAllowed(
 export function isAnyAllowed(
   acls: AclsImage,
   policy: AclPolicy,
-  asker: Asker,
+  asker: Requester,
   operation: AclOperation,
   resourceType: AclResourceType,
 ): boolean {
@@ -78,7 +78,7 @@ export function isAnyAllowed(
   })
 }
 
-function isFor({ principal, host }: Acl, asker: Asker): boolean {
+function isFor({ principal, host }: Acl, asker: Requester): boolean {
   const isNamed = principal === asker.principal || principal === asker.alias
   return (isNamed || principal === everybody) && isHostMatching(host, asker.host)
 }

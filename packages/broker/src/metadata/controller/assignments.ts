@@ -4,7 +4,7 @@ import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { type ExistingReplicas, placeReplicas } from '../placement/placement.ts'
 import type { PartitionRecord, TopicId } from '../records/records.ts'
-import { hasRoom } from './relief.ts'
+import { hasRoom } from './cordon.ts'
 import { type ControllerState, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 

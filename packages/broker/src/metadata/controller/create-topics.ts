@@ -6,7 +6,7 @@ import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
 import { type Assignment, checked, newPartition, placed } from './assignments.ts'
 import { problemWithTopicConfigs } from './config-schema.ts'
-import { ReplicaRoom } from './replica-room.ts'
+import { ReplicaRoom } from './replica-limits.ts'
 import {
   type Admit,
   admitAll,

@@ -3,8 +3,8 @@
 import type { PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
 import { noLeader, type PartitionChangeRecord } from '../records/records.ts'
+import { hasRoom } from './cordon.ts'
 import { changePartition, type Election } from './partition-change.ts'
-import { hasRoom } from './relief.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ElectedPartition, ElectLeadersRequest, ItemResult, Outcome } from './types.ts'
 

@@ -4,7 +4,7 @@ import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
 import { partitionChangesFor } from './broker-moves.ts'
 import { fencingRecords } from './brokers.ts'
-import { relief } from './relief.ts'
+import { relief } from './cordon.ts'
 import type { ControllerState } from './state.ts'
 import type { HeartbeatReply, HeartbeatRequest, Outcome } from './types.ts'
 

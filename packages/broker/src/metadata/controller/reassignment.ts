@@ -5,7 +5,7 @@ import { isReassigning, type PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, type PartitionTarget } from './partition-change.ts'
-import { ReplicaRoom } from './replica-room.ts'
+import { ReplicaRoom } from './replica-limits.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ItemResult, Outcome, ReassignedPartition, Reassignment } from './types.ts'
 

@@ -6,7 +6,7 @@ import { isTrue } from '../../config/topic-config.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
 import { type Assignment, checked, newPartition, placed } from './assignments.ts'
-import { ReplicaRoom } from './replica-room.ts'
+import { ReplicaRoom } from './replica-limits.ts'
 import {
   type Admit,
   admitAll,

@@ -17,7 +17,7 @@ export interface UserCredential {
 }
 
 /** A user's SCRAM mechanisms, each with its iteration count. */
-export type LoginWay = { readonly [M in ScramMechanismName]?: number }
+export type ScramProfile = { readonly [M in ScramMechanismName]?: number }
 
 export class UsersImage {
   static readonly empty = new UsersImage(PersistentMap.empty(), '')
@@ -29,7 +29,7 @@ export class UsersImage {
    */
   readonly decoyKey: string
   /** Computed lazily. */
-  #ways: readonly LoginWay[] | undefined
+  #ways: readonly ScramProfile[] | undefined
 
   constructor(credentials: PersistentMap<UserCredential>, decoyKey: string) {
     this.#credentials = credentials
@@ -50,7 +50,7 @@ export class UsersImage {
   }
 
   /** Undefined if the user has no credentials. */
-  wayOf(user: string): LoginWay | undefined {
+  wayOf(user: string): ScramProfile | undefined {
     const way: { [M in ScramMechanismName]?: number } = {}
     for (const mechanism of scramMechanisms) {
       const credential = this.credentialOf(user, mechanism)
@@ -60,9 +60,9 @@ export class UsersImage {
   }
 
   /** The distinct combinations of mechanisms and iteration counts among all users. */
-  get ways(): readonly LoginWay[] {
+  get ways(): readonly ScramProfile[] {
     if (this.#ways === undefined) {
-      const found = new Map<string, LoginWay>()
+      const found = new Map<string, ScramProfile>()
       for (const { user } of this.#credentials.values()) {
         const way = this.wayOf(user)
         if (way !== undefined) found.set(JSON.stringify(way), way)

@@ -2,10 +2,10 @@
 
 import { LocalNetwork, silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
-import { unmetered } from '../../observe/testing/unmetered.ts'
+import { unmetered } from '../../metrics/testing/unmetered.ts'
 import { anonymous } from '../../security/principal.ts'
 import type { Connection, ResponseChunks } from '../connection.ts'
-import { ConnectionCensus } from '../connection-census.ts'
+import { ConnectionCounts } from '../connection-counts.ts'
 import { BrokerListener, type BrokerListenerOptions } from '../listener.ts'
 import { frameOf, RawClient } from './raw-client.ts'
 
@@ -29,7 +29,7 @@ export async function listening(
     kind: 'client',
     name: undefined,
     identify: () => ({ principal: anonymous }),
-    census: new ConnectionCensus(),
+    census: new ConnectionCounts(),
     network,
     address,
     clock,
@@ -45,7 +45,7 @@ export async function listening(
     limits: undefined,
     admits: undefined,
     requestMemory: undefined,
-    answerMemory: undefined,
+    responseMemory: undefined,
     requestTurns: undefined,
     meter: unmetered,
     ...options,

@@ -3,14 +3,14 @@
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import type { Fetch, FetchResponse, RequestOf } from '@klamm/protocol'
-import { staticLayers } from '../../broker-options.ts'
+import { staticLayers } from '../../config/effective.ts'
 import { topicConfig } from '../../config/topic-config.ts'
-import { TopicTraffic } from '../../observe/topic-traffic.ts'
+import { ReplicaLog } from '../../log/replica-log.ts'
+import { TopicTraffic } from '../../metrics/topic-traffic.ts'
 import { Partition } from '../../partition/partition.ts'
-import { ReplicaLog } from '../../partition/replica-log.ts'
 import { batchOf, partitionImage, topicId } from '../../partition/testing/replica.ts'
-import { MemoryEngine } from '../../storage/memory-engine.ts'
-import { openSegmentStore } from '../../storage/segment-store.ts'
+import { MemoryEngine } from '../../storage/engine/memory-engine.ts'
+import { openSegmentStore } from '../../storage/segments/segment-store.ts'
 
 export { topicId }
 

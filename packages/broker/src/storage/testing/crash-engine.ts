@@ -9,8 +9,8 @@ import {
   type StorageEngine,
   StorageError,
 } from '@klamm/base/env'
-import { MemoryEngine } from '../memory-engine.ts'
-import { sequenceKey } from '../segments.ts'
+import { MemoryEngine } from '../engine/memory-engine.ts'
+import { sequenceKey } from '../segments/segments.ts'
 
 interface History {
   readonly commits: (readonly Put[])[]

@@ -4,8 +4,8 @@
 
 import { pathToFileURL } from 'node:url'
 import { silentLogger } from '@klamm/base/env'
-import { openLmdbEngine } from '../lmdb-engine.ts'
-import { openSegmentStore, type PartitionLog } from '../segment-store.ts'
+import { openLmdbEngine } from '../engine/lmdb-engine.ts'
+import { openSegmentStore, type PartitionLog } from '../segments/segment-store.ts'
 import { type MadeBatch, makeBatch } from './batches.ts'
 
 export const crashLogs = ['log-0', 'log-1', 'log-2']

@@ -4,7 +4,11 @@ import { seededRandom } from '@klamm/base'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
 import { splitBatches } from '@klamm/protocol'
 import { expect } from 'vitest'
-import { openSegmentStore, type PartitionLog, type SegmentStore } from '../segment-store.ts'
+import {
+  openSegmentStore,
+  type PartitionLog,
+  type SegmentStore,
+} from '../segments/segment-store.ts'
 import { makeBatch } from './batches.ts'
 import type { CrashEngine } from './crash-engine.ts'
 

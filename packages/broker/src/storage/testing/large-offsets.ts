@@ -1,7 +1,7 @@
 // A program for batch-index.test.ts: looks for batches in an index before and after a log has
 // reached offset 2^31, which numbers in V8 are no longer small at.
 
-import { BatchIndex } from '../batch-index.ts'
+import { BatchIndex } from '../segments/batch-index.ts'
 
 const rounds = 3_000
 const batches = 300

@@ -3,7 +3,7 @@
 // was promised to be past.
 
 import { splitBatches } from '@klamm/protocol'
-import type { BatchInfo, PartitionLog, SegmentStore } from '../segment-store.ts'
+import type { BatchInfo, PartitionLog, SegmentStore } from '../segments/segment-store.ts'
 import type { MadeBatch } from './batches.ts'
 
 export interface ModelLog {

@@ -1,11 +1,11 @@
 // KafkaJS's partition assigners: the built-in one, and an adapter for custom ones.
 
 import { Buffer } from 'node:buffer'
-import type { AssignorInput, GroupAssignment } from '../../assignors/assignor.ts'
-import { listOf, partitionsOf } from '../../assignors/partitions.ts'
-import type { AssignorName } from '../../assignors/registry.ts'
-import { kafkaJsRoundRobin } from '../../assignors/round-robin.ts'
-import type { PatientAssignor } from '../../consumer/leader.ts'
+import type { AssignorInput, GroupAssignment } from '../../consumer/group/assignors/assignor.ts'
+import { listOf, partitionsOf } from '../../consumer/group/assignors/partitions.ts'
+import type { AssignorName } from '../../consumer/group/assignors/registry.ts'
+import { kafkaJsRoundRobin } from '../../consumer/group/assignors/round-robin.ts'
+import type { PatientAssignor } from '../../consumer/group/leader.ts'
 import type { Logger } from '../logger.ts'
 import { AssignerProtocol, type Assignment } from './assigner-protocol.ts'
 import type { Cluster } from './cluster.ts'

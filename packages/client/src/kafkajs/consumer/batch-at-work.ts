@@ -1,10 +1,10 @@
 // The operations available to a KafkaJS handler while it processes a batch.
 
 import type { Clock } from '@klamm/base/env'
-import { Breather } from '../../consumer/breather.ts'
 import type { Consumer as OurConsumer } from '../../consumer/consumer.ts'
+import { EventLoopYielder } from '../../consumer/delivery/event-loop-yielder.ts'
+import type { BatchContext } from '../../consumer/delivery/run-loop.ts'
 import type { Batch as OurBatch } from '../../consumer/message.ts'
-import type { BatchContext } from '../../consumer/run-loop.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ConsumerPayloads } from '../event-payloads.ts'
 import type { Events } from '../events.ts'
@@ -20,11 +20,11 @@ export interface WorkDependencies {
   readonly config: ConsumerRunConfig
 }
 
-export class BatchAtWork {
+export class ActiveBatch {
   readonly #deps: WorkDependencies
   readonly #batch: OurBatch
   readonly #context: BatchContext
-  readonly #yielder: Breather
+  readonly #yielder: EventLoopYielder
   readonly #seeks: number
   #next: number
   #pauses: number
@@ -34,7 +34,7 @@ export class BatchAtWork {
     this.#deps = deps
     this.#batch = batch
     this.#context = context
-    this.#yielder = new Breather(deps.clock)
+    this.#yielder = new EventLoopYielder(deps.clock)
     this.#seeks = deps.progress.seeks(batch.topic, batch.partition)
     this.#next = batch.firstOffset
     this.#pauses = deps.progress.pauses

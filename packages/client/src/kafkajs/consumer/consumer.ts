@@ -2,9 +2,9 @@
 // so each `run` creates a new native consumer.
 
 import { describeGroups } from '../../admin/groups.ts'
-import type { AssignorName } from '../../assignors/registry.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
-import type { PatientAssignor } from '../../consumer/leader.ts'
+import type { AssignorName } from '../../consumer/group/assignors/registry.ts'
+import type { PatientAssignor } from '../../consumer/group/leader.ts'
 import type { ClientCore } from '../../core.ts'
 import { type GroupDescription, groupOf } from '../admin/groups.ts'
 import { KafkaJSError, KafkaJSNonRetriableError } from '../errors.ts'

@@ -1,15 +1,15 @@
 // Runs KafkaJS handlers on native batches, with KafkaJS's steps before and after each, in its
 // order.
 
+import type { BatchContext, RunOptions } from '../../consumer/delivery/run-loop.ts'
 import type { Batch as OurBatch } from '../../consumer/message.ts'
-import type { BatchContext, RunOptions } from '../../consumer/run-loop.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ConsumerPayloads } from '../event-payloads.ts'
 import { type Batch, kafkaBatch } from '../messages.ts'
-import { BatchAtWork, type WorkDependencies } from './batch-at-work.ts'
+import { ActiveBatch, type WorkDependencies } from './batch-at-work.ts'
 import type { EachBatchHandler, EachMessageHandler } from './run-config.ts'
 
-type Handle = (batch: OurBatch, work: BatchAtWork, given: Batch) => Promise<void>
+type Handle = (batch: OurBatch, work: ActiveBatch, given: Batch) => Promise<void>
 
 export function runOptions(deps: WorkDependencies): RunOptions<Buffer, Buffer> {
   const { eachMessage, eachBatch, partitionsConsumedConcurrently: concurrency } = deps.config
@@ -28,7 +28,7 @@ async function onBatch(
   context: BatchContext,
 ): Promise<void> {
   const { clock, events } = deps
-  const work = new BatchAtWork(deps, batch, context)
+  const work = new ActiveBatch(deps, batch, context)
   const given = kafkaBatch(batch)
   const startedMs = clock.monotonicMs()
   events.emit('consumer.start_batch_process', eventPayload(given))

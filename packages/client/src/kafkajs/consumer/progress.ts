@@ -1,6 +1,6 @@
 // Tracks a consumer's resolved but uncommitted offsets, and counts its seeks and pauses.
 
-import type { TopicPartition } from '../../assignors/partitions.ts'
+import type { TopicPartition } from '../../consumer/group/assignors/partitions.ts'
 import type { Offsets } from './run-config.ts'
 
 interface Resolved extends TopicPartition {

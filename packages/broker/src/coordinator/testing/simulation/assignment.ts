@@ -1,7 +1,7 @@
 // How the simulated consumers tell each other what they own and assign partitions: in the clear,
 // one byte per partition.
 
-import type { JoinedMember } from '../../groups/types.ts'
+import type { JoinedMember } from '../../group/core/types.ts'
 import { subscription } from '../form-group.ts'
 
 export function partitionsOf(bytes: Uint8Array): readonly number[] {

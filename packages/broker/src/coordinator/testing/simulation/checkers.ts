@@ -1,8 +1,8 @@
 // The rules of consumer groups (GRP-1 to GRP-7) as programs that watch a simulation: each is told
 // what happens and throws Violation when its rule is broken.
 
-import type { ClassicGroup } from '../../groups/classic/group.ts'
-import type { OffsetCommitRequest } from '../../groups/types.ts'
+import type { ClassicGroup } from '../../group/core/classic/group.ts'
+import type { OffsetCommitRequest } from '../../group/core/types.ts'
 import { partitionsOf } from './assignment.ts'
 import type { Client } from './client.ts'
 

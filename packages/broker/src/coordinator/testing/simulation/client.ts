@@ -3,7 +3,7 @@
 
 import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { JoinReply, OffsetCommitReply, SyncReply } from '../../groups/types.ts'
+import type { JoinReply, OffsetCommitReply, SyncReply } from '../../group/core/types.ts'
 import { assignCooperatively, assignEagerly, claim, partitionsOf } from './assignment.ts'
 
 interface ClientOptions {

@@ -1,6 +1,6 @@
 // What must be true of a simulation at its end, when nothing goes wrong any more.
 
-import type { ClassicGroup } from '../../groups/classic/group.ts'
+import type { ClassicGroup } from '../../group/core/classic/group.ts'
 import type { TestShard } from '../test-shard.ts'
 import { Violation } from './checkers.ts'
 import type { Client } from './client.ts'

@@ -1,12 +1,12 @@
 // Mistakes that somebody could make, each around groups that make none, and the rule that each of
 // them breaks. A checker that does not notice its mutant proves nothing.
 
-import { type GroupChange, type GroupOutcome, nothing } from '../../groups/effects.ts'
-import type { Groups } from '../../groups/groups.ts'
-import type { GroupOperation } from '../../groups/operation.ts'
-import type { GroupRecord } from '../../groups/records.ts'
-import type { JoinReply } from '../../groups/types.ts'
-import type { Answer, Instant } from '../../shard/outcome.ts'
+import { type GroupChange, type GroupOutcome, nothing } from '../../group/core/effects.ts'
+import type { Groups } from '../../group/core/groups.ts'
+import type { GroupOperation } from '../../group/core/operation.ts'
+import type { GroupRecord } from '../../group/core/records.ts'
+import type { JoinReply } from '../../group/core/types.ts'
+import type { Answer, Instant } from '../../runtime/core/outcome.ts'
 import type { GroupMachine } from '../test-shard.ts'
 import { claim } from './assignment.ts'
 import type { Rule } from './checkers.ts'

@@ -4,9 +4,9 @@
 
 import { type Random, seededRandom } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { Groups } from '../../groups/groups.ts'
-import type { GroupConfig, OffsetFetchReply } from '../../groups/types.ts'
-import { Timers } from '../../shard/timers.ts'
+import type { Groups } from '../../group/core/groups.ts'
+import type { GroupConfig, OffsetFetchReply } from '../../group/core/types.ts'
+import { Timers } from '../../runtime/core/timers.ts'
 import { type Asked, type GroupMachine, type TestLog, TestShard } from '../test-shard.ts'
 import { AssignmentChecker, OffsetChecker, OwnershipChecker, ZombieChecker } from './checkers.ts'
 import { type Answered, Client, type World } from './client.ts'

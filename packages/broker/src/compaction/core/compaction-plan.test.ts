@@ -1,0 +1,103 @@
+// When a log is compacted, and up to where.
+
+import { expect, test } from 'vitest'
+import { type CompactableBatch, type CompactionLimits, compactionPlan } from './compaction-plan.ts'
+
+const nowMs = 1_000_000
+
+/** Everything but the last batch is compacted at once. */
+const eager: CompactionLimits = {
+  minCompactionLagMs: 0,
+  maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
+  minCleanableDirtyRatio: 0,
+  segmentBytes: 0,
+  segmentMs: 0,
+}
+
+interface Facts {
+  readonly agesMs: readonly number[]
+  readonly cleanEndOffset?: number
+  readonly lastStableOffset?: number
+  readonly logStartOffset?: number
+  readonly maxRecords?: number
+}
+
+/** Of batches with ten records and 100 bytes each. */
+function planned(limits: Partial<CompactionLimits>, facts: Facts) {
+  const { agesMs, cleanEndOffset = 0, logStartOffset = 0, maxRecords = 1e6 } = facts
+  const all = agesMs.map((ageMs, i): CompactableBatch => {
+    const maxTimestamp = nowMs - ageMs
+    return {
+      lastOffset: i * 10 + 9,
+      maxTimestamp,
+      attributes: 1,
+      recordCount: 10,
+      sizeInBytes: 100,
+    }
+  })
+  const batches = (from: number, to: number) => {
+    return all.filter(({ lastOffset }) => lastOffset >= from && lastOffset - 9 < to)
+  }
+  const log = {
+    openedMs: 0,
+    logStartOffset,
+    cleanEndOffset,
+    lastStableOffset: facts.lastStableOffset ?? all.length * 10,
+    sizeBytes: batches(logStartOffset, Number.POSITIVE_INFINITY).length * 100,
+    bytesBefore: (offset: number) => batches(logStartOffset, offset).length * 100,
+    batches,
+  }
+  return compactionPlan(log, { ...eager, ...limits }, nowMs, maxRecords)
+}
+
+const old = [900, 800, 700, 600, 500]
+
+test('all is compacted but the last batch, which tells where the log ends', () => {
+  const plan = { dirtyOffset: 0, endOffset: 40, recordCount: 40, dirtyRatio: 1 }
+  expect(planned({}, { agesMs: old })).toEqual(plan)
+  expect(planned({}, { agesMs: [900] })).toBeUndefined()
+  expect(planned({}, { agesMs: [] })).toBeUndefined()
+})
+
+test('what is not stable is left alone', () => {
+  expect(planned({}, { agesMs: old, lastStableOffset: 30 })?.endOffset).toBe(30)
+  expect(planned({}, { agesMs: old, lastStableOffset: 29 })?.endOffset).toBe(20)
+  expect(planned({}, { agesMs: old, lastStableOffset: 9 })).toBeUndefined()
+})
+
+test('the newest records stay as long as they are few and young', () => {
+  const limits = { segmentBytes: 200, segmentMs: 750 }
+  expect(planned(limits, { agesMs: old })?.endOffset).toBe(30)
+  expect(planned({ ...limits, segmentBytes: 1_000 }, { agesMs: old })?.endOffset).toBe(20)
+  expect(planned({ segmentBytes: 1_000, segmentMs: 5_000 }, { agesMs: old })).toBeUndefined()
+})
+
+test('a log waits until enough of it is new', () => {
+  const facts = { agesMs: old, cleanEndOffset: 30 }
+  expect(planned({ minCleanableDirtyRatio: 0.26 }, facts)).toBeUndefined()
+  expect(planned({ minCleanableDirtyRatio: 0.25 }, facts)).toEqual({
+    dirtyOffset: 30,
+    endOffset: 40,
+    recordCount: 10,
+    dirtyRatio: 0.25,
+  })
+  expect(planned({}, { agesMs: old, cleanEndOffset: 40 })).toBeUndefined()
+})
+
+test('records stay at least as long as they are to, and nothing waits for ever', () => {
+  expect(planned({ minCompactionLagMs: 750 }, { agesMs: old })?.endOffset).toBe(20)
+  const waiting = { minCleanableDirtyRatio: 0.9, segmentBytes: 1_000, segmentMs: 5_000 }
+  const facts = { agesMs: old, cleanEndOffset: 10 }
+  expect(planned({ ...waiting, maxCompactionLagMs: 800 }, facts)).toBeUndefined()
+  expect(planned({ ...waiting, maxCompactionLagMs: 650 }, facts)?.endOffset).toBe(30)
+})
+
+test('no more records are taken at once than there is memory for, but a batch always', () => {
+  expect(planned({}, { agesMs: old, maxRecords: 25 })?.endOffset).toBe(20)
+  expect(planned({}, { agesMs: old, maxRecords: 1 })?.endOffset).toBe(10)
+})
+
+test('a log that begins after its clean part has none', () => {
+  const facts = { agesMs: old, cleanEndOffset: 10, logStartOffset: 20 }
+  expect(planned({}, facts)).toMatchObject({ dirtyOffset: 20, endOffset: 40, dirtyRatio: 1 })
+})

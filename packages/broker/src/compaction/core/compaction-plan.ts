@@ -1,0 +1,100 @@
+// Decides whether to compact a log, and up to which offset. As in Kafka, the newest part is never
+// compacted, and compaction waits until enough of the log is dirty.
+
+import { maxRecordCountOf } from '@klamm/protocol/batch-header'
+import { batchTimeOf } from '../../log/core/append-time.ts'
+
+/** A timestamp further in the future than this, in ms, is ignored when computing a batch's age. */
+const maxClockSkewMs = 3_600_000
+
+export interface CompactionLimits {
+  /** Minimum time that a record stays uncompacted. */
+  readonly minCompactionLagMs: number
+  /** Maximum time that a record stays ineligible for compaction. */
+  readonly maxCompactionLagMs: number
+  /** How much of the log must be uncompacted. */
+  readonly minCleanableDirtyRatio: number
+  /** The size and age limits of the newest part of the log, which is not compacted. */
+  readonly segmentBytes: number
+  readonly segmentMs: number
+}
+
+export interface CompactableLog {
+  readonly logStartOffset: number
+  /** Records before this offset have been compacted. May be below the log start offset. */
+  readonly cleanEndOffset: number
+  /** Records from this offset on are uncommitted or in an undecided transaction. */
+  readonly lastStableOffset: number
+  readonly sizeBytes: number
+  /** Wall time at which the log was opened. */
+  readonly openedMs: number
+  /** Total size of the batches that end before `offset`. */
+  bytesBefore(offset: number): number
+  /** Batches with a record in [from, to), in order. */
+  batches(from: number, to: number): Iterable<CompactableBatch>
+}
+
+export interface CompactableBatch {
+  /** Inclusive. */
+  readonly lastOffset: number
+  /** As in the index; see append-time.ts. */
+  readonly maxTimestamp: number
+  readonly attributes: number
+  readonly recordCount: number
+  readonly sizeInBytes: number
+}
+
+export interface CompactionPlan {
+  /** The first offset whose records may supersede older ones. */
+  readonly dirtyOffset: number
+  /** Exclusive. Nothing at or after it is touched. */
+  readonly endOffset: number
+  /** Number of records from `dirtyOffset` on. */
+  readonly recordCount: number
+  /** Share of the bytes up to the end that were never compacted. */
+  readonly dirtyRatio: number
+}
+
+/**
+ * Returns undefined if no compaction is due. A plan covers at most `maxRecords` records, but always
+ * at least one batch.
+ */
+export function compactionPlan(
+  log: CompactableLog,
+  limits: CompactionLimits,
+  wallMs: number,
+  maxRecords: number,
+): CompactionPlan | undefined {
+  const dirtyOffset = Math.max(log.cleanEndOffset, log.logStartOffset)
+  let [endOffset, dirtyBytes, recordCount] = [dirtyOffset, 0, 0]
+  let isOverdue = false
+  // A batch of unknown age counts as old, unless that could violate min.compaction.lag.ms.
+  const unknownTimeMs = wallMs - log.openedMs < limits.minCompactionLagMs ? log.openedMs : -1
+  let cleanBytes: number | undefined
+  for (const batch of log.batches(dirtyOffset, log.lastStableOffset)) {
+    const { lastOffset, sizeInBytes } = batch
+    const ageMs = wallMs - (batchTimeOf(batch) ?? unknownTimeMs)
+    const isYoung =
+      ageMs >= -maxClockSkewMs && ageMs < limits.segmentMs && ageMs <= limits.maxCompactionLagMs
+    // Fast path: most logs are small and exit here.
+    if (isYoung && log.sizeBytes <= limits.segmentBytes) break
+    cleanBytes ??= log.bytesBefore(dirtyOffset)
+    const bytesFromHere = log.sizeBytes - cleanBytes - dirtyBytes
+    if (isYoung && bytesFromHere <= limits.segmentBytes) break
+    const isProtected = limits.minCompactionLagMs > 0 && ageMs < limits.minCompactionLagMs
+    if (isProtected || lastOffset >= log.lastStableOffset) break
+    // Keep the last batch: followers and consumers learn the log's end from it.
+    if (bytesFromHere <= sizeInBytes) break
+    // The count sizes the key table. A batch with an impossible count has no readable keys.
+    const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
+    if (recordCount > 0 && recordCount + keyCount > maxRecords) break
+    isOverdue ||= ageMs > limits.maxCompactionLagMs
+    endOffset = lastOffset + 1
+    dirtyBytes += sizeInBytes
+    recordCount += keyCount
+  }
+  if (dirtyBytes === 0) return undefined
+  const dirtyRatio = dirtyBytes / ((cleanBytes ?? 0) + dirtyBytes)
+  if (dirtyRatio < limits.minCleanableDirtyRatio && !isOverdue) return undefined
+  return { dirtyOffset, endOffset, recordCount, dirtyRatio }
+}

@@ -1,0 +1,233 @@
+// Handles JoinGroup: a member joins, rejoins or changes its subscription.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { Ticket } from '../../../runtime/core/outcome.ts'
+import type { Effects } from '../effects.ts'
+import type { JoinOperation } from '../operation.ts'
+import { consumerProtocolType, subscribedTopics } from '../subscription.ts'
+import type { GroupConfig, JoinReply, JoinRequest } from '../types.ts'
+import type { ClassicGroup } from './group.ts'
+import {
+  hasSameProtocols,
+  idBytes,
+  type Member,
+  metadataOf,
+  newMember,
+  newMemberJoinTimeoutMs,
+  protocolsBytes,
+  withRequest,
+} from './member.ts'
+import {
+  answerWaiting,
+  failedJoin,
+  joinedMembers,
+  joinReply,
+  maybeCompleteJoin,
+  prepareRebalance,
+  rebalanceOrComplete,
+} from './rebalance.ts'
+import { validateMember } from './validate.ts'
+
+/** The checks of a JoinGroup request that do not depend on the group's state. */
+export function validateJoin(request: JoinRequest, config: GroupConfig): ErrorName {
+  if (request.groupId === '') return 'INVALID_GROUP_ID'
+  const { sessionTimeoutMs } = request
+  const { minSessionTimeoutMs, maxSessionTimeoutMs } = config
+  const isTooShort = sessionTimeoutMs < minSessionTimeoutMs
+  return isTooShort || sessionTimeoutMs > maxSessionTimeoutMs ? 'INVALID_SESSION_TIMEOUT' : 'NONE'
+}
+
+export function join(group: ClassicGroup, operation: JoinOperation, effects: Effects): void {
+  const { request, ticket } = operation
+  const growthBytes = growthOf(group, operation)
+  if (growthBytes > operation.availableBytes) {
+    // Retriable. A member that needs no additional memory can always rejoin.
+    effects.answer(ticket, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
+  } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
+    // After the limit was lowered, this also removes existing members that rejoin last.
+    group.remove(request.memberId)
+    effects.endSession(group.groupId, request.memberId)
+    effects.answer(ticket, failedJoin('GROUP_MAX_SIZE_REACHED', ''))
+    maybeCompleteJoin(group, effects)
+  } else if (!group.supports(request.protocolType, request.protocols)) {
+    effects.answer(ticket, failedJoin('INCONSISTENT_GROUP_PROTOCOL', request.memberId))
+  } else if (request.memberId === '') {
+    joinUnknown(group, operation, effects)
+  } else {
+    joinKnown(group, operation, effects)
+  }
+}
+
+/** The additional memory that this join makes the group use; never negative. */
+function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation): number {
+  const known = group.member(
+    request.memberId || (group.staticMemberId(request.groupInstanceId ?? '') ?? ''),
+  )
+  const bytes = protocolsBytes(request.protocols)
+  if (known === undefined) return idBytes(newMemberId) + bytes
+  return Math.max(0, bytes - protocolsBytes(known.protocols))
+}
+
+/**
+ * Whether the member fits within the group's limits. During a rebalance only members that have
+ * rejoined count, since the previous generation may exceed a lowered `group.max.size`.
+ */
+function fitsInGroup(
+  group: ClassicGroup,
+  memberId: string,
+  growthBytes: number,
+  { maxSize, maxBytes }: GroupConfig,
+): boolean {
+  if (growthBytes > 0 && group.bytes + growthBytes > maxBytes) return false
+  const member = group.member(memberId)
+  switch (group.state) {
+    case 'empty':
+    case 'dead':
+      return true
+    case 'preparingRebalance':
+      return member?.awaitingJoin !== undefined || group.awaitingJoinCount < maxSize
+    case 'completingRebalance':
+    case 'stable':
+      return member !== undefined || group.members.size < maxSize
+  }
+}
+
+function joinUnknown(group: ClassicGroup, operation: JoinOperation, effects: Effects): void {
+  const { request, newMemberId, ticket } = operation
+  const { groupInstanceId } = request
+  if (groupInstanceId !== undefined) {
+    const old = group.member(group.staticMemberId(groupInstanceId) ?? '')
+    if (old === undefined) addMember(group, newMemberId, operation, effects)
+    else rejoinStatic(group, old, operation, effects)
+  } else if (request.requiresKnownMemberId) {
+    // Assign the member id first, so that a client that times out and retries does not leave an
+    // abandoned member behind, which would delay every rebalance (KIP-394).
+    group.addPendingJoin(newMemberId)
+    effects.startSession(group.groupId, newMemberId, request.sessionTimeoutMs)
+    effects.answer(ticket, failedJoin('MEMBER_ID_REQUIRED', newMemberId))
+  } else {
+    addMember(group, newMemberId, operation, effects)
+  }
+}
+
+function joinKnown(group: ClassicGroup, operation: JoinOperation, effects: Effects): void {
+  const { request, ticket } = operation
+  const { memberId, groupInstanceId } = request
+  if (group.pendingJoins.has(memberId) && groupInstanceId === undefined) {
+    addMember(group, memberId, operation, effects)
+    return
+  }
+  const error = validateMember(group, request)
+  const member = group.member(memberId)
+  if (error !== 'NONE' || member === undefined) {
+    effects.answer(ticket, failedJoin(error, memberId))
+  } else if (mustRebalance(group, member, request)) {
+    awaitJoin(group, member, request, ticket, effects)
+    rebalanceOrComplete(group, effects)
+  } else {
+    // No change, so the member may have missed its JoinGroup response. It can proceed to SyncGroup.
+    effects.answer(ticket, joinReply(group, memberId))
+  }
+}
+
+function mustRebalance(group: ClassicGroup, member: Member, request: JoinRequest): boolean {
+  if (group.state === 'preparingRebalance') return true
+  // The leader rejoins on changes that only it sees, such as new partitions of a topic.
+  if (group.state === 'stable' && group.leaderId === member.memberId) return true
+  return !hasSameProtocols(member, request.protocols)
+}
+
+function addMember(
+  group: ClassicGroup,
+  memberId: string,
+  { request, ticket }: JoinOperation,
+  effects: Effects,
+): void {
+  const { initialDelay } = group
+  if (initialDelay !== undefined) group.initialDelay = { ...initialDelay, hasNewMembers: true }
+  group.add({ ...newMember(memberId, request), awaitingJoin: ticket }, request.protocolType)
+  effects.startSession(group.groupId, memberId, newMemberJoinTimeoutMs)
+  rebalanceOrComplete(group, effects)
+}
+
+/** Updates the member from its request and parks the request until the join phase completes. */
+function awaitJoin(
+  group: ClassicGroup,
+  member: Member,
+  request: JoinRequest,
+  ticket: Ticket<JoinReply>,
+  effects: Effects,
+): void {
+  // Fail the member's earlier parked request, which would otherwise never get a response.
+  answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
+  const updated = withRequest(member, request)
+  group.update({ ...updated, awaitingJoin: ticket, awaitingSync: undefined })
+}
+
+/**
+ * Handles a restarted static member, which has its instance id but no member id (KIP-345). It gets
+ * a new member id, which fences the old process.
+ */
+function rejoinStatic(
+  group: ClassicGroup,
+  old: Member,
+  operation: JoinOperation,
+  effects: Effects,
+): void {
+  const { request, newMemberId, ticket } = operation
+  const { groupId, leaderId: oldLeaderId } = group
+  answerWaiting(old, 'FENCED_INSTANCE_ID', effects)
+  effects.endSession(groupId, old.memberId)
+  const replaced = group.replaceStatic(old, newMemberId)
+  const member = {
+    ...withRequest(replaced, request),
+    awaitingJoin: undefined,
+    awaitingSync: undefined,
+  }
+  group.update(member)
+  // A member cannot heartbeat before its first JoinGroup response, even across a restart.
+  const sessionMs = member.isNew ? newMemberJoinTimeoutMs : member.sessionTimeoutMs
+  effects.startSession(groupId, newMemberId, sessionMs)
+  if (group.state === 'stable' && isUnchanged(group, old, member)) {
+    effects.append(group.toRecord())
+    effects.answer(ticket, staticRejoinReply(group, newMemberId, oldLeaderId, request))
+    return
+  }
+  group.update({ ...member, awaitingJoin: ticket })
+  // In completingRebalance the leader may be assigning to the old id, so rebalance again.
+  if (group.state === 'preparingRebalance') maybeCompleteJoin(group, effects)
+  else prepareRebalance(group, effects)
+}
+
+/**
+ * Whether the current assignment is still valid. Compares subscribed topics, not raw metadata,
+ * because a consumer's metadata also lists its owned partitions, which a restart loses.
+ */
+function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean {
+  const { protocolType, protocolName } = group
+  if (group.nextProtocolName() !== protocolName) return false
+  if (protocolType !== consumerProtocolType) return true
+  const before = subscribedTopics(metadataOf(old, protocolName))
+  const after = subscribedTopics(metadataOf(member, protocolName))
+  if (before === undefined || after === undefined) return true
+  return new Set(before).symmetricDifference(new Set(after)).size === 0
+}
+
+/**
+ * A leader that supports SkipAssignment (KIP-814) receives the members, so that it can monitor
+ * their subscriptions. An older client would compute an assignment if it saw itself as the leader,
+ * so it receives the previous leader id.
+ */
+function staticRejoinReply(
+  group: ClassicGroup,
+  memberId: string,
+  oldLeaderId: string | undefined,
+  request: JoinRequest,
+): JoinReply {
+  const reply = joinReply(group, memberId)
+  if (!request.supportsSkippingAssignment) {
+    return { ...reply, leader: oldLeaderId ?? '', members: [] }
+  }
+  const skipAssignment = group.leaderId === memberId
+  return { ...reply, skipAssignment, members: skipAssignment ? joinedMembers(group) : [] }
+}

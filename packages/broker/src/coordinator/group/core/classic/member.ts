@@ -1,0 +1,106 @@
+// A member of a classic group, as an immutable value.
+
+import type { Ticket } from '../../../runtime/core/outcome.ts'
+import type { JoinReply, JoinRequest, MemberProtocol, SyncReply } from '../types.ts'
+
+export interface Member {
+  readonly memberId: string
+  /** Set for static members (KIP-345). */
+  readonly groupInstanceId: string | undefined
+  readonly clientId: string
+  readonly clientHost: string
+  /** Set for in-process members: the run of the cluster that they belong to. */
+  readonly runId?: string | undefined
+  /** Its process ended with an earlier run of the cluster, so no rebalance waits for it. */
+  readonly isOrphaned: boolean
+  readonly sessionTimeoutMs: number
+  readonly rebalanceTimeoutMs: number
+  /** The supported protocols, in the member's order of preference. */
+  readonly protocols: readonly MemberProtocol[]
+  /** The assignment of the latest stable generation; empty if there is none. */
+  readonly assignment: Uint8Array
+  /** True until the first JoinGroup response, before which the member cannot send heartbeats. */
+  readonly isNew: boolean
+  readonly awaitingJoin: Ticket<JoinReply> | undefined
+  readonly awaitingSync: Ticket<SyncReply> | undefined
+}
+
+export const noBytes = new Uint8Array(0)
+
+/**
+ * How long a new member may wait for its first JoinGroup response. It cannot send heartbeats
+ * meanwhile, so without this timeout a dead client would never be detected.
+ */
+export const newMemberJoinTimeoutMs = 5 * 60_000
+
+export function newMember(memberId: string, request: JoinRequest): Member {
+  return {
+    memberId,
+    groupInstanceId: request.groupInstanceId,
+    clientId: request.clientId,
+    clientHost: request.clientHost,
+    runId: request.runId,
+    isOrphaned: false,
+    sessionTimeoutMs: request.sessionTimeoutMs,
+    rebalanceTimeoutMs: rebalanceTimeoutOf(request),
+    protocols: request.protocols,
+    assignment: noBytes,
+    isNew: true,
+    awaitingJoin: undefined,
+    awaitingSync: undefined,
+  }
+}
+
+/** A copy of the member, updated from its latest JoinGroup request. */
+export function withRequest(member: Member, request: JoinRequest): Member {
+  return {
+    ...member,
+    runId: request.runId,
+    isOrphaned: false,
+    sessionTimeoutMs: request.sessionTimeoutMs,
+    rebalanceTimeoutMs: rebalanceTimeoutOf(request),
+    protocols: request.protocols,
+  }
+}
+
+/** Fixed memory overhead per member: objects, timers and map entries. */
+const memberOverheadBytes = 512
+
+/** Approximate memory used by a member without protocols or assignment, such as a pending one. */
+export function idBytes(memberId: string): number {
+  return memberOverheadBytes + 2 * memberId.length
+}
+
+/** Approximate memory used by a member. */
+export function memberBytes({ memberId, protocols, assignment }: Member): number {
+  return idBytes(memberId) + protocolsBytes(protocols) + assignment.length
+}
+
+export function protocolsBytes(protocols: readonly MemberProtocol[]): number {
+  return protocols.reduce((sum, { name, metadata }) => sum + 2 * name.length + metadata.length, 0)
+}
+
+/** The subscription under `protocolName`; empty when the member does not support it. */
+export function metadataOf(member: Member, protocolName: string | undefined): Uint8Array {
+  const protocol = member.protocols.find(({ name }) => name === protocolName)
+  return protocol?.metadata ?? noBytes
+}
+
+/** Whether these protocols and their metadata equal those of the member's previous join. */
+export function hasSameProtocols(member: Member, protocols: readonly MemberProtocol[]): boolean {
+  if (member.protocols.length !== protocols.length) return false
+  return member.protocols.every((known, i) => {
+    const other = protocols[i]
+    return (
+      other !== undefined && known.name === other.name && isEqual(known.metadata, other.metadata)
+    )
+  })
+}
+
+function rebalanceTimeoutOf(request: JoinRequest): number {
+  return request.rebalanceTimeoutMs < 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs
+}
+
+function isEqual(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, i) => byte === b[i])
+}

@@ -1,0 +1,147 @@
+// Collects the records, responses and timer changes of one group operation into an `Outcome`.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { TimerChange } from '../../runtime/core/outcome.ts'
+import {
+  type Answer,
+  answer,
+  type Instant,
+  type Outcome,
+  refusal,
+  type Ticket,
+} from '../../runtime/core/outcome.ts'
+import type { ClassicGroup } from './classic/group.ts'
+import type { GroupOperation, TopicDeletedOperation } from './operation.ts'
+import type { GroupRecord } from './records.ts'
+import type { GroupConfig } from './types.ts'
+
+/** A change to in-memory state only. */
+export type GroupChange =
+  /** Replaces the group. The given object must not be modified afterwards. */
+  | { readonly kind: 'groupChanged'; readonly group: ClassicGroup }
+  | { readonly kind: 'groupRemoved'; readonly groupId: string }
+
+export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange>
+
+/** An outcome without any effect. */
+export const nothing: GroupOutcome = {
+  records: [],
+  changes: [],
+  answers: [],
+  timers: [],
+  waitsForAppended: false,
+}
+
+/** Pause between the batches of a long job, so that it does not block other operations. */
+const pauseMs = 10
+
+export class Effects {
+  readonly at: Instant
+  readonly config: GroupConfig
+  readonly #records: GroupRecord[] = []
+  readonly #answers: Answer[] = []
+  readonly #timers: TimerChange<GroupOperation>[] = []
+  #waitsForAppended = false
+
+  constructor(at: Instant, config: GroupConfig) {
+    this.at = at
+    this.config = config
+  }
+
+  append(record: GroupRecord): void {
+    this.#records.push(record)
+  }
+
+  /** Whether the operation has appended a record so far. */
+  get hasRecords(): boolean {
+    return this.#records.length > 0
+  }
+
+  answer<Reply>(ticket: Ticket<Reply>, reply: Reply): void {
+    this.#answers.push(answer(ticket, reply))
+  }
+
+  refuse(ticket: Ticket<unknown>, error: ErrorName): void {
+    this.#answers.push(refusal(ticket, error))
+  }
+
+  /** Delays the responses until all appended records, which they may reflect, are committed. */
+  waitForAppended(): void {
+    this.#waitsForAppended = true
+  }
+
+  /** Starts or restarts the member's session timer. */
+  startSession(groupId: string, memberId: string, timeoutMs: number): void {
+    this.#set(sessionKey(groupId, memberId), timeoutMs, {
+      kind: 'sessionExpired',
+      groupId,
+      memberId,
+    })
+  }
+
+  endSession(groupId: string, memberId: string): void {
+    this.#cancel(sessionKey(groupId, memberId))
+  }
+
+  startJoinTimer(groupId: string, timeoutMs: number): void {
+    this.#set(joinKey(groupId), timeoutMs, { kind: 'joinExpired', groupId })
+  }
+
+  stopJoinTimer(groupId: string): void {
+    this.#cancel(joinKey(groupId))
+  }
+
+  startSyncTimer(groupId: string, generationId: number, timeoutMs: number): void {
+    this.#set(syncKey(groupId), timeoutMs, { kind: 'syncExpired', groupId, generationId })
+  }
+
+  stopSyncTimer(groupId: string): void {
+    this.#cancel(syncKey(groupId))
+  }
+
+  /** Schedules the next offset expiration check, after the configured interval or a short pause. */
+  startExpiryTimer(isSoon: boolean): void {
+    const timeoutMs = isSoon ? pauseMs : this.config.offsetsRetentionCheckIntervalMs
+    this.#set('expireOffsets', timeoutMs, { kind: 'expireOffsets' })
+  }
+
+  /** Reschedules an operation whose work did not fit into one batch. */
+  continueSoon(operation: TopicDeletedOperation): void {
+    this.#set(topicKey(operation), pauseMs, operation)
+  }
+
+  outcome(changes: readonly GroupChange[]): GroupOutcome {
+    return {
+      records: this.#records,
+      changes,
+      answers: this.#answers,
+      timers: this.#timers,
+      waitsForAppended: this.#waitsForAppended,
+    }
+  }
+
+  #set(key: string, timeoutMs: number, operation: GroupOperation): void {
+    this.#timers.push({ key, deadlineMs: this.at.nowMs + timeoutMs, operation })
+  }
+
+  #cancel(key: string): void {
+    this.#timers.push({ key, deadlineMs: undefined, operation: undefined })
+  }
+}
+
+/** The length prefix distinguishes group `a b` from group `a` with a member `b ...`. */
+function sessionKey(groupId: string, memberId: string): string {
+  return `session ${groupId.length} ${groupId} ${memberId}`
+}
+
+function joinKey(groupId: string): string {
+  return `join ${groupId}`
+}
+
+function syncKey(groupId: string): string {
+  return `sync ${groupId}`
+}
+
+export function topicKey({ topic, topicId }: TopicDeletedOperation): string {
+  return `topicDeleted ${topic} ${topicId ?? ''}`
+}

@@ -1,0 +1,59 @@
+// The interface that the group API handlers call. Implemented by GroupService; tests pass fakes.
+
+import type { ErrorName } from '@klamm/protocol'
+import type {
+  DeletedGroup,
+  DescribedGroup,
+  HeartbeatRequest,
+  JoinReply,
+  JoinRequest,
+  LeaveReply,
+  LeaveRequest,
+  ListedGroup,
+  ListGroupsRequest,
+  OffsetCommitReply,
+  OffsetCommitRequest,
+  OffsetDeleteReply,
+  OffsetDeleteRequest,
+  OffsetFetchReply,
+  OffsetFetchRequest,
+  SyncReply,
+  SyncRequest,
+} from './core/types.ts'
+
+export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
+  /** The client runs in the process that owns the cluster, and ends with it. */
+  readonly isInProcess?: boolean
+}
+
+/**
+ * Every method runs its operation synchronously, so requests keep their order, and resolves when
+ * the response may be sent, that is, after any records it appended are committed.
+ *
+ * All reject with KafkaError if the whole request fails: NOT_COORDINATOR (another broker
+ * coordinates the group), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+ * INVALID_GROUP_ID. They reject with `signal.reason` if the signal aborts first, which does not
+ * undo the operation.
+ */
+export interface GroupCoordinator {
+  /** The partition of `__consumer_offsets` that owns a group. */
+  partitionFor(groupId: string): number
+  /** Resolves when the join phase of the member's rebalance is complete. */
+  joinGroup(request: JoinGroupCall, signal: AbortSignal): Promise<JoinReply>
+  /** Resolves when the leader's assignment is committed. */
+  syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply>
+  heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName>
+  leaveGroup(request: LeaveRequest, signal: AbortSignal): Promise<LeaveReply>
+  commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply>
+  fetchOffsets(request: OffsetFetchRequest, signal: AbortSignal): Promise<OffsetFetchReply>
+  deleteOffsets(request: OffsetDeleteRequest, signal: AbortSignal): Promise<OffsetDeleteReply>
+  /** One result per group, in order; NOT_COORDINATOR for groups coordinated by another broker. */
+  describeGroups(
+    groupIds: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly DescribedGroup[]>
+  /** The groups that this broker coordinates. Rejects while any shard is loading. */
+  listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]>
+  /** One per group, in order. */
+  deleteGroups(groupIds: readonly string[], signal: AbortSignal): Promise<readonly DeletedGroup[]>
+}

@@ -1,0 +1,38 @@
+// A request that awaits a shard's response: the ticket that the shard holds, and its promise.
+
+import type { Ticket } from './core/outcome.ts'
+
+export class ParkedRequest<Reply> implements Ticket<Reply> {
+  readonly id: number
+  readonly promise: Promise<Reply>
+  readonly #signal: AbortSignal
+  readonly #onAbort: () => void
+  readonly #resolve: (reply: unknown) => void
+  readonly #reject: (error: unknown) => void
+
+  /** `onAbort` is called if the signal aborts before the response. */
+  constructor(id: number, signal: AbortSignal, onAbort: (request: ParkedRequest<unknown>) => void) {
+    this.id = id
+    const { promise, resolve, reject } = Promise.withResolvers<Reply>()
+    this.promise = promise
+    // Safe: `answer` ties the type of a reply to its ticket.
+    this.#resolve = reply => resolve(reply as Reply)
+    this.#reject = reject
+    this.#signal = signal
+    this.#onAbort = () => {
+      reject(signal.reason)
+      onAbort(this)
+    }
+    signal.addEventListener('abort', this.#onAbort, { once: true })
+  }
+
+  resolve(reply: unknown): void {
+    this.#signal.removeEventListener('abort', this.#onAbort)
+    this.#resolve(reply)
+  }
+
+  reject(error: unknown): void {
+    this.#signal.removeEventListener('abort', this.#onAbort)
+    this.#reject(error)
+  }
+}

@@ -1,0 +1,87 @@
+// The log of a coordinator shard, on a partition that this broker leads, for one leader epoch.
+
+import { BatchBuilder, KafkaError, maxOpenedBatchBytes, splitBatches } from '@klamm/protocol'
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { appendProduced } from '../../produce/append.ts'
+import type { ShardLog, ShardLogChunk, ShardLogRecord } from './shard-log.ts'
+
+export class PartitionShardLog implements ShardLog {
+  readonly #partition: Partition
+  readonly #leader: PartitionLeader
+  readonly #wallMs: () => number
+
+  constructor(partition: Partition, leader: PartitionLeader, wallMs: () => number) {
+    this.#partition = partition
+    this.#leader = leader
+    this.#wallMs = wallMs
+  }
+
+  get logStartOffset(): number {
+    return this.#partition.log.logStartOffset
+  }
+
+  get logEndOffset(): number {
+    return this.#partition.log.logEndOffset
+  }
+
+  get highWatermark(): number {
+    return this.#partition.highWatermark
+  }
+
+  append(records: readonly ShardLogRecord[]): number {
+    if (this.#partition.leader !== this.#leader) throw notLeader()
+    const wallMs = this.#wallMs()
+    const outcome = appendProduced(this.#partition, this.#batchOf(records, wallMs), {
+      acks: -1,
+      origin: 'coordinator',
+      zstdIsAllowed: true,
+      wallMs,
+    })
+    // The disk is temporarily full. Passing the storage error on would make the shard resign.
+    if (outcome.error === 'KAFKA_STORAGE_ERROR') {
+      throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
+    }
+    if (outcome.error !== 'NONE') throw new KafkaError(outcome.error, outcome.message)
+    return outcome.endOffset
+  }
+
+  /** Compresses batches above max.message.bytes; the members of a group compress well. */
+  #batchOf(records: readonly ShardLogRecord[], wallMs: number): Uint8Array {
+    const builder = new BatchBuilder()
+    for (const { key, value } of records) {
+      builder.append({ key, value, headers: [], timestamp: wallMs })
+      if (builder.sizeInBytes <= maxOpenedBatchBytes) continue
+      // The next coordinator could not read it.
+      throw new KafkaError('MESSAGE_TOO_LARGE', `the batch exceeds ${maxOpenedBatchBytes} bytes`)
+    }
+    const isLarge = builder.sizeInBytes > this.#partition.config.maxMessageBytes
+    return builder.build({ compression: isLarge ? 'zstd' : 'none' })
+  }
+
+  whenCommitted(offset: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#partition.leader !== this.#leader) {
+        reject(notLeader())
+        return
+      }
+      this.#partition.whenCommitted(offset, error => {
+        // The records are committed even if the ISR has since shrunk, which is enough here.
+        if (error === 'NONE' || error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') resolve()
+        else reject(new KafkaError(error, 'the records of a coordinator were not committed'))
+      })
+    })
+  }
+
+  async read(fromOffset: number, maxBytes: number): Promise<ShardLogChunk> {
+    const { logEndOffset } = this.#partition.log
+    const found = this.#partition.read(fromOffset, maxBytes, logEndOffset, true)
+    // The log is corrupt, and leadership is about to move to another broker.
+    if (found === undefined) throw notLeader()
+    return { batches: found.chunks.flatMap(splitBatches), nextOffset: found.nextOffset }
+  }
+}
+
+function notLeader(): KafkaError {
+  return new KafkaError('NOT_COORDINATOR', 'this broker no longer leads the partition')
+}

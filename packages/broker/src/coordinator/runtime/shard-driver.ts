@@ -1,0 +1,288 @@
+// Drives one coordinator shard on its partition: loads it from the log, runs operations, appends
+// their records, waits for commits and timers, and sends the responses. Contains no group logic.
+
+import type { Clock, Logger, Timer } from '@klamm/base/env'
+import { TaskScope } from '@klamm/base/env'
+import { KafkaError } from '@klamm/protocol'
+import { coordinatorError, loadInProgress, notCoordinator } from './coordinator-errors.ts'
+import type { Instant, Ticket } from './core/outcome.ts'
+import { type Machine, Shard } from './core/shard.ts'
+import type { DueTimer } from './core/timers.ts'
+import { ParkedRequest } from './parked-request.ts'
+import type { ShardLog, ShardLogRecord } from './shard-log.ts'
+
+/** Converts between the records of a shard and the bytes in its log. */
+export interface ShardCodec<Entry> {
+  encode(entry: Entry): ShardLogRecord
+  /** The records of a stored batch, in order, skipping those that the shard does not know. */
+  decodeBatch(batch: Uint8Array): Iterable<Entry>
+}
+
+export interface ShardDriverOptions<Operation, Entry, Change> {
+  readonly machine: Machine<Operation, Entry, Change>
+  readonly codec: ShardCodec<Entry>
+  readonly log: ShardLog
+  readonly clock: Clock
+  /** A logger with fields that identify the shard. */
+  readonly logger: Logger
+  /** How long a response may wait for its records to be committed. */
+  readonly commitTimeoutMs: number
+  /** Resolves in a later event loop iteration, when this shard may continue loading. */
+  readonly nextTurn: () => Promise<void>
+  /** Called when the log has been replayed, before the first request is served. */
+  readonly onLoaded?: () => void
+  /** Called on an unexpected error in the shard or its log. The broker must shut down. */
+  readonly onBug: (error: unknown) => void
+}
+
+/**
+ * Approximate bytes loaded per event loop iteration. A chunk blocks other requests for a few ms,
+ * and a log may have hundreds of MiB.
+ */
+const loadChunkBytes = 64 * 1024
+
+/** Delay before retrying a timer whose records could not be appended. */
+const appendRetryMs = 1_000
+
+/** Maximum timers to run before yielding to the event loop. */
+const maxTimersPerTurn = 200
+
+export type ShardState = 'loading' | 'active' | 'resigned'
+
+interface AnyOperation {
+  readonly ticket?: Ticket<unknown> | undefined
+}
+
+/**
+ * One shard during one leader epoch of its partition. Every parked request gets a response even if
+ * leadership is lost, and a shard that has resigned appends nothing.
+ */
+export class ShardDriver<Operation extends AnyOperation, Entry, Change> implements AsyncDisposable {
+  readonly #options: ShardDriverOptions<Operation, Entry, Change>
+  readonly #shard: Shard<Operation, Entry, Change>
+  readonly #scope: TaskScope
+  readonly #parked = new Set<ParkedRequest<unknown>>()
+  #state: ShardState = 'loading'
+  #requestCount = 0
+  /** Scheduled while loading. */
+  #scheduled: { readonly key: string; readonly operation: Operation }[] = []
+  #isAwaitingCommits = false
+  #timer: Timer | undefined
+  #timerDeadlineMs = Number.POSITIVE_INFINITY
+
+  private constructor(options: ShardDriverOptions<Operation, Entry, Change>) {
+    this.#options = options
+    const { machine, commitTimeoutMs } = options
+    this.#shard = new Shard(machine, { commitTimeoutMs, appendRetryMs })
+    this.#scope = new TaskScope((_task, error) => this.#failed(error))
+  }
+
+  /** Creates the driver and starts loading the shard. */
+  static start<Operation extends AnyOperation, Entry, Change>(
+    options: ShardDriverOptions<Operation, Entry, Change>,
+  ): ShardDriver<Operation, Entry, Change> {
+    const driver = new ShardDriver(options)
+    driver.#scope.spawn('load coordinator shard', signal => driver.#load(signal))
+    return driver
+  }
+
+  get state(): ShardState {
+    return this.#state
+  }
+
+  /**
+   * Runs an operation synchronously and resolves with its response. Rejects with KafkaError
+   * (NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, or the operation's
+   * own error) or with `signal.reason`.
+   */
+  run<Reply>(make: (ticket: Ticket<Reply>) => Operation, signal: AbortSignal): Promise<Reply> {
+    if (signal.aborted) return Promise.reject(signal.reason)
+    if (this.#state === 'loading') return Promise.reject(loadInProgress())
+    if (this.#state === 'resigned') return Promise.reject(notCoordinator())
+    this.#requestCount += 1
+    const request = new ParkedRequest<Reply>(this.#requestCount, signal, aborted => {
+      this.#parked.delete(aborted)
+    })
+    this.#parked.add(request)
+    try {
+      this.#run(make(request), undefined)
+    } catch (error) {
+      // The caller never receives this promise, so a later rejection would be unhandled.
+      this.#parked.delete(request)
+      request.resolve(undefined)
+      throw error
+    }
+    this.#settle()
+    return request.promise
+  }
+
+  /** Schedules a background operation, which is retried until its append succeeds. */
+  schedule(key: string, operation: Operation): void {
+    if (this.#state === 'loading') this.#scheduled.push({ key, operation })
+    if (this.#state !== 'active') return
+    this.#shard.schedule(key, operation, this.#at.nowMs)
+    this.#arm()
+  }
+
+  /** Stops serving after a loss of leadership. Parked requests fail with NOT_COORDINATOR. */
+  resign(): void {
+    if (this.#state === 'resigned') return
+    this.#state = 'resigned'
+    this.#timer?.cancel()
+    const parked = [...this.#parked]
+    this.#parked.clear()
+    for (const request of parked) request.reject(notCoordinator())
+    this.#options.logger.info('coordinator shard resigned', { parked: parked.length })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.resign()
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  get #at(): Instant {
+    const { clock } = this.#options
+    return { nowMs: clock.monotonicMs(), wallMs: clock.wallMs() }
+  }
+
+  async #load(signal: AbortSignal): Promise<void> {
+    const { log, logger, clock } = this.#options
+    const startedMs = clock.monotonicMs()
+    let offset = log.logStartOffset
+    do {
+      offset = await this.#loadFrom(offset, signal)
+      // The previous leader may have acknowledged records beyond our high watermark. Serving before
+      // they are committed here could move offsets backwards (GRP-3).
+      await untilAborted(log.whenCommitted(offset), signal)
+      if (this.#state !== 'loading') return
+    } while (offset < log.logEndOffset)
+    this.#state = 'active'
+    this.#shard.loaded(offset, this.#at)
+    for (const { key, operation } of this.#scheduled) this.schedule(key, operation)
+    this.#scheduled = []
+    this.#options.onLoaded?.()
+    this.#settle()
+    logger.info('coordinator shard loaded', {
+      endOffset: offset,
+      durationMs: Math.round(clock.monotonicMs() - startedMs),
+    })
+  }
+
+  /** Loads the records from `offset` to the end of the log; resolves with the offset reached. */
+  async #loadFrom(offset: number, signal: AbortSignal): Promise<number> {
+    const { log, codec, nextTurn } = this.#options
+    let nextOffset = offset
+    for (;;) {
+      const chunk = await log.read(nextOffset, loadChunkBytes)
+      signal.throwIfAborted()
+      if (this.#state !== 'loading' || chunk.batches.length === 0) return nextOffset
+      for (const batch of chunk.batches) {
+        for (const entry of codec.decodeBatch(batch)) this.#shard.load(entry, this.#at)
+      }
+      nextOffset = chunk.nextOffset
+      if (nextOffset < log.logEndOffset) await untilAborted(nextTurn(), signal)
+    }
+  }
+
+  #run(operation: Operation, timer: DueTimer<Operation> | undefined): void {
+    const at = this.#at
+    const outcome = this.#shard.decide(operation, at)
+    let endOffset = this.#shard.appendedOffset
+    if (outcome.records.length > 0) {
+      try {
+        const { log, codec } = this.#options
+        endOffset = log.append(outcome.records.map(record => codec.encode(record)))
+      } catch (error) {
+        this.#refused(operation, timer, error)
+        return
+      }
+    }
+    this.#shard.appended(outcome, endOffset, at)
+  }
+
+  #refused(operation: Operation, timer: DueTimer<Operation> | undefined, error: unknown): void {
+    if (!(error instanceof KafkaError)) throw error
+    const name = coordinatorError(error.errorName)
+    this.#options.logger.debug('appending coordinator records failed', { error: error.errorName })
+    this.#shard.refused(operation, name, timer, this.#at)
+    if (name === 'NOT_COORDINATOR') this.resign()
+  }
+
+  /** Call after any change to the shard: sends responses, awaits commits and sets the timer. */
+  #settle(): void {
+    for (const { ticket, reply, error } of this.#shard.takeAnswers()) {
+      if (!(ticket instanceof ParkedRequest) || !this.#parked.delete(ticket)) continue
+      if (error === undefined) ticket.resolve(reply)
+      else ticket.reject(new KafkaError(coordinatorError(error), 'rejected by the coordinator'))
+    }
+    if (this.#state !== 'active') return
+    this.#awaitCommits()
+    this.#arm()
+  }
+
+  #awaitCommits(): void {
+    if (this.#isAwaitingCommits || this.#shard.nextPendingOffset === undefined) return
+    this.#isAwaitingCommits = true
+    this.#scope.spawn('await coordinator commits', async signal => {
+      const { log } = this.#options
+      for (;;) {
+        const offset = this.#shard.nextPendingOffset
+        if (offset === undefined) break
+        await untilAborted(log.whenCommitted(offset), signal)
+        // Leadership may have moved during the wait, making the high watermark meaningless here.
+        if (this.#state !== 'active') return
+        this.#shard.committed(Math.max(offset, log.highWatermark), this.#at)
+        this.#settle()
+      }
+      this.#isAwaitingCommits = false
+    })
+  }
+
+  /** Sets the timer for the shard's next deadline. A timer that fires early is harmless. */
+  #arm(): void {
+    const deadlineMs = this.#shard.nextDeadlineMs()
+    if (deadlineMs === undefined || deadlineMs >= this.#timerDeadlineMs) return
+    const { clock } = this.#options
+    this.#timer?.cancel()
+    this.#timerDeadlineMs = deadlineMs
+    this.#timer = clock.setTimer(Math.max(deadlineMs - clock.monotonicMs(), 0), () => {
+      this.#timerDeadlineMs = Number.POSITIVE_INFINITY
+      if (this.#state !== 'active') return
+      try {
+        this.#runDue()
+      } catch (error) {
+        this.#failed(error)
+      }
+    })
+  }
+
+  #runDue(): void {
+    for (let i = 0; i < maxTimersPerTurn && this.#state === 'active'; i++) {
+      const due = this.#shard.takeDue(this.#at.nowMs)
+      if (due === undefined) break
+      this.#run(due.operation, due)
+    }
+    this.#settle()
+  }
+
+  #failed(error: unknown): void {
+    const { logger, onBug } = this.#options
+    if (error instanceof KafkaError) {
+      logger.info('coordinator shard lost its partition', { error: error.errorName })
+      this.resign()
+      return
+    }
+    this.resign()
+    onBug(error)
+  }
+}
+
+/** Settles like `promise`, or rejects when the signal aborts, so that shutdown is not blocked. */
+function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  const { promise: aborted, reject } = Promise.withResolvers<never>()
+  const onAbort = () => reject(signal.reason)
+  signal.addEventListener('abort', onAbort, { once: true })
+  return Promise.race([promise, aborted]).finally(() => {
+    signal.removeEventListener('abort', onAbort)
+  })
+}

@@ -1,0 +1,99 @@
+// Creates topics through the controller on first use: internal topics, and client topics if
+// `auto.create.topics.enable` is set.
+
+import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
+import { CreateTopics, errorCodes, errorNameOf } from '@klamm/protocol'
+import { isInternalTopic } from '../metadata/index.ts'
+import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
+import type { ControllerChannel } from '../network/controller-channel.ts'
+
+/** The settings of a new topic; -1 selects the controller's default. */
+export interface TopicSpec {
+  readonly partitionCount: number
+  /** Capped at the number of brokers in the cluster. */
+  readonly replicationFactor: number
+  readonly configs: ReadonlyMap<string, string>
+}
+
+export interface TopicCreatorOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly controller: ControllerChannel
+  /** The number of brokers in the cluster or, just after startup, the expected number. */
+  readonly clusterSize: () => number
+  readonly specs: ReadonlyMap<string, TopicSpec>
+  readonly onFailure: (error: unknown) => void
+}
+
+const timeoutMs = 10_000
+const version = 7
+
+/** Maximum concurrent creations. Further topics are created when the client retries. */
+const maxCreating = 100
+
+/** The settings of an auto-created client topic. */
+const ordinary: TopicSpec = {
+  partitionCount: -1,
+  replicationFactor: -1,
+  configs: new Map(),
+}
+
+export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
+  readonly #options: TopicCreatorOptions
+  readonly #scope: TaskScope
+  readonly #creating = new Set<string>()
+
+  constructor(options: TopicCreatorOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+  }
+
+  ensure(name: string): void {
+    const spec = this.#specOf(name)
+    if (spec === undefined || this.#creating.has(name)) return
+    if (this.#creating.size >= maxCreating) return
+    this.#creating.add(name)
+    this.#scope.spawn(`create ${name}`, async signal => {
+      try {
+        await this.#create(name, spec, signal)
+      } finally {
+        this.#creating.delete(name)
+      }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  /** Returns undefined for an internal topic of a feature that this broker does not provide. */
+  #specOf(name: string): TopicSpec | undefined {
+    const spec = this.#options.specs.get(name)
+    return spec === undefined && !isInternalTopic(name) ? ordinary : spec
+  }
+
+  async #create(name: string, spec: TopicSpec, signal: AbortSignal): Promise<void> {
+    const { controller, clusterSize, log } = this.#options
+    const topic = {
+      name,
+      numPartitions: spec.partitionCount,
+      replicationFactor: Math.min(spec.replicationFactor, clusterSize()),
+      assignments: [],
+      configs: [...spec.configs].map(([name, value]) => ({ name, value })),
+    }
+    try {
+      const response = await controller.request(
+        CreateTopics,
+        version,
+        { topics: [topic], timeoutMs, validateOnly: false },
+        { timeoutMs, signal, errorOf: ({ topics }) => topics[0]?.errorCode ?? errorCodes.NONE },
+      )
+      const errorCode = response.topics[0]?.errorCode ?? errorCodes.NONE
+      if (errorCode === errorCodes.NONE || errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
+      log.warn('automatic topic creation failed', { topic: name, error: errorNameOf(errorCode) })
+    } catch (error) {
+      if (!(error instanceof TimeoutError)) throw error
+      log.warn('automatic topic creation timed out waiting for the controller', { topic: name })
+    }
+  }
+}

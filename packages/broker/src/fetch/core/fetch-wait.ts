@@ -1,0 +1,45 @@
+// How long a follower's fetch waits at the leader. New records end the wait immediately. A request
+// that returns no records still costs both sides a scan of all its partitions.
+
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+
+/**
+ * Bounds the delay of events that wake no fetch: a new high watermark, a chance to join the ISR.
+ */
+export const usualWaitMs = 500
+const longestWaitMs = 3_000
+
+/** Estimated partition count at which the scan costs more than the request itself. */
+const manyPartitions = 50
+
+/** The max wait that a follower requests after receiving no data for `quietMs`. */
+export function wantedWaitMs(
+  { asked, followed }: { readonly asked: number; readonly followed: number },
+  quietMs: number,
+): number {
+  // Omitted partitions, such as throttled ones, have to wait until this request completes.
+  if (asked < manyPartitions || asked < followed) return usualWaitMs
+  // Use one normal wait first: its response reports that the last records are committed.
+  return quietMs < usualWaitMs ? usualWaitMs : longestWaitMs
+}
+
+/**
+ * Whether the follower is idle: neither side has a pending change that needs another fetch.
+ * `followersStart` is the follower's log start offset; `leader` is undefined on a non-leader.
+ */
+export function isFollowerIdle(
+  leader: PartitionLeader | undefined,
+  { replicaId, hasRoom }: { readonly replicaId: number; readonly hasRoom: boolean },
+  followersStart: number,
+): boolean {
+  if (!hasRoom || leader?.partition.isr.includes(replicaId) !== true) return false
+  return leader.highWatermark === leader.logEndOffset && followersStart >= leader.logStartOffset
+}
+
+/**
+ * The longest wait that a leader grants an idle follower. When records arrive, the follower's lag
+ * counts from the start of its fetch, so the wait must be a small part of the allowed lag.
+ */
+export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
+  return Math.max(usualWaitMs, replicaLagTimeMaxMs / 10)
+}

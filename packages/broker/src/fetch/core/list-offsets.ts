@@ -1,0 +1,84 @@
+// Resolves a ListOffsets query for one partition as far as possible without reading the log.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { ReadableLog } from '../../partition/core/readable-log.ts'
+import { type Isolation, problemWithLeaderEpoch, readableEnd } from './read-plan.ts'
+
+/** The special timestamps of ListOffsets; all others are a time in ms. */
+export const latestTimestamp = -1
+export const earliestTimestamp = -2
+/** The record with the greatest timestamp (KIP-734). */
+export const maxTimestamp = -3
+/** Same as the earliest offset, since there is no tiered storage (KIP-405). */
+export const earliestLocalTimestamp = -4
+/** The last offset in tiered storage (KIP-1005): there is none. */
+export const latestTieredTimestamp = -5
+/** The first offset that is to be moved to tiered storage (KIP-1023): there is none. */
+export const earliestPendingUploadTimestamp = -6
+
+/** Whether the query is for the log start offset, on which all replicas eventually agree. */
+export function isEarliest(timestamp: number): boolean {
+  return timestamp === earliestTimestamp || timestamp === earliestLocalTimestamp
+}
+
+export interface OffsetQuestion {
+  readonly timestamp: number
+  /** -1 if absent. */
+  readonly currentLeaderEpoch: number
+  readonly isolation: Isolation
+}
+
+/**
+ * How to respond:
+ *
+ * - `offset`: with this offset (-1 for none) and timestamp -1;
+ * - `lookup`: with the first record before `endOffset` with at least this timestamp, else -1;
+ * - `lookupMax`: with the record before `endOffset` with the greatest timestamp, else -1.
+ *
+ * `mayLag`: records from `endOffset` on may have been visible under an earlier leader, so finding
+ * no match returns OFFSET_NOT_AVAILABLE instead of -1.
+ */
+export type OffsetAnswer =
+  | { readonly kind: 'offset'; readonly offset: number }
+  | {
+      readonly kind: 'lookup'
+      readonly timestamp: number
+      readonly endOffset: number
+      readonly mayLag: boolean
+    }
+  | { readonly kind: 'lookupMax'; readonly endOffset: number }
+  | { readonly kind: 'error'; readonly error: ErrorName }
+
+/**
+ * `clientHighWatermark` is undefined while the leader's high watermark may lag behind the one that
+ * clients saw earlier (KIP-207). `log` is undefined if this broker knows of no leader.
+ */
+export function listOffset(
+  question: OffsetQuestion,
+  log: ReadableLog | undefined,
+  clientHighWatermark: number | undefined,
+): OffsetAnswer {
+  if (log === undefined) return { kind: 'error', error: 'NOT_LEADER_OR_FOLLOWER' }
+  const { timestamp, currentLeaderEpoch, isolation } = question
+  const epochError = problemWithLeaderEpoch(currentLeaderEpoch, log.leaderEpoch)
+  if (epochError !== undefined) return { kind: 'error', error: epochError }
+  if (!log.isLeader) return { kind: 'error', error: 'NOT_LEADER_OR_FOLLOWER' }
+  const endOffset = readableEnd(log, isolation)
+  const mayLag = isolation !== 'replica' && clientHighWatermark === undefined
+  switch (timestamp) {
+    case earliestTimestamp:
+    case earliestLocalTimestamp:
+      return { kind: 'offset', offset: log.logStartOffset }
+    case latestTieredTimestamp:
+    case earliestPendingUploadTimestamp:
+      return { kind: 'offset', offset: -1 }
+    case latestTimestamp:
+      return mayLag ? notAvailable : { kind: 'offset', offset: endOffset }
+    case maxTimestamp:
+      return mayLag ? notAvailable : { kind: 'lookupMax', endOffset }
+  }
+  if (timestamp < 0) return { kind: 'error', error: 'UNSUPPORTED_VERSION' }
+  return { kind: 'lookup', timestamp, endOffset, mayLag }
+}
+
+const notAvailable: OffsetAnswer = { kind: 'error', error: 'OFFSET_NOT_AVAILABLE' }

@@ -1,0 +1,136 @@
+// Plans one fetch: how many bytes to read from each partition, in request order, within minBytes,
+// maxBytes and the isolation level. The driver does the reads and reports their sizes.
+
+import { assert } from '@klamm/base'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { ReadableLog } from '../../partition/core/readable-log.ts'
+
+/** `replica`: a follower reads up to the log end offset, including uncommitted records. */
+export type Isolation = 'readUncommitted' | 'readCommitted' | 'replica'
+
+export interface ReadPlanOptions {
+  /** The response waits (up to maxWaitMs) until it has this many bytes. */
+  readonly minBytes: number
+  /**
+   * The response size limit. Only the first batch of the first non-empty partition may exceed it.
+   */
+  readonly maxBytes: number
+  readonly isolation: Isolation
+}
+
+/** The fetch parameters for one partition. */
+export interface ReadRequest {
+  readonly fetchOffset: number
+  /** Exceeded only as `maxBytes` is. */
+  readonly partitionMaxBytes: number
+  /** -1 if absent. */
+  readonly currentLeaderEpoch: number
+}
+
+/**
+ * What to do for one partition:
+ *
+ * - `read` whole batches, starting with the one that contains `fromOffset` and ending before
+ *   `endOffset`, up to `maxBytes` (with `atLeastOne`, always the first batch); then call `read`
+ *   with their size;
+ * - `nothing`: respond without data;
+ * - `askLeader`: redirect to the leader, which alone knows whether the offset exists;
+ * - `error`: respond with the error.
+ */
+export type ReadStep =
+  | {
+      readonly kind: 'read'
+      readonly fromOffset: number
+      readonly endOffset: number
+      readonly maxBytes: number
+      readonly atLeastOne: boolean
+    }
+  | { readonly kind: 'nothing' }
+  | { readonly kind: 'askLeader' }
+  | { readonly kind: 'error'; readonly error: ErrorName }
+
+const nothing: ReadStep = { kind: 'nothing' }
+
+/**
+ * Invariant: the data read fits in `maxBytes`, or is a single batch (KIP-74: an oversized batch is
+ * returned anyway, or a consumer could never get past it).
+ */
+export class ReadPlan {
+  readonly #options: ReadPlanOptions
+  #readBytes = 0
+  #mustAnswer = false
+
+  constructor(options: ReadPlanOptions) {
+    this.#options = options
+  }
+
+  get remainingBytes(): number {
+    return Math.max(0, this.#options.maxBytes - this.#readBytes)
+  }
+
+  /** Whether the response is ready: it has enough bytes, or must be sent immediately. */
+  get isSatisfied(): boolean {
+    return this.#mustAnswer || this.#readBytes >= this.#options.minBytes
+  }
+
+  /** Forces an immediate response: for an error, a diverging epoch or a preferred read replica. */
+  answerNow(): void {
+    this.#mustAnswer = true
+  }
+
+  /**
+   * Plans the next partition, in the order of the request.
+   */
+  next(request: ReadRequest, log: ReadableLog): ReadStep {
+    const { isolation } = this.#options
+    const error = problemWithRead(request, log, isolation)
+    if (error !== undefined) {
+      this.#mustAnswer = true
+      return { kind: 'error', error }
+    }
+    const { fetchOffset } = request
+    // An offset between the high watermark and the log end is valid but not readable yet: a new
+    // leader's high watermark lags (KIP-207), and a follower's always does.
+    if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
+      this.#mustAnswer = true
+      return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
+    }
+    const endOffset = readableEnd(log, isolation)
+    if (fetchOffset >= endOffset) return nothing
+    const maxBytes = Math.min(Math.max(0, request.partitionMaxBytes), this.remainingBytes)
+    const atLeastOne = this.#readBytes === 0
+    if (maxBytes === 0 && !atLeastOne) return nothing
+    return { kind: 'read', fromOffset: fetchOffset, endOffset, maxBytes, atLeastOne }
+  }
+
+  /** Records the number of bytes read for the partition just planned. */
+  read(sizeInBytes: number): void {
+    assert(sizeInBytes >= 0, 'a size must not be negative')
+    this.#readBytes += sizeInBytes
+  }
+}
+
+/** The end offset (exclusive) for reads at this isolation level. */
+export function readableEnd(log: ReadableLog, isolation: Isolation): number {
+  if (isolation === 'replica') return log.logEndOffset
+  return isolation === 'readCommitted' ? log.lastStableOffset : log.highWatermark
+}
+
+/** FENCED_LEADER_EPOCH if the sender's epoch is older, UNKNOWN_LEADER_EPOCH if newer (KIP-320). */
+export function problemWithLeaderEpoch(
+  currentLeaderEpoch: number,
+  leaderEpoch: number,
+): ErrorName | undefined {
+  if (currentLeaderEpoch < 0 || currentLeaderEpoch === leaderEpoch) return undefined
+  return currentLeaderEpoch < leaderEpoch ? 'FENCED_LEADER_EPOCH' : 'UNKNOWN_LEADER_EPOCH'
+}
+
+function problemWithRead(
+  { currentLeaderEpoch }: ReadRequest,
+  { leaderEpoch, isLeader }: ReadableLog,
+  isolation: Isolation,
+): ErrorName | undefined {
+  const error = problemWithLeaderEpoch(currentLeaderEpoch, leaderEpoch)
+  if (error !== undefined) return error
+  return isolation === 'replica' && !isLeader ? 'NOT_LEADER_OR_FOLLOWER' : undefined
+}

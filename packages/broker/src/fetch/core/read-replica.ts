@@ -1,0 +1,31 @@
+// Rack-aware follower fetching (KIP-392): selects a replica in the consumer's zone that has the
+// requested offset.
+
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+
+/**
+ * Returns the broker to read from, or undefined for the leader. `zoneOf` maps live brokers to
+ * zones. Only ISR members qualify: other replicas, and their consumers, could lag indefinitely.
+ */
+export function preferredReadReplica(
+  leader: PartitionLeader,
+  clientZone: string,
+  fetchOffset: number,
+  zoneOf: ReadonlyMap<number, string>,
+): number | undefined {
+  if (zoneOf.get(leader.brokerId) === clientZone) return undefined
+  let best: number | undefined
+  let bestEnd = -1
+  for (const brokerId of leader.partition.isr) {
+    const follower = leader.followers.get(brokerId)
+    if (follower === undefined || zoneOf.get(brokerId) !== clientZone) continue
+    const { logStartOffset, logEndOffset } = follower
+    if (logStartOffset < 0 || logStartOffset > fetchOffset || logEndOffset < fetchOffset) continue
+    // The replica with the highest log end offset has the least lagging high watermark.
+    if (logEndOffset > bestEnd) {
+      best = brokerId
+      bestEnd = logEndOffset
+    }
+  }
+  return best
+}

@@ -1,0 +1,388 @@
+// Serves the partitions of one Fetch request from a consumer or follower: reads what the read plan
+// allows, and waits if there is too little data.
+
+import type { Clock, Timer } from '@klamm/base/env'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { EpochEnd } from '../log/core/epoch-cache.ts'
+import { noLeader } from '../metadata/index.ts'
+import type { Located, PartitionLookup } from '../partition/lookup.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { FetchPartition } from './core/fetch-session.ts'
+import { grantedWaitMs, isFollowerIdle, usualWaitMs } from './core/fetch-wait.ts'
+import { type Isolation, ReadPlan, type ReadPlanOptions } from './core/read-plan.ts'
+import { preferredReadReplica } from './core/read-replica.ts'
+import type { ParkedFetches } from './parked-fetches.ts'
+
+/** The response data for one partition. */
+export interface FetchedData {
+  readonly located: Located
+  readonly error: ErrorName
+  /** -1 when unknown. */
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+  readonly logStartOffset: number
+  readonly divergingEpoch: EpochEnd | undefined
+  /** Whole batches as stored; empty: none. */
+  readonly chunks: readonly Uint8Array[]
+  readonly sizeInBytes: number
+  /** The broker that the consumer should read from instead (KIP-392); -1 for this one. */
+  readonly preferredReadReplica: number
+}
+
+export interface FollowerId {
+  readonly replicaId: number
+  readonly brokerEpoch: number
+  /** Whether the follower has free disk space. */
+  readonly hasRoom: boolean
+}
+
+/** The memory budget shared by all responses; implemented by ResponseMemory. */
+export interface ReadMemory {
+  /** Bytes available for another response. 0 allows one batch; undefined allows nothing for now. */
+  readonly room: number | undefined
+  /** Accounts for bytes read for a response that is about to be sent. */
+  read(bytes: number): void
+  /** Calls `run` once when memory may be available again. Returns a function that cancels this. */
+  whenRoom(run: () => void): () => void
+}
+
+/** Throttles followers that are catching up; implemented by ReplicaThrottle. */
+export interface ReplicationThrottle {
+  /** How long to withhold the partition's data from the replica, in ms; 0 if not throttled. */
+  waitMs(partition: Partition, replicaId: number): number
+  copied(partition: Partition, replicaId: number, bytes: number): void
+}
+
+export interface FetchReaderOptions {
+  readonly clock: Clock
+  readonly lookup: PartitionLookup
+  /** See `BrokerServices`. */
+  readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
+  /** The error if reading the topic is currently denied, else undefined. */
+  readonly refusal: (topicName: string) => ErrorName | undefined
+  readonly partitions: readonly FetchPartition[]
+  readonly limits: ReadPlanOptions
+  readonly maxWaitMs: number
+  /** Undefined: a consumer. */
+  readonly follower: FollowerId | undefined
+  /** Applies to followers only. */
+  readonly throttle: ReplicationThrottle
+  /** Where a follower's fetch waits. */
+  readonly parkedFetches: ParkedFetches
+  /** Set for consumers that do not support follower fetching (KIP-392). */
+  readonly leaderOnly: boolean
+  /** The zone of a consumer that wants to read from a replica near it. */
+  readonly nearZone:
+    | { readonly name: string; readonly zoneOf: ReadonlyMap<number, string> }
+    | undefined
+  /** If undefined, only `limits` applies. */
+  readonly memory: ReadMemory | undefined
+  readonly signal: AbortSignal
+}
+
+interface Reading {
+  readonly request: FetchPartition
+  readonly located: Located
+  /** The error or diverging epoch to return to a follower instead of data. Decided on arrival. */
+  readonly verdict: { readonly error: ErrorName; readonly end: EpochEnd | undefined } | undefined
+}
+
+export class FetchReader {
+  readonly #options: FetchReaderOptions
+  readonly #readings: readonly Reading[]
+  /** The follower asked to end the wait, or there is an update for it. */
+  #isReleased = false
+  /** Time until a throttled follower may receive data again. */
+  #heldUpMs = Number.POSITIVE_INFINITY
+
+  /** Records a follower's progress immediately. */
+  constructor(options: FetchReaderOptions) {
+    this.#options = options
+    this.#readings = options.partitions.map(request => this.#begin(request))
+  }
+
+  /** Resolves with one result per requested partition, in order. */
+  async answer(): Promise<readonly FetchedData[]> {
+    const { clock, signal, confirmNotFenced } = this.#options
+    const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
+    let isCertain: boolean | undefined
+    for (;;) {
+      const remainingMs = deadlineMs - clock.monotonicMs()
+      // Data already read is not retained while waiting.
+      const data = this.#dataUnless(remainingMs > 0, isCertain)
+      if (data === 'too little') await this.#news(Math.min(remainingMs, this.#heldUpMs))
+      else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
+      else return data
+    }
+  }
+
+  #maxWaitMs(): number {
+    const { maxWaitMs, follower } = this.#options
+    const any = this.#readings[0]?.located.partition
+    if (follower === undefined || any === undefined) return maxWaitMs
+    if (maxWaitMs <= usualWaitMs) return maxWaitMs
+    for (const { request, located } of this.#readings) {
+      if (!isFollowerIdle(located.partition?.leader, follower, request.logStartOffset))
+        return usualWaitMs
+    }
+    return Math.min(maxWaitMs, grantedWaitMs(any.replicaLagTimeMaxMs))
+  }
+
+  #dataUnless(mayWait: boolean, isCertain: boolean | undefined) {
+    const { isSatisfied, data } = this.#attempt()
+    const goesOn = !isSatisfied && mayWait && !this.#isReleased && !this.#options.signal.aborted
+    if (goesOn) return 'too little'
+    if (isCertain === true || !this.#isInDoubt(data)) return this.#counted(data)
+    return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutDoubt))
+  }
+
+  /** Only for consumers: followers send the leader epoch and detect a stale leader themselves. */
+  #isInDoubt(data: readonly FetchedData[]): boolean {
+    return this.#options.follower === undefined && data.some(isOutOfRange)
+  }
+
+  #counted(data: readonly FetchedData[]): readonly FetchedData[] {
+    const { follower, memory, clock } = this.#options
+    if (follower !== undefined) return data
+    const nowMs = clock.monotonicMs()
+    let bytes = 0
+    for (const { located, error, sizeInBytes } of data) {
+      located.partition?.consumed(error, sizeInBytes, nowMs)
+      bytes += sizeInBytes
+    }
+    memory?.read(bytes)
+    return data
+  }
+
+  #begin(request: FetchPartition): Reading {
+    const { topicId, topicName, partitionIndex } = request
+    const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
+    const { follower } = this.#options
+    const partition = located.partition
+    if (partition === undefined || follower === undefined) {
+      return { request, located, verdict: undefined }
+    }
+    return { request, located, verdict: this.#followerFetched(request, partition, follower) }
+  }
+
+  #followerFetched(
+    request: FetchPartition,
+    partition: Partition,
+    { replicaId, brokerEpoch, hasRoom }: FollowerId,
+  ): Reading['verdict'] {
+    const { leader } = partition
+    if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER', end: undefined }
+    const result = leader.followerFetched({
+      replicaId,
+      brokerEpoch,
+      currentLeaderEpoch: request.currentLeaderEpoch,
+      fetchOffset: request.fetchOffset,
+      lastFetchedEpoch: request.lastFetchedEpoch,
+      logStartOffset: request.logStartOffset,
+      hasRoom,
+      nowMs: this.#options.clock.monotonicMs(),
+    })
+    partition.performLeader(leader)
+    if (result.kind === 'read') return undefined
+    if (result.kind === 'diverging') return { error: 'NONE', end: result.end }
+    return { error: result.error, end: undefined }
+  }
+
+  #attempt() {
+    const { limits, memory } = this.#options
+    const room = memory === undefined ? limits.maxBytes : memory.room
+    const isShort = room !== undefined && room < limits.maxBytes
+    const plan = new ReadPlan(isShort ? smaller(limits, room) : limits)
+    let mustTell = false
+    this.#heldUpMs = Number.POSITIVE_INFINITY
+    const data = this.#readings.map(reading => {
+      const fetched = this.#read(plan, reading, room !== undefined)
+      if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustTell = true
+      if (fetched.preferredReadReplica >= 0) mustTell = true
+      if (this.#owesHighWatermark(reading.located.partition)) mustTell = true
+      return fetched
+    })
+    return { isSatisfied: mustTell || plan.isSatisfied, data }
+  }
+
+  #read(plan: ReadPlan, { request, located, verdict }: Reading, hasRoom: boolean): FetchedData {
+    const { partition } = located
+    const topicName = request.topicName ?? located.topic?.name
+    const refusal = topicName === undefined ? undefined : this.#options.refusal(topicName)
+    if (refusal !== undefined) return refused(located, refusal)
+    if (partition === undefined) return nothing(located, located.error)
+    if (verdict !== undefined) return nothing(located, verdict.error, verdict.end)
+    const log = partition.readable()
+    if (log === undefined || (this.#options.leaderOnly && !log.isLeader)) {
+      return nothing(located, 'NOT_LEADER_OR_FOLLOWER')
+    }
+    const preferred = this.#nearer(partition, request.fetchOffset)
+    if (preferred !== undefined) {
+      return { ...found(located, partition, noChunks, 0), preferredReadReplica: preferred }
+    }
+    const step = plan.next(request, log)
+    if (step.kind === 'error') return nothing(located, step.error)
+    if (step.kind === 'askLeader') return this.#sentToLeader(request, partition)
+    if (step.kind === 'nothing' || !hasRoom || this.#isHeldUp(partition)) {
+      return found(located, partition, noChunks, 0)
+    }
+    const { fromOffset, maxBytes, endOffset, atLeastOne } = step
+    const result = partition.read(fromOffset, maxBytes, endOffset, atLeastOne)
+    if (result === undefined) return nothing(located, 'KAFKA_STORAGE_ERROR')
+    const { chunks, sizeBytes } = result
+    plan.read(sizeBytes)
+    this.#copied(partition, sizeBytes)
+    this.#notePropagation(partition)
+    return found(located, partition, chunks, sizeBytes)
+  }
+
+  /**
+   * Redirects via the preferred read replica (KIP-392), which clients obey. After an error many
+   * would keep fetching from this broker for minutes, and KafkaJS would reset its offset.
+   */
+  #sentToLeader({ topicId, topicName, partitionIndex }: FetchPartition, partition: Partition) {
+    // The leader may have changed since the fetch arrived.
+    const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
+    const leader = located.image?.leader ?? noLeader
+    if (leader === noLeader || leader === partition.brokerId) {
+      return nothing(located, 'NOT_LEADER_OR_FOLLOWER')
+    }
+    return { ...found(located, partition, noChunks, 0), preferredReadReplica: leader }
+  }
+
+  #isHeldUp(partition: Partition): boolean {
+    const { follower, throttle } = this.#options
+    if (follower === undefined) return false
+    const waitMs = throttle.waitMs(partition, follower.replicaId)
+    if (waitMs > 0) this.#heldUpMs = Math.min(this.#heldUpMs, waitMs)
+    return waitMs > 0
+  }
+
+  #copied(partition: Partition, bytes: number): void {
+    const { follower, throttle } = this.#options
+    if (follower !== undefined) throttle.copied(partition, follower.replicaId, bytes)
+  }
+
+  #nearer({ leader }: Partition, fetchOffset: number): number | undefined {
+    const { nearZone, follower } = this.#options
+    if (nearZone === undefined || leader === undefined || follower !== undefined) return undefined
+    const { name, zoneOf } = nearZone
+    const preferred = preferredReadReplica(leader, name, fetchOffset, zoneOf)
+    if (preferred !== undefined) leader.consumersSentTo(preferred)
+    return preferred
+  }
+
+  /** If true, the response is sent immediately and carries the new high watermark. */
+  #owesHighWatermark(partition: Partition | undefined): boolean {
+    const { follower } = this.#options
+    if (follower === undefined || partition?.leader === undefined) return false
+    const owes = partition.leader.followerLacksHighWatermark(follower.replicaId)
+    if (owes) this.#notePropagation(partition)
+    return owes
+  }
+
+  #notePropagation(partition: Partition): void {
+    const { follower } = this.#options
+    if (follower === undefined) return
+    partition.leader?.highWatermarkSent(follower.replicaId, partition.highWatermark)
+  }
+
+  /** Resolves when a partition has an update, the timeout expires, or the request is aborted. */
+  #news(timeoutMs: number): Promise<void> {
+    const { clock, signal, follower, parkedFetches, memory } = this.#options
+    const who = follower === undefined ? 'consumer' : 'follower'
+    return new Promise(resolve => {
+      const leave: (() => void)[] = []
+      let timer: Timer | undefined
+      const done = (): void => {
+        timer?.cancel()
+        signal.removeEventListener('abort', done)
+        for (const each of leave) each()
+        resolve()
+      }
+      timer = clock.setTimer(timeoutMs, done)
+      signal.addEventListener('abort', done)
+      if (follower !== undefined) {
+        const release = (): void => {
+          this.#isReleased = true
+          done()
+        }
+        leave.push(parkedFetches.park(follower.replicaId, release))
+      }
+      if (memory !== undefined && memory.room === undefined) leave.push(memory.whenRoom(done))
+      const woken = (hasNews: boolean): void => {
+        if (hasNews) this.#isReleased = true
+        done()
+      }
+      for (const { located } of this.#readings) {
+        const unsubscribe = located.partition?.subscribe(who, woken)
+        if (unsubscribe !== undefined) leave.push(unsubscribe)
+      }
+    })
+  }
+}
+
+function isOutOfRange({ error }: FetchedData): boolean {
+  return error === 'OFFSET_OUT_OF_RANGE'
+}
+
+/**
+ * A client that receives OFFSET_OUT_OF_RANGE resets its offset and may commit the result. But an
+ * isolated leader may only lack records that the new leader has, and only clients that track leader
+ * epochs would notice (KIP-320). So return NOT_LEADER_OR_FOLLOWER, with no leader hint.
+ */
+function withoutDoubt(data: FetchedData): FetchedData {
+  if (!isOutOfRange(data)) return data
+  const located = { ...data.located, image: undefined }
+  return { ...data, error: 'NOT_LEADER_OR_FOLLOWER', located }
+}
+
+/** Also lowers minBytes: a fetch could never collect more than the available memory. */
+function smaller(limits: ReadPlanOptions, room: number): ReadPlanOptions {
+  return { ...limits, maxBytes: room, minBytes: Math.min(limits.minBytes, Math.max(1, room)) }
+}
+
+export function isolationOf(follower: FollowerId | undefined, isolationLevel: number): Isolation {
+  if (follower !== undefined) return 'replica'
+  return isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
+}
+
+const noChunks: readonly Uint8Array[] = []
+
+function nothing(located: Located, error: ErrorName, end?: EpochEnd): FetchedData {
+  return {
+    located,
+    error,
+    highWatermark: -1,
+    lastStableOffset: -1,
+    logStartOffset: located.partition?.log.logStartOffset ?? -1,
+    divergingEpoch: end,
+    chunks: noChunks,
+    sizeInBytes: 0,
+    preferredReadReplica: -1,
+  }
+}
+
+/** Reveals nothing about the partition, not even that it is on another broker. */
+function refused(located: Located, error: ErrorName): FetchedData {
+  return { ...nothing(located, error), logStartOffset: -1 }
+}
+
+function found(
+  located: Located,
+  partition: Partition,
+  chunks: readonly Uint8Array[],
+  sizeInBytes: number,
+): FetchedData {
+  return {
+    located,
+    error: 'NONE',
+    highWatermark: partition.highWatermark,
+    lastStableOffset: partition.highWatermark,
+    logStartOffset: partition.log.logStartOffset,
+    divergingEpoch: undefined,
+    chunks,
+    sizeInBytes,
+    preferredReadReplica: -1,
+  }
+}

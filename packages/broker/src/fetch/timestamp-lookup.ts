@@ -1,0 +1,199 @@
+// Finds records by timestamp for ListOffsets. The index says which batches to open, but a header
+// may declare a later max timestamp than any of its records has: the log may start inside the
+// batch, or the batch was stored without validation. So a lookup may open many batches, yields to
+// the event loop while it does, and remembers their true max timestamps, so that a retry gets
+// further.
+
+import { KafkaError, type TimestampedOffset } from '@klamm/protocol'
+import { inlineRecordBytes, maxCorrectedTimestamps } from '../limits.ts'
+import { maxTimestampOf } from '../log/core/append-time.ts'
+import type { PartitionLeader } from '../partition/core/partition-leader.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { SearchTask, TaskFailure } from '../records/record-tasks.ts'
+import type { RecordWork, RequestBudget } from '../records/record-work.ts'
+import type { BatchInfo } from '../storage/segments/segment-store.ts'
+
+/** Index entries read in one step, and the cost of each; see TaskResult. */
+const stepBatches = 4_096
+const indexEntryCostBytes = 128
+
+/** The cost of reading a batch, besides its size. */
+const readCostBytes = 4_096
+
+/** Batches that one pass over the index selects when it looks for the greatest timestamp. */
+const maxCandidates = 64
+
+/** Less than every timestamp, including -1. */
+const noRecords = -2
+
+/** True max timestamps by base offset. A leader's log is never truncated, so they stay true. */
+const corrections = new WeakMap<PartitionLeader, Map<number, number>>()
+
+/** One lookup among the records before `endOffset`. Its methods reject with KafkaError. */
+export class TimestampLookup {
+  readonly #partition: Partition
+  readonly #leader: PartitionLeader | undefined
+  readonly #endOffset: number
+  readonly #work: RecordWork
+  readonly #budget: RequestBudget
+
+  constructor(partition: Partition, endOffset: number, work: RecordWork, budget: RequestBudget) {
+    this.#partition = partition
+    this.#leader = partition.leader
+    this.#endOffset = endOffset
+    this.#work = work
+    this.#budget = budget
+  }
+
+  /** The first record with at least this timestamp. */
+  async firstAtOrAfter(timestamp: number): Promise<TimestampedOffset | undefined> {
+    const first = this.#partition.log.firstBatchAtOrAfterTimestamp(timestamp)
+    if (first === undefined || first.baseOffset >= this.#endOffset) return undefined
+    const isFound = (record: TimestampedOffset | undefined) => timestampOf(record) >= timestamp
+    const record = await this.#search(first, timestamp)
+    if (isFound(record)) return record
+    for await (const batches of this.#steps(first.lastOffset + 1)) {
+      for (const batch of batches) {
+        if (this.#maxTimestampOf(batch) < timestamp) continue
+        const later = await this.#search(batch, timestamp)
+        if (isFound(later)) return later
+      }
+    }
+    return undefined
+  }
+
+  /** The first record with the greatest timestamp, which is -1 if no record has one. */
+  async latest(): Promise<TimestampedOffset | undefined> {
+    const top = this.#partition.log.batchWithMaxTimestamp(this.#endOffset)
+    if (top === undefined) return undefined
+    if (top.maxTimestamp < 0) return this.#firstRecord()
+    let best = await this.#search(top, top.maxTimestamp)
+    if (best?.timestamp === top.maxTimestamp) return best
+    const opened = new Set(best === undefined ? [] : [top.baseOffset])
+    for (;;) {
+      const candidates = await this.#candidates(best, opened)
+      if (candidates.length === 0) return best
+      for (const batch of candidates) {
+        if (!this.#mayBeat(batch, best)) continue
+        opened.add(batch.baseOffset)
+        const record = await this.#search(batch, this.#maxTimestampOf(batch))
+        if (record !== undefined && beats(record.timestamp, record.offset, best)) best = record
+      }
+    }
+  }
+
+  async #firstRecord(): Promise<TimestampedOffset | undefined> {
+    for await (const batches of this.#steps(0)) {
+      for (const batch of batches) {
+        const record = await this.#search(batch, -1)
+        if (record !== undefined) return record
+      }
+    }
+    return undefined
+  }
+
+  /** The unopened batches that may beat `best`, those with the greatest max timestamp first. */
+  async #candidates(best: TimestampedOffset | undefined, opened: ReadonlySet<number>) {
+    let candidates: BatchInfo[] = []
+    for await (const batches of this.#steps(0)) {
+      candidates = batches
+        .filter(batch => this.#mayBeat(batch, best) && !opened.has(batch.baseOffset))
+        .concat(candidates)
+        .sort(
+          (a, b) =>
+            this.#maxTimestampOf(b) - this.#maxTimestampOf(a) || a.baseOffset - b.baseOffset,
+        )
+        .slice(0, maxCandidates)
+    }
+    return candidates
+  }
+
+  #mayBeat(batch: BatchInfo, best: TimestampedOffset | undefined): boolean {
+    return beats(this.#maxTimestampOf(batch), batch.baseOffset, best)
+  }
+
+  #maxTimestampOf(batch: BatchInfo): number {
+    if (batch.recordCount === 0) return noRecords
+    const known = this.#leader === undefined ? undefined : corrections.get(this.#leader)
+    return known?.get(batch.baseOffset) ?? maxTimestampOf(batch)
+  }
+
+  /** The index entries from an offset on. The log may change between two steps. */
+  async *#steps(fromOffset: number): AsyncGenerator<BatchInfo[]> {
+    const { log } = this.#partition
+    for (let offset = fromOffset; ; ) {
+      while (!this.#work.mayRunInline) await this.#yield()
+      this.#checkLeader()
+      const batches: BatchInfo[] = []
+      for (const batch of log.batches(Math.max(offset, log.logStartOffset), this.#endOffset)) {
+        offset = batch.lastOffset + 1
+        if (batches.push(batch) === stepBatches) break
+      }
+      this.#work.spendInline(batches.length * indexEntryCostBytes)
+      yield batches
+      if (batches.length < stepBatches) return
+    }
+  }
+
+  /** See Searched. Opens nothing if the batch is known to have no such record. */
+  async #search(batch: BatchInfo, timestamp: number): Promise<TimestampedOffset | undefined> {
+    const [work, budget] = [this.#work, this.#budget]
+    if (this.#maxTimestampOf(batch) < timestamp) return undefined
+    while (!work.mayRunInline) await this.#yield()
+    const makeTask = () => this.#taskFor(batch, timestamp)
+    const { remainingBytes } = budget
+    const isSmall = batch.sizeInBytes <= inlineRecordBytes.perTask
+    const inline = isSmall ? work.runInline(makeTask(), budget) : undefined
+    const outcome = inline ?? (await work.runLater(makeTask, budget))
+    if (outcome.error !== 'NONE') throw errorOf(outcome)
+    this.#checkLeader()
+    const { record } = outcome
+    if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
+    // The batch with the result is free, so the budget does not limit the partitions of a request.
+    else budget.remainingBytes = remainingBytes
+    return record
+  }
+
+  #taskFor({ baseOffset, lastOffset, sizeInBytes }: BatchInfo, timestamp: number): SearchTask {
+    this.#checkLeader()
+    const { logStartOffset, logEndOffset } = this.#partition.log
+    const startOffset = Math.max(baseOffset, logStartOffset)
+    const found = this.#partition.read(startOffset, 1, logEndOffset, true)
+    if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log is corrupt')
+    this.#work.spendInline(readCostBytes + sizeInBytes)
+    // If retention or compaction has removed the batch, this is a later one, outside of the range.
+    const endOffset = Math.min(lastOffset + 1, this.#endOffset)
+    const [batch = new Uint8Array()] = found.chunks
+    return { kind: 'search', batch, timestamp, startOffset, endOffset }
+  }
+
+  #correct({ baseOffset, lastOffset }: BatchInfo, maxTimestamp: number): void {
+    if (this.#leader === undefined || lastOffset >= this.#endOffset) return
+    const known = corrections.get(this.#leader) ?? new Map<number, number>()
+    corrections.set(this.#leader, known)
+    if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)
+  }
+
+  async #yield(): Promise<void> {
+    const failure = await this.#work.nextIteration(this.#budget)
+    if (failure !== undefined) throw errorOf(failure)
+  }
+
+  #checkLeader(): void {
+    if (this.#partition.leader === this.#leader) return
+    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the leader changed during the lookup')
+  }
+}
+
+function timestampOf(record: TimestampedOffset | undefined): number {
+  return record?.timestamp ?? noRecords
+}
+
+function beats(timestamp: number, offset: number, best: TimestampedOffset | undefined): boolean {
+  if (best === undefined) return timestamp > noRecords
+  return timestamp > best.timestamp || (timestamp === best.timestamp && offset < best.offset)
+}
+
+function errorOf({ error, message }: TaskFailure): KafkaError {
+  return new KafkaError(error, message)
+}

@@ -1,0 +1,116 @@
+// The contents of a data directory, opened read-only while no broker runs. Corrupt parts are
+// skipped and described in `damages`.
+
+import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
+import { MetadataImage } from '../metadata/index.ts'
+import { MetadataLoader } from '../quorum/metadata-loader.ts'
+import { knownEndSequence } from '../storage/broker-stores.ts'
+import { openLmdbReader } from '../storage/engine/lmdb-reader.ts'
+import { type Meta, readMetaStore } from '../storage/meta-store.ts'
+import { raftEnvironment } from '../storage/raft/raft-state.ts'
+import { openRaftStore } from '../storage/raft/raft-store.ts'
+import { type RecoveredLog, recover } from '../storage/segments/recovery.ts'
+import { Segments, segmentIds } from '../storage/segments/segments.ts'
+
+/** The log of one replica. `topic` is the topic's name, or its id if the name is unknown. */
+export interface StoredReplica extends RecoveredLog {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Recovery takes an expected segment size, which matters only for new segments. */
+const expectedBytes = 0
+
+export class StoredData implements AsyncDisposable {
+  readonly path: string
+  readonly segments: Segments
+  /** Undefined if unreadable. */
+  readonly meta: Meta | undefined
+  /** Sorted by topic and partition. */
+  readonly replicas: readonly StoredReplica[]
+  /** Descriptions of corruption that is not specific to one log. */
+  readonly damages: readonly string[]
+  readonly #engine: StorageEngine
+
+  private constructor(
+    path: string,
+    engine: StorageEngine,
+    meta: Meta | undefined,
+    metadata: MetadataImage | undefined,
+    damages: readonly string[],
+  ) {
+    this.path = path
+    this.meta = meta
+    this.#engine = engine
+    this.segments = new Segments(engine, expectedBytes, silentLogger)
+    const minEndSequence = meta?.isCleanlyClosed === true ? knownEndSequence(meta.facts) : 0
+    const recovered = recover(segmentIds(engine), this.segments, () => undefined, minEndSequence)
+    const lost = recovered.damagedSegments.map(({ error }) => error.message)
+    if (recovered.lostTail !== undefined) {
+      lost.push('the newest commits are missing: any partition may have lost its latest records')
+    }
+    this.damages = [...damages, ...lost]
+    this.replicas = recovered.logs.map(log => named(log, metadata)).sort(byName)
+  }
+
+  /** Throws StorageError: `inUse`, or `foreign` when this is no data directory. */
+  static async open(path: string): Promise<StoredData> {
+    const engine = openLmdbReader(path)
+    try {
+      if (engine.list().length === 0) {
+        throw new StorageError('foreign', `${path} is not the data directory of a broker`)
+      }
+      const damages: string[] = []
+      const meta = await readable(() => readMetaStore(engine), damages)
+      const metadata = await readable(() => metadataIn(engine, meta), damages)
+      return new StoredData(path, engine, meta, metadata, damages)
+    } catch (error) {
+      await engine.close()
+      throw error
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#engine.close()
+  }
+}
+
+/** Returns undefined, and adds to `damages`, if the data is corrupt. */
+async function readable<T>(read: () => Promise<T>, damages: string[]): Promise<T | undefined> {
+  try {
+    return await read()
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.code === 'foreign') throw error
+    damages.push(error.message)
+    return undefined
+  }
+}
+
+/** Applies all entries, even uncommitted ones, which is good enough for resolving topic names. */
+async function metadataIn(engine: StorageEngine, meta: Meta | undefined): Promise<MetadataImage> {
+  const store = openRaftStore(engine, raftEnvironment(meta?.facts ?? new Map()))
+  try {
+    const state = store.load()
+    const loader = new MetadataLoader({ publishers: [], onApplied: () => undefined })
+    if (state === undefined) return MetadataImage.empty
+    if (state.snapshot.index > 0) loader.restore(state.snapshot)
+    loader.apply(state.entries.filter(({ index }) => index > state.snapshot.index))
+    return loader.image
+  } finally {
+    await store.close()
+  }
+}
+
+/** The id of a log is `topicId-partition`. */
+function named(log: RecoveredLog, metadata: MetadataImage | undefined): StoredReplica {
+  const { id } = log.state
+  const dash = id.lastIndexOf('-')
+  const topicId = id.slice(0, dash)
+  const topic = metadata?.topics.byId(topicId)?.name ?? topicId
+  return { ...log, topic, partition: Number(id.slice(dash + 1)) }
+}
+
+function byName(a: StoredReplica, b: StoredReplica): number {
+  if (a.topic !== b.topic) return a.topic < b.topic ? -1 : 1
+  return a.partition - b.partition
+}

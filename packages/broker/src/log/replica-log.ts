@@ -1,0 +1,257 @@
+// The log of one replica and the state derived from it: the leader epoch cache and the producer
+// state. Both are updated together with the log.
+
+import type { Clock } from '@klamm/base/env'
+import {
+  type BatchHeader,
+  isControlBatch,
+  isTransactionalBatch,
+  lastOffsetOf,
+} from '@klamm/protocol/batch-header'
+import type {
+  BatchInfo,
+  PartitionLog,
+  ReadResult,
+  StoredBatch,
+} from '../storage/segments/segment-store.ts'
+import { maxTimestampOf, withAppendTime } from './core/append-time.ts'
+import { type EpochCache, epochCacheOf } from './core/epoch-cache.ts'
+import { ProducerStates } from './core/producer-state.ts'
+
+export class ReplicaLog {
+  /** Wall time of opening: an upper bound on the append time of the batches present then. */
+  readonly openedMs: number
+  readonly #log: PartitionLog
+  readonly #clock: Clock
+  /** One object for the life of the log, because the state machines keep a reference to it. */
+  readonly #epochs: EpochCache
+  #producers: ProducerStates
+  #onDurable: (durableEndOffset: number) => void = () => undefined
+  #truncationCount = 0
+
+  constructor(log: PartitionLog, clock: Clock) {
+    this.#log = log
+    this.#clock = clock
+    this.openedMs = clock.wallMs()
+    this.#epochs = epochCacheOf(this.#allBatches(), log.logStartOffset)
+    this.#producers = this.#rebuiltProducers()
+    log.onDurable = end => this.#onDurable(end)
+  }
+
+  get logStartOffset(): number {
+    return this.#log.logStartOffset
+  }
+
+  /** See PartitionLog. */
+  get durableStartOffset(): number {
+    return this.#log.durableStartOffset
+  }
+
+  /** Exclusive; appended, perhaps not durable. */
+  get logEndOffset(): number {
+    return this.#log.logEndOffset
+  }
+
+  get durableEndOffset(): number {
+    return this.#log.durableEndOffset
+  }
+
+  /** See PartitionLog. */
+  get checkpointedHighWatermark(): number {
+    return this.#log.checkpointedHighWatermark
+  }
+
+  /** See PartitionLog. */
+  get cleanEndOffset(): number {
+    return this.#log.cleanEndOffset
+  }
+
+  /** Number of truncations and restarts. If it changes, data read earlier may be gone. */
+  get truncationCount(): number {
+    return this.#truncationCount
+  }
+
+  get sizeBytes(): number {
+    return this.#log.sizeBytes
+  }
+
+  /** Callers must not modify it. */
+  get epochs(): EpochCache {
+    return this.#epochs
+  }
+
+  get producers(): ProducerStates {
+    return this.#producers
+  }
+
+  /** Sets the single listener that is called when the durable end or start offset advances. */
+  onDurable(listener: (durableEndOffset: number) => void): void {
+    this.#onDurable = listener
+  }
+
+  /** Appends a whole batch that has its offset and epoch already. Its bytes must not change. */
+  append(batch: Uint8Array, header: BatchHeader): void {
+    this.#log.append(batch, withAppendTime(header, this.#clock.wallMs()))
+    this.#epochs.assign(header.partitionLeaderEpoch, header.baseOffset)
+    this.#noteProducer(this.#producers, header)
+  }
+
+  /** See PartitionLog. */
+  checkpointHighWatermark(highWatermark: number): void {
+    this.#log.checkpointHighWatermark(highWatermark)
+  }
+
+  /** Whole batches from the one that holds `fromOffset` on, see PartitionLog. */
+  read(fromOffset: number, maxBytes: number, endOffset: number, minOneBatch: boolean): ReadResult {
+    return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
+  }
+
+  /** See PartitionLog. */
+  uncache(offset: number): void {
+    this.#log.uncache(offset)
+  }
+
+  firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined {
+    return this.#log.firstBatchAtOrAfterTimestamp(timestampMs)
+  }
+
+  /** The batch with the greatest timestamp among those before `endOffset`; the first of them. */
+  batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined {
+    return this.#log.batchWithMaxTimestamp(endOffset)
+  }
+
+  /** Truncates the log to `toOffset` immediately; resolves when that is durable. */
+  truncate(toOffset: number): Promise<void> {
+    this.#truncationCount += 1
+    const done = this.#log.truncate(toOffset)
+    this.#epochs.truncateFromEnd(this.logEndOffset)
+    if (!this.#producers.truncate(this.logEndOffset)) this.#producers = this.#rebuiltProducers()
+    return done
+  }
+
+  /** Empties the log and starts it at `offset`; resolves when that is durable. */
+  restart(offset: number): Promise<void> {
+    this.#truncationCount += 1
+    const done = this.#log.restart(offset)
+    this.#epochs.clear()
+    this.#producers = this.#rebuiltProducers()
+    return done
+  }
+
+  /** Hides the records before `offset` from readers. Their space is reclaimed later. */
+  advanceStart(offset: number): void {
+    if (offset <= this.logStartOffset) return
+    void this.#log.setLogStartOffset(offset, this.#producedBefore(offset))
+    this.#epochs.truncateFromStart(offset, this.logEndOffset)
+  }
+
+  /** See PartitionLog. */
+  bytesBefore(offset: number): number {
+    return this.#log.bytesBefore(offset)
+  }
+
+  /** See PartitionLog. */
+  replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
+    return this.#log.replace(replaced, batches)
+  }
+
+  /** See PartitionLog. */
+  compactedTo(cleanEndOffset: number): void {
+    this.#log.compactedTo(cleanEndOffset)
+  }
+
+  /**
+   * Base offsets of the batches whose headers mark the start of an epoch or hold producer state.
+   * Compaction keeps these headers, without records if necessary.
+   */
+  neededHeaders(): ReadonlySet<number> {
+    const offsets = new Set<number>()
+    for (const { startOffset } of this.#epochs.entries) {
+      offsets.add(this.#log.batchAt(startOffset)?.baseOffset ?? startOffset)
+    }
+    for (const { batches } of this.#producers.producers()) {
+      for (const { baseOffset } of batches) offsets.add(baseOffset)
+    }
+    return offsets
+  }
+
+  /**
+   * Base offsets of the last batch of each producer that has an earlier one, expired producers
+   * included. Compaction leaves these headers: recovery and followers would otherwise rebuild an
+   * outdated sequence from the earlier batch and reject the producer's next one. Scans the log.
+   */
+  lastProducerHeaders(): ReadonlySet<number> {
+    const seen = new Set<number>()
+    const lastOffsets = new Map<number, number>()
+    for (const batches of [this.remembered(), this.#allBatches()]) {
+      for (const { producerId, baseOffset } of batches) {
+        if (producerId < 0) continue
+        if (seen.has(producerId)) lastOffsets.set(producerId, baseOffset)
+        else seen.add(producerId)
+      }
+    }
+    return new Set(lastOffsets.values())
+  }
+
+  /** Removes producers that have been idle for `expirationMs`. */
+  expireProducers(expirationMs: number): void {
+    this.#producers.expire(this.#clock.wallMs(), expirationMs)
+  }
+
+  /** Resolves when `durableStartOffset` reaches the current log start offset. */
+  whenStartDurable(): Promise<void> {
+    // A no-op change resolves when the last real change is durable.
+    return this.#log.setLogStartOffset(this.logStartOffset)
+  }
+
+  /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
+  batches(from: number, to: number): Iterable<BatchInfo> {
+    return this.#log.batches(from, to)
+  }
+
+  /** See PartitionLog. */
+  remembered(): Iterable<BatchInfo> {
+    return this.#log.remembered()
+  }
+
+  #rebuiltProducers(): ProducerStates {
+    const producers = new ProducerStates()
+    for (const batch of this.remembered()) this.#noteProducer(producers, batch)
+    for (const batch of this.#allBatches()) this.#noteProducer(producers, batch)
+    return producers
+  }
+
+  /**
+   * The batches before `offset` that hold producer state. They are needed to detect a retry and
+   * accept the next batch after a restart (IDEM-2).
+   */
+  #producedBefore(offset: number): number[] {
+    const offsets: number[] = []
+    for (const { batches } of this.#producers.producers()) {
+      for (const { baseOffset, lastOffset } of batches) {
+        if (lastOffset < offset) offsets.push(baseOffset)
+      }
+    }
+    return offsets
+  }
+
+  #allBatches(): Iterable<BatchInfo> {
+    return this.batches(this.logStartOffset, this.logEndOffset)
+  }
+
+  #noteProducer(producers: ProducerStates, batch: BatchInfo | BatchHeader): void {
+    if (batch.producerId < 0 || isControlBatch(batch)) return
+    producers.applied(
+      {
+        producerId: batch.producerId,
+        producerEpoch: batch.producerEpoch,
+        baseSequence: batch.baseSequence,
+        baseOffset: batch.baseOffset,
+        lastOffset: lastOffsetOf(batch),
+        maxTimestamp: maxTimestampOf(batch),
+        isTransactional: isTransactionalBatch(batch),
+      },
+      this.#clock.wallMs(),
+    )
+  }
+}

@@ -1,0 +1,108 @@
+// A broker's monitoring report, as plain values that can be sent between threads and processes.
+// Built on demand; between reports the broker only maintains counters.
+
+import type { RaftRates } from './raft-meter.ts'
+import type { ApiTimes } from './request-meter.ts'
+import type { TopicCounts } from './topic-traffic.ts'
+
+export interface BrokerReport {
+  readonly brokerId: number
+  readonly clusterId: string
+  /** Whether this incarnation of the broker is registered with the controller. */
+  readonly isRegistered: boolean
+  /** Whether the broker is unfenced. */
+  readonly isServing: boolean
+  readonly isActiveController: boolean
+  readonly topics: readonly (TopicCounts & { readonly topic: string })[]
+  readonly requests: {
+    readonly client: readonly ApiTimes[]
+    readonly peer: readonly ApiTimes[]
+    /** Upper bounds of the buckets, in ms; one more bucket has the rest. */
+    readonly boundsMs: readonly number[]
+  }
+  readonly connections: {
+    readonly client: number
+    readonly peer: number
+    /** Total time for which client connections were throttled by quotas. */
+    readonly throttledMs: number
+  }
+  /** The replicas assigned to this broker, including offline ones. */
+  readonly replicas: readonly ReplicaReport[]
+  /** The groups that this broker coordinates. */
+  readonly groups: readonly GroupReport[]
+  readonly quorum: QuorumReport
+  /** Number of unclean elections that made this broker a leader. */
+  readonly uncleanElections: number
+  readonly cluster: ClusterReport
+  /** Free space on the data volume, and the space that this broker uses, in bytes. */
+  readonly disk: {
+    readonly freeBytes: number
+    readonly usedBytes: number
+    /** Whether produce requests are rejected for lack of disk space. */
+    readonly isFull: boolean
+    /** Number of times the volume was expanded. */
+    readonly expansions: number
+  }
+}
+
+export interface ReplicaReport {
+  readonly topic: string
+  readonly partition: number
+  readonly isInSync: boolean
+  /** Undefined if the replica is offline. */
+  readonly log:
+    | {
+        readonly sizeBytes: number
+        readonly logStartOffset: number
+        readonly highWatermark: number
+        readonly logEndOffset: number
+      }
+    | undefined
+  /** Set where this broker leads. */
+  readonly leads: LeadershipReport | undefined
+}
+
+export interface LeadershipReport {
+  readonly replicas: number
+  readonly inSync: number
+  readonly minInSync: number
+  readonly isPreferred: boolean
+}
+
+export interface GroupReport {
+  readonly groupId: string
+  readonly members: number
+  readonly offsets: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly offset: number
+  }[]
+}
+
+/** The metadata quorum as this broker sees it; -1: unknown. */
+export interface QuorumReport extends RaftRates {
+  readonly role: string
+  readonly epoch: number
+  readonly leaderId: number
+  readonly votedFor: number
+  /** Exclusive. */
+  readonly highWatermark: number
+  /** Exclusive. */
+  readonly logEndOffset: number
+}
+
+/** The cluster state according to this broker's metadata image. */
+export interface ClusterReport {
+  readonly metadataOffset: number
+  readonly brokers: readonly { readonly brokerId: number; readonly isServing: boolean }[]
+  readonly topics: readonly { readonly topic: string; readonly partitions: number }[]
+  readonly offline: Partitions
+  readonly underMinIsr: Partitions
+  readonly underReplicated: Partitions
+}
+
+export interface Partitions {
+  readonly count: number
+  /** The first few, as `orders-3`. */
+  readonly examples: readonly string[]
+}

@@ -1,0 +1,88 @@
+// Bounds the memory held by responses that clients have not yet read. Fetches return less data as
+// slow readers use up this memory, and none when it is far over the limit.
+
+import { assert } from '@klamm/base'
+import type { Clock } from '@klamm/base/env'
+
+/** One waiter is woken per this many freed bytes. */
+const bytesPerWaiter = 1024 * 1024
+
+/**
+ * Counts unsent response bytes: those in a stream whose `write` returned false, those queued behind
+ * an earlier response, and those read from the log in this event loop iteration. Bytes below a
+ * stream's high-water mark are not counted, because a stream does not report when they are sent.
+ *
+ * Below the limit, a fetch may use the remainder, and gets at least one batch. At or above the
+ * limit it gets one batch (KIP-74: consumers must make progress), so clients that read are served
+ * slowly until stalled ones are closed (see BrokerListener). At twice the limit it gets nothing and
+ * waits. Fetched data therefore never exceeds twice the limit plus one batch. For other responses,
+ * a connection can queue a few more and must then read them first (see Connection).
+ */
+export class ResponseMemory {
+  readonly #limitBytes: number
+  readonly #clock: Clock
+  #queuedBytes = 0
+  #justReadBytes = 0
+  readonly #waiting = new Set<() => void>()
+
+  constructor(limitBytes: number, clock: Clock) {
+    assert(limitBytes > 0, 'the response memory limit is positive')
+    this.#limitBytes = limitBytes
+    this.#clock = clock
+  }
+
+  get takenBytes(): number {
+    return this.#queuedBytes + this.#justReadBytes
+  }
+
+  /** Whether unread responses have reached the limit. */
+  get isShort(): boolean {
+    return this.takenBytes >= this.#limitBytes
+  }
+
+  /** Bytes available for the next response. 0 allows one batch; undefined means wait. */
+  get room(): number | undefined {
+    const { takenBytes } = this
+    if (takenBytes >= 2 * this.#limitBytes) return undefined
+    return Math.max(0, this.#limitBytes - takenBytes)
+  }
+
+  /** Records bytes read from the log for a response that has not reached its connection yet. */
+  read(bytes: number): void {
+    if (bytes === 0) return
+    if (this.#justReadBytes === 0) {
+      // By the next event loop iteration, the connections have counted these bytes.
+      this.#clock.setTimer(0, () => {
+        this.#justReadBytes = 0
+        this.#wake()
+      })
+    }
+    this.#justReadBytes += bytes
+  }
+
+  /** Records a change in the bytes queued on one connection. */
+  changed(deltaBytes: number): void {
+    this.#queuedBytes += deltaBytes
+    assert(this.#queuedBytes >= 0, 'queued response bytes are not negative')
+    if (deltaBytes < 0) this.#wake()
+  }
+
+  /** Calls `run` once when memory may be available again. Returns a cancel function. */
+  whenRoom(run: () => void): () => void {
+    // Wrapped so that the same callback can be registered twice.
+    const waiting = (): void => run()
+    this.#waiting.add(waiting)
+    return () => this.#waiting.delete(waiting)
+  }
+
+  #wake(): void {
+    if (this.#waiting.size === 0) return
+    let freeBytes = 2 * this.#limitBytes - this.takenBytes
+    for (const run of this.#waiting) {
+      if (freeBytes <= 0) return
+      freeBytes -= bytesPerWaiter
+      this.#waiting.delete(run)
+      run()
+    }
+  }
+}

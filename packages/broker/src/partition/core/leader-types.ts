@@ -1,0 +1,55 @@
+// The inputs and outputs of the partition leader state machine.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { EpochCache, EpochEnd } from '../../log/core/epoch-cache.ts'
+import type { IsrProposal, PartitionState } from './isr-state.ts'
+import type { LogOffsets } from './watermarks.ts'
+
+export interface LeaderOptions {
+  readonly brokerId: number
+  /** The epoch of this incarnation of the broker. */
+  readonly brokerEpoch: number
+  readonly partition: PartitionState
+  /**
+   * The brokers eligible for the ISR, with their broker epochs: registered, not fenced, not
+   * shutting down (KIP-841, KIP-903). Shared by all partitions; replaced when the metadata changes.
+   */
+  readonly eligibleBrokers: ReadonlyMap<number, number>
+  readonly minInsyncReplicas: number
+  /** replica.lag.time.max.ms */
+  readonly replicaLagTimeMaxMs: number
+  readonly offsets: LogOffsets
+  /** The log's own cache, one object for the life of the log; only read here. */
+  readonly epochs: EpochCache
+  readonly nowMs: number
+}
+
+/** Actions for the driver to perform, in order. */
+export type LeaderEffect =
+  | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
+  /** Records before this offset may be deleted, because an earlier leader deleted them. */
+  | { readonly kind: 'logStartAdvanced'; readonly logStartOffset: number }
+  | IsrProposal
+
+/** A follower's fetch. `currentLeaderEpoch` and `lastFetchedEpoch` are -1 when absent. */
+export interface ReplicaFetch {
+  readonly replicaId: number
+  readonly brokerEpoch: number
+  readonly currentLeaderEpoch: number
+  readonly fetchOffset: number
+  /** Epoch of the record before `fetchOffset` in the follower's log; -1: none. */
+  readonly lastFetchedEpoch: number
+  readonly logStartOffset: number
+  /** False if the follower's disk is currently full. */
+  readonly hasRoom?: boolean
+  readonly nowMs: number
+}
+
+/** The result of a follower's fetch: read from its offset, a diverging epoch, or an error. */
+export type ReplicaFetchResult =
+  | { readonly kind: 'read' }
+  | { readonly kind: 'diverging'; readonly end: EpochEnd }
+  | { readonly kind: 'error'; readonly error: ErrorName }
+
+/** The status of an acks=all append. */
+export type CommitResult = 'waiting' | 'NONE' | 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'

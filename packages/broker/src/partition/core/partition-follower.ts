@@ -1,0 +1,316 @@
+// The follower of one partition during one leader epoch: decides what to fetch, how to apply the
+// leader's response, and when to advance the high watermark.
+
+import { assert } from '@klamm/base'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { EpochCache, EpochEnd } from '../../log/core/epoch-cache.ts'
+import { truncationOffset } from './truncation.ts'
+import { checkLogOffsets, type LogOffsets } from './watermarks.ts'
+
+export interface FollowerOptions {
+  readonly leaderEpoch: number
+  readonly offsets: LogOffsets
+  /** The log's own cache: one object for the log's life, truncated with it. Only read here. */
+  readonly epochs: EpochCache
+  /**
+   * An unclean election may have lost committed records. If true, the follower truncates records
+   * that the leader lacks, even below its own high watermark. If false, it fails instead.
+   */
+  readonly lossIsAccepted: boolean
+}
+
+/** The fetch parameters for this partition. */
+export interface FollowerFetch {
+  readonly fetchOffset: number
+  /** Epoch of the record before `fetchOffset`; -1: none is known. */
+  readonly lastFetchedEpoch: number
+  readonly currentLeaderEpoch: number
+  readonly logStartOffset: number
+}
+
+/** The part of a Fetch response for this partition. */
+export interface FetchedPartition {
+  readonly error: ErrorName
+  /** -1 if absent. */
+  readonly highWatermark: number
+  /** -1 if absent. */
+  readonly logStartOffset: number
+  readonly divergingEpoch: EpochEnd | undefined
+  /** The batches in order: their headers only; the driver has checked their CRCs. */
+  readonly batches: readonly ReplicatedBatch[]
+}
+
+/** The header fields that the follower checks in a fetched batch. */
+export interface ReplicatedBatch {
+  readonly baseOffset: number
+  readonly lastOffsetDelta: number
+  readonly partitionLeaderEpoch: number
+}
+
+/**
+ * How the driver applies a response:
+ *
+ * - `append` the first `batchCount` batches, then call `appended` and, once flushed, `durable`;
+ * - `truncate` the log durably to `toOffset`, then call `truncated`;
+ * - `restart`: delete the whole log, start it at `logStartOffset`, then call `restarted`;
+ * - `append` with `restartAt`: restart at the first batch's base offset, then append (its records
+ *   before the leader's log start offset stay invisible);
+ * - `idle`: nothing to do, fetch again; `ignored`: the response belongs to an outdated fetch;
+ * - `retry`: fetch again after the backoff; `fail`: stop following, an operator must intervene.
+ */
+export type FollowerAction =
+  | { readonly kind: 'append'; readonly batchCount: number; readonly restartAt: number | undefined }
+  | { readonly kind: 'truncate'; readonly toOffset: number }
+  | { readonly kind: 'restart'; readonly logStartOffset: number }
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'ignored' }
+  | { readonly kind: 'retry'; readonly error: ErrorName }
+  | { readonly kind: 'fail'; readonly reason: string }
+
+export type FollowerState = 'fetching' | 'appending' | 'truncating' | 'failed'
+
+/** Actions for the driver to perform, in order. */
+export type FollowerEffect =
+  | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
+  /** Records before this offset may be deleted, because the leader deleted them. */
+  | { readonly kind: 'logStartAdvanced'; readonly logStartOffset: number }
+
+const idle: FollowerAction = { kind: 'idle' }
+const ignored: FollowerAction = { kind: 'ignored' }
+
+/**
+ * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
+ * watermark never decreases unless committed records were lost; no fetch is sent while the log has
+ * an unflushed tail, so a fetch offset always acknowledges that all earlier records are durable.
+ */
+export class PartitionFollower {
+  readonly leaderEpoch: number
+  readonly #epochs: EpochCache
+  readonly #lossIsAccepted: boolean
+  #logStartOffset: number
+  #highWatermark: number
+  #durableEndOffset: number
+  #logEndOffset: number
+  /** From the last response in which the leader found no divergence; -1 until then. */
+  #leaderHighWatermark = -1
+  #leaderLogStartOffset = -1
+  #state: FollowerState = 'fetching'
+  #effects: FollowerEffect[] = []
+
+  constructor(options: FollowerOptions) {
+    const { offsets } = options
+    checkLogOffsets(offsets)
+    this.leaderEpoch = options.leaderEpoch
+    this.#epochs = options.epochs
+    this.#lossIsAccepted = options.lossIsAccepted
+    this.#logStartOffset = offsets.logStartOffset
+    this.#highWatermark = offsets.highWatermark
+    this.#durableEndOffset = offsets.durableEndOffset
+    this.#logEndOffset = offsets.logEndOffset
+  }
+
+  get state(): FollowerState {
+    return this.#state
+  }
+
+  get logStartOffset(): number {
+    return this.#logStartOffset
+  }
+
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+
+  get durableEndOffset(): number {
+    return this.#durableEndOffset
+  }
+
+  get logEndOffset(): number {
+    return this.#logEndOffset
+  }
+
+  /** Returns and clears the effects since the last call. */
+  takeEffects(): readonly FollowerEffect[] {
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  /**
+   * The next fetch. Undefined while the last response is being processed, while the log's tail is
+   * not durable, and permanently after a failure.
+   */
+  nextFetch(): FollowerFetch | undefined {
+    if (this.#state !== 'fetching' || this.#durableEndOffset < this.#logEndOffset) return undefined
+    return {
+      fetchOffset: this.#logEndOffset,
+      lastFetchedEpoch: this.#epochs.latestEpoch ?? this.#epochs.epochBeforeStart ?? -1,
+      currentLeaderEpoch: this.leaderEpoch,
+      logStartOffset: this.#logStartOffset,
+    }
+  }
+
+  /** Handles the leader's response to `fetch`. */
+  fetched(fetch: FollowerFetch, answer: FetchedPartition): FollowerAction {
+    const now = this.nextFetch()
+    if (now === undefined) return ignored
+    if (fetch.currentLeaderEpoch !== now.currentLeaderEpoch) return ignored
+    if (fetch.fetchOffset !== now.fetchOffset) return ignored
+    if (fetch.lastFetchedEpoch !== now.lastFetchedEpoch) return ignored
+    if (answer.error === 'OFFSET_OUT_OF_RANGE') return this.#outOfRange(answer)
+    if (answer.error !== 'NONE') return { kind: 'retry', error: answer.error }
+    if (answer.divergingEpoch !== undefined) return this.#diverged(answer.divergingEpoch)
+    return this.#agreed(answer)
+  }
+
+  /** Call after appending the batches of the last response. */
+  appended(logEndOffset: number): void {
+    assert(this.#state === 'appending', 'a follower must append only after a fetch')
+    assert(logEndOffset >= this.#logEndOffset, 'an append must not shorten the log')
+    this.#logEndOffset = logEndOffset
+  }
+
+  /**
+   * Whether a flush notification applies to this state. During a truncation or restart the log is
+   * already shorter than recorded here; `truncated` or `restarted` reports the new end.
+   */
+  mayBecomeDurable(durableEndOffset: number): boolean {
+    return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset
+  }
+
+  durable(durableEndOffset: number): void {
+    assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
+    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
+    this.#durableEndOffset = durableEndOffset
+    if (this.#state === 'appending' && durableEndOffset === this.#logEndOffset) {
+      this.#state = 'fetching'
+    }
+    this.#adopt()
+  }
+
+  /** Call once the log is durably truncated to `toOffset`. */
+  truncated(toOffset: number): void {
+    assert(this.#state === 'truncating', 'a follower must be in the truncating state')
+    assert(toOffset <= this.#logEndOffset, 'truncation must not extend the log')
+    assert(
+      toOffset >= this.#highWatermark || this.#lossIsAccepted,
+      'committed records must not be truncated',
+      () => `${toOffset} ${this.#highWatermark}`,
+    )
+    this.#ends(toOffset)
+  }
+
+  /** Call once the log is empty and starts at `logStartOffset`. */
+  restarted(logStartOffset: number): void {
+    assert(this.#state === 'truncating', 'a log restart requires the truncating state')
+    assert(
+      logStartOffset >= this.#highWatermark || this.#lossIsAccepted,
+      'a log must not restart below its high watermark',
+    )
+    this.#logStartOffset = logStartOffset
+    this.#highWatermark = logStartOffset
+    this.#ends(logStartOffset)
+  }
+
+  #ends(logEndOffset: number): void {
+    const lastStart = this.#epochs.entries.at(-1)?.startOffset ?? -1
+    assert(lastStart < logEndOffset, 'the epoch cache must be truncated with the log')
+    this.#logEndOffset = logEndOffset
+    this.#durableEndOffset = logEndOffset
+    this.#highWatermark = Math.min(this.#highWatermark, logEndOffset)
+    this.#logStartOffset = Math.min(this.#logStartOffset, logEndOffset)
+    this.#leaderHighWatermark = -1
+    this.#leaderLogStartOffset = -1
+    this.#state = 'fetching'
+  }
+
+  /**
+   * The leader's log starts after the end of this one, or the leader deleted the records needed to
+   * compare the two. The logs share no records, and this log's records are no longer needed.
+   */
+  #outOfRange(answer: FetchedPartition): FollowerAction {
+    const { logStartOffset } = answer
+    if (logStartOffset < 0) return { kind: 'retry', error: answer.error }
+    if (logStartOffset >= this.#highWatermark || this.#lossIsAccepted) {
+      return this.#restart(logStartOffset)
+    }
+    return this.#fail('the leader lacks committed records')
+  }
+
+  /**
+   * Ignores the leader's high watermark: it describes the *leader's* log, and this log is about to
+   * be truncated below it (KAFKA-14704).
+   */
+  #diverged(end: EpochEnd): FollowerAction {
+    const toOffset = truncationOffset(this.#epochs, this.#logEndOffset, end)
+    if (toOffset >= this.#logEndOffset) {
+      // The diverging records are already deleted here. Nothing is left to truncate, but their
+      // epoch must be cleared too.
+      if (this.#logEndOffset === this.#logStartOffset) return this.#restart(this.#logEndOffset)
+      return { kind: 'retry', error: 'UNKNOWN_SERVER_ERROR' }
+    }
+    if (toOffset < this.#highWatermark && !this.#lossIsAccepted) {
+      return this.#fail(`the leader lacks committed records from ${toOffset} on`)
+    }
+    if (toOffset < this.#logStartOffset) return this.#restart(toOffset)
+    this.#state = 'truncating'
+    return { kind: 'truncate', toOffset }
+  }
+
+  #agreed(answer: FetchedPartition): FollowerAction {
+    this.#leaderHighWatermark = answer.highWatermark
+    this.#leaderLogStartOffset = answer.logStartOffset
+    this.#adopt()
+    if (answer.batches.length === 0) return idle
+    const batchCount = this.#appendableCount(answer.batches)
+    if (batchCount === 0) return { kind: 'retry', error: 'CORRUPT_MESSAGE' }
+    this.#state = 'appending'
+    const first = answer.batches[0] as ReplicatedBatch
+    const restartAt = first.baseOffset < this.#logEndOffset ? first.baseOffset : undefined
+    return { kind: 'append', batchCount, restartAt }
+  }
+
+  /**
+   * How many batches continue this log. Compaction on the leader may leave gaps. Only an empty log
+   * accepts a batch that starts before its end offset: the leader's log starts inside that batch.
+   */
+  #appendableCount(batches: readonly ReplicatedBatch[]): number {
+    let nextOffset = this.#logEndOffset
+    let epoch = this.#epochs.latestEpoch ?? 0
+    let count = 0
+    for (const { baseOffset, lastOffsetDelta, partitionLeaderEpoch } of batches) {
+      const isSplit = count === 0 && this.#logEndOffset === this.#logStartOffset
+      if (baseOffset < nextOffset && !isSplit) break
+      if (lastOffsetDelta < 0 || baseOffset + lastOffsetDelta < nextOffset) break
+      if (partitionLeaderEpoch < epoch || partitionLeaderEpoch > this.leaderEpoch) break
+      nextOffset = baseOffset + lastOffsetDelta + 1
+      epoch = partitionLeaderEpoch
+      count += 1
+    }
+    return count
+  }
+
+  #restart(logStartOffset: number): FollowerAction {
+    this.#state = 'truncating'
+    return { kind: 'restart', logStartOffset }
+  }
+
+  #fail(reason: string): FollowerAction {
+    this.#state = 'failed'
+    return { kind: 'fail', reason }
+  }
+
+  /** This log is a prefix of the leader's: adopt the leader's offsets, capped at our own. */
+  #adopt(): void {
+    const highWatermark = Math.min(this.#leaderHighWatermark, this.#durableEndOffset)
+    if (highWatermark > this.#highWatermark) {
+      this.#highWatermark = highWatermark
+      this.#effects.push({ kind: 'highWatermarkAdvanced', highWatermark })
+    }
+    const logStartOffset = Math.min(this.#leaderLogStartOffset, this.#highWatermark)
+    if (logStartOffset > this.#logStartOffset) {
+      this.#logStartOffset = logStartOffset
+      this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
+    }
+  }
+}

@@ -1,0 +1,456 @@
+// The leader of one partition during one leader epoch: tracks follower progress, the high watermark
+// and the ISR. It only decides; the driver appends, flushes and calls the controller.
+
+import { assert } from '@klamm/base'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { EpochCache, EpochEnd } from '../../log/core/epoch-cache.ts'
+import { FollowerProgress } from './follower-progress.ts'
+import {
+  type CommittedIsr,
+  type IsrProposal,
+  IsrState,
+  type PartitionState,
+  type ProposalError,
+  sameMembers,
+} from './isr-state.ts'
+import type {
+  CommitResult,
+  LeaderEffect,
+  LeaderOptions,
+  ReplicaFetch,
+  ReplicaFetchResult,
+} from './leader-types.ts'
+import { divergence, epochEndOnLeader } from './truncation.ts'
+import { checkLogOffsets } from './watermarks.ts'
+
+const read: ReplicaFetchResult = { kind: 'read' }
+
+/**
+ * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
+ * watermark never decreases, never passes the durable end of a member of the maximal ISR, and does
+ * not advance while the ISR is below min.insync.replicas (KIP-966); one proposal at a time.
+ *
+ * Only one incarnation of a broker may lead in an epoch. After a restart the driver must not create
+ * a leader for an epoch that the broker led before: it may have lost unflushed records that
+ * followers have, and new records would reuse their offsets in the same epoch.
+ */
+export class PartitionLeader {
+  readonly brokerId: number
+  readonly brokerEpoch: number
+  readonly leaderEpoch: number
+  readonly #leaderEpochStartOffset: number
+  readonly #epochs: EpochCache
+  readonly #replicaLagTimeMaxMs: number
+  readonly #isr: IsrState
+  #followers = new Map<number, FollowerProgress>()
+  #eligibleBrokers: ReadonlyMap<number, number>
+  #minInsyncReplicas: number
+  #logStartOffset: number
+  #highWatermark: number
+  #hasDistantConsumers = false
+  #durableEndOffset: number
+  #logEndOffset: number
+  #nowMs: number
+  #effects: LeaderEffect[] = []
+
+  constructor(options: LeaderOptions) {
+    const { partition, offsets, epochs } = options
+    checkLogOffsets(offsets)
+    const latestEpoch = epochs.latestEpoch
+    assert(
+      latestEpoch === undefined || latestEpoch < partition.leaderEpoch,
+      "a new leader's epoch must have no records yet",
+      () => `${latestEpoch} ${partition.leaderEpoch}`,
+    )
+    this.brokerId = options.brokerId
+    this.brokerEpoch = options.brokerEpoch
+    this.leaderEpoch = partition.leaderEpoch
+    this.#leaderEpochStartOffset = offsets.logEndOffset
+    this.#epochs = epochs
+    this.#replicaLagTimeMaxMs = options.replicaLagTimeMaxMs
+    this.#isr = new IsrState(partition)
+    this.#eligibleBrokers = options.eligibleBrokers
+    this.#minInsyncReplicas = options.minInsyncReplicas
+    this.#logStartOffset = offsets.logStartOffset
+    this.#highWatermark = offsets.highWatermark
+    this.#durableEndOffset = offsets.durableEndOffset
+    this.#logEndOffset = offsets.logEndOffset
+    this.#nowMs = options.nowMs
+    this.#assignFollowers()
+    this.#advanceHighWatermark()
+  }
+
+  /** The offset of this leader's first record. Earlier records come from earlier leaders. */
+  get leaderEpochStartOffset(): number {
+    return this.#leaderEpochStartOffset
+  }
+
+  get partition(): PartitionState {
+    return this.#isr.committed
+  }
+
+  /**
+   * The committed and proposed ISR members, including this broker. They bound the high watermark.
+   */
+  get maximalIsr(): readonly number[] {
+    return this.#isr.maximal
+  }
+
+  get followers(): ReadonlyMap<number, FollowerProgress> {
+    return this.#followers
+  }
+
+  get logStartOffset(): number {
+    return this.#logStartOffset
+  }
+
+  /** The end of the records that this replica knows to be committed. Never decreases. */
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+
+  get durableEndOffset(): number {
+    return this.#durableEndOffset
+  }
+
+  get logEndOffset(): number {
+    return this.#logEndOffset
+  }
+
+  /** Returns and clears the effects since the last call. */
+  takeEffects(): readonly LeaderEffect[] {
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  /**
+   * The high watermark to expose to clients. Undefined until all records of earlier leaders are
+   * known to be committed: a new leader's high watermark may lag behind the one that clients saw
+   * before (KIP-207). Until then ListOffsets returns OFFSET_NOT_AVAILABLE.
+   */
+  clientHighWatermark(): number | undefined {
+    return this.#highWatermark >= this.leaderEpochStartOffset ? this.#highWatermark : undefined
+  }
+
+  /** min.insync.replicas, or the number of replicas when that is smaller. */
+  get effectiveMinIsr(): number {
+    return Math.min(this.#minInsyncReplicas, this.#isr.committed.replicas.length)
+  }
+
+  /** Whether the committed ISR is large enough for acks=all. */
+  get minIsrSatisfied(): boolean {
+    return this.#isr.committed.isr.length >= this.effectiveMinIsr
+  }
+
+  /** Whether a batch may be appended. Call it before appending. */
+  appendError(acks: number): 'NONE' | 'NOT_ENOUGH_REPLICAS' {
+    return acks === -1 && !this.minIsrSatisfied ? 'NOT_ENOUGH_REPLICAS' : 'NONE'
+  }
+
+  /** The status of an acks=all append that ends at `endOffset` (exclusive). */
+  commitResult(endOffset: number): CommitResult {
+    if (this.#highWatermark < endOffset) return 'waiting'
+    return this.minIsrSatisfied ? 'NONE' : 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
+  }
+
+  /** Records up to `logEndOffset` are in the log, visible to followers, maybe not flushed. */
+  appended(logEndOffset: number): void {
+    assert(logEndOffset >= this.#logEndOffset, "a leader's log must not shrink")
+    this.#logEndOffset = logEndOffset
+  }
+
+  /** Records up to `durableEndOffset` would survive a power cut. */
+  durable(durableEndOffset: number): void {
+    assert(durableEndOffset >= this.#durableEndOffset, 'the durable end offset must not decrease')
+    assert(durableEndOffset <= this.#logEndOffset, 'the durable end must not pass the log end')
+    this.#durableEndOffset = durableEndOffset
+    this.#advanceHighWatermark()
+  }
+
+  /** Retention or DeleteRecords moved the start of the log. */
+  logStartAdvanced(logStartOffset: number): void {
+    assert(logStartOffset >= this.#logStartOffset, 'the log start offset must not decrease')
+    assert(logStartOffset <= this.#highWatermark, 'only committed records may be deleted')
+    this.#logStartOffset = logStartOffset
+  }
+
+  /** Where `epoch` ends here, see `epochEndOnLeader`. */
+  endOfEpoch(epoch: number): EpochEnd | undefined {
+    return epochEndOnLeader(this.#leaderLog(), epoch)
+  }
+
+  /**
+   * Handles a follower's fetch. If its log matches this one up to `fetchOffset`, it durably holds
+   * all earlier records, which may advance the high watermark and expand the ISR.
+   */
+  followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
+    this.#saw(fetch.nowMs)
+    const error = this.#problemWithFetch(fetch)
+    if (error !== undefined) return { kind: 'error', error }
+    const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
+    if (end === 'unknown') return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
+    // Must not count as progress: its records beyond the end of that epoch differ from ours.
+    if (end !== undefined) return { kind: 'diverging', end }
+    if (fetch.fetchOffset > this.#logEndOffset)
+      return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
+    this.#followers.get(fetch.replicaId)?.fetched({
+      brokerEpoch: fetch.brokerEpoch,
+      fetchOffset: fetch.fetchOffset,
+      logStartOffset: fetch.logStartOffset,
+      leaderEndOffset: this.#logEndOffset,
+      hasRoom: fetch.hasRoom !== false,
+      nowMs: fetch.nowMs,
+    })
+    // A follower with a full disk keeps fetching but makes no progress.
+    if (fetch.hasRoom === false) this.#maybeShrinkIsr()
+    // Propose first: a joining replica bounds the high watermark from now on (KIP-497).
+    this.#maybeExpandIsr()
+    this.#advanceHighWatermark()
+    this.#adoptLogStart(fetch.logStartOffset)
+    return read
+  }
+
+  /**
+   * A follower's log start offset can be higher than ours only because an earlier leader deleted
+   * records while this replica was offline. Those records must not reappear.
+   */
+  #adoptLogStart(followersStart: number): void {
+    const logStartOffset = Math.min(followersStart, this.#highWatermark)
+    if (logStartOffset <= this.#logStartOffset) return
+    this.#logStartOffset = logStartOffset
+    this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
+  }
+
+  /** Whether to complete this follower's parked fetch so that it learns the new high watermark. */
+  followerLacksHighWatermark(replicaId: number): boolean {
+    const follower = this.#followers.get(replicaId)
+    if (follower === undefined || !follower.hasConsumers) return false
+    return follower.lastSentHighWatermark < this.#highWatermark
+  }
+
+  /** Consumers read from this follower from now on (KIP-392). */
+  consumersSentTo(replicaId: number): void {
+    const follower = this.#followers.get(replicaId)
+    if (follower === undefined) return
+    follower.hasConsumers = true
+    this.#hasDistantConsumers = true
+  }
+
+  /** Whether any follower serves consumers, and so needs each new high watermark immediately. */
+  get hasDistantConsumers(): boolean {
+    return this.#hasDistantConsumers
+  }
+
+  /** Records the high watermark sent to the follower (KIP-392). */
+  highWatermarkSent(replicaId: number, highWatermark: number): void {
+    const follower = this.#followers.get(replicaId)
+    if (follower !== undefined) follower.lastSentHighWatermark = highWatermark
+  }
+
+  /**
+   * The lowest log start offset among the live replicas, up to which DeleteRecords has taken effect
+   * everywhere (KIP-107). -1 until all of them have reported one. ISR members count even if
+   * offline: one could become the leader and bring deleted records back.
+   */
+  lowWatermark(): number {
+    let low = this.#logStartOffset
+    for (const { brokerId, logStartOffset } of this.#followers.values()) {
+      const mayLead = this.#isr.maximal.includes(brokerId)
+      if (mayLead || this.#eligibleBrokers.has(brokerId)) low = Math.min(low, logStartOffset)
+    }
+    return low
+  }
+
+  /** The controller committed `proposal`, or found nothing to change. */
+  isrCommitted(answer: CommittedIsr, proposal: IsrProposal): void {
+    if (this.#isr.answered(answer, proposal)) this.#changed()
+  }
+
+  /**
+   * The controller rejected the proposal, or the outcome is unknown. Ignored if the proposal is no
+   * longer pending. Proposals may reach the controller late, twice or after their retries: it
+   * accepts at most one per partition epoch, and none in an epoch in which it rejected a member. So
+   * a rejection proves that no attempt has taken effect or ever will.
+   */
+  isrProposalFailed(error: ProposalError, proposal: IsrProposal): void {
+    const next = this.#isr.refused(error, proposal)
+    if (next === 'waiting') return
+    if (next === 'withdrawn') this.#advanceHighWatermark()
+    else this.#effects.push(next)
+  }
+
+  /** Applies a newer partition state from the metadata, in the same leader epoch. */
+  controllerUpdate(partition: PartitionState): void {
+    assert(partition.leaderEpoch === this.leaderEpoch, 'an update must have the same leader epoch')
+    const { isr } = this.#isr.committed
+    if (!this.#isr.updated(partition)) return
+    for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.expelled()
+    this.#changed()
+  }
+
+  /** Applies a change in the eligible brokers; see `LeaderOptions`. */
+  brokersChanged(eligibleBrokers: ReadonlyMap<number, number>): void {
+    this.#eligibleBrokers = eligibleBrokers
+    this.#maybeExpandIsr()
+    this.#advanceHighWatermark()
+  }
+
+  minInsyncReplicasChanged(minInsyncReplicas: number): void {
+    this.#minInsyncReplicas = minInsyncReplicas
+    this.#advanceHighWatermark()
+  }
+
+  /**
+   * Proposes to remove ISR members that have not caught up within replica.lag.time.max.ms. Call it
+   * at least twice per that interval.
+   */
+  tick(nowMs: number): void {
+    this.#saw(nowMs)
+    this.#maybeShrinkIsr()
+    this.#advanceHighWatermark()
+  }
+
+  #saw(nowMs: number): void {
+    this.#nowMs = Math.max(this.#nowMs, nowMs)
+  }
+
+  #leaderLog() {
+    return {
+      epochs: this.#epochs,
+      leaderEpoch: this.leaderEpoch,
+      logEndOffset: this.#logEndOffset,
+    }
+  }
+
+  #changed(): void {
+    this.#assignFollowers()
+    // Advance first: a lagging replica that was removed must not rejoin just because it held the
+    // high watermark back. Caught-up replicas are waited for, see `#isAboutToJoin`.
+    this.#advanceHighWatermark()
+    this.#maybeExpandIsr()
+  }
+
+  /** Keeps the progress of replicas that remain assigned. */
+  #assignFollowers(): void {
+    const { replicas, isr } = this.#isr.committed
+    const followers = new Map<number, FollowerProgress>()
+    for (const id of replicas) {
+      if (id === this.brokerId) continue
+      const caughtUpMs = isr.includes(id) ? this.#nowMs : undefined
+      followers.set(id, this.#followers.get(id) ?? new FollowerProgress(id, caughtUpMs))
+    }
+    this.#followers = followers
+  }
+
+  #problemWithFetch(fetch: ReplicaFetch): ErrorName | undefined {
+    const { currentLeaderEpoch } = fetch
+    if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) {
+      return 'FENCED_LEADER_EPOCH'
+    }
+    if (currentLeaderEpoch > this.leaderEpoch) return 'UNKNOWN_LEADER_EPOCH'
+    const follower = this.#followers.get(fetch.replicaId)
+    // Added by a reassignment that this broker has not seen yet: the follower retries.
+    if (follower === undefined) {
+      return currentLeaderEpoch < 0 ? 'NOT_LEADER_OR_FOLLOWER' : 'UNKNOWN_LEADER_EPOCH'
+    }
+    if (fetch.brokerEpoch < follower.brokerEpoch) return 'STALE_BROKER_EPOCH'
+    if (fetch.fetchOffset < this.#logStartOffset) return 'OFFSET_OUT_OF_RANGE'
+    return undefined
+  }
+
+  /** Whether the follower fetches with its current, eligible broker epoch (KIP-903). */
+  #isEligible(follower: FollowerProgress): boolean {
+    const registered = this.#eligibleBrokers.get(follower.brokerId)
+    return registered !== undefined && registered === follower.brokerEpoch
+  }
+
+  /**
+   * A follower may join once it has fetched in this epoch at or above both the high watermark and
+   * the epoch's start offset. Only then does it hold all records that earlier leaders may have
+   * committed, which this leader may not yet know to be committed.
+   */
+  #mayJoin(follower: FollowerProgress): boolean {
+    return (
+      follower.hasFetched &&
+      follower.logEndOffset >= this.#highWatermark &&
+      follower.logEndOffset >= this.leaderEpochStartOffset &&
+      this.#nowMs - follower.lastFetchMs <= this.#replicaLagTimeMaxMs &&
+      (follower.hasRoom || this.#isMissed(follower)) &&
+      this.#isEligible(follower)
+    )
+  }
+
+  /** The ISR is too small without this follower, and it has all records, so it needs no space. */
+  #isMissed(follower: FollowerProgress): boolean {
+    return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset
+  }
+
+  #maybeExpandIsr(): void {
+    if (this.#isr.pending !== undefined) return
+    const { isr } = this.#isr.committed
+    let joining: number[] | undefined
+    for (const follower of this.#followers.values()) {
+      if (isr.includes(follower.brokerId) || !this.#mayJoin(follower)) continue
+      joining ??= []
+      joining.push(follower.brokerId)
+    }
+    if (joining !== undefined) this.#propose([...isr, ...joining])
+  }
+
+  #maybeShrinkIsr(): void {
+    if (this.#isr.pending !== undefined) return
+    const { isr } = this.#isr.committed
+    const kept = isr.filter(id => {
+      const follower = this.#followers.get(id)
+      if (follower === undefined) return true
+      return follower.isCaughtUp(this.#logEndOffset, this.#nowMs, this.#replicaLagTimeMaxMs)
+    })
+    if (!sameMembers(kept, isr)) this.#propose(kept)
+  }
+
+  #propose(isr: readonly number[]): void {
+    const proposal: IsrProposal = {
+      kind: 'proposeIsr',
+      isr: isr.map(id => ({ brokerId: id, brokerEpoch: this.#epochOf(id) })),
+      leaderEpoch: this.leaderEpoch,
+      partitionEpoch: this.#isr.committed.partitionEpoch,
+      delayMs: 0,
+    }
+    this.#isr.proposed(proposal)
+    this.#effects.push(proposal)
+  }
+
+  #epochOf(brokerId: number): number {
+    if (brokerId === this.brokerId) return this.brokerEpoch
+    return this.#followers.get(brokerId)?.brokerEpoch ?? -1
+  }
+
+  /**
+   * A record is committed once every member of the *maximal* ISR holds it durably, so that any
+   * member that the controller elects has it. A caught-up replica outside the ISR is waited for
+   * too; otherwise it could trail the high watermark forever and never join.
+   */
+  #advanceHighWatermark(): void {
+    if (!this.minIsrSatisfied) return
+    let committed = this.#durableEndOffset
+    for (const follower of this.#followers.values()) {
+      if (follower.logEndOffset >= committed) continue
+      if (this.#isr.maximal.includes(follower.brokerId) || this.#isAboutToJoin(follower)) {
+        committed = follower.logEndOffset
+      }
+    }
+    if (committed <= this.#highWatermark) return
+    assert(committed <= this.#durableEndOffset, 'committed records must be durable locally')
+    this.#highWatermark = committed
+    this.#effects.push({ kind: 'highWatermarkAdvanced', highWatermark: committed })
+  }
+
+  #isAboutToJoin(follower: FollowerProgress): boolean {
+    return (
+      follower.hasRoom &&
+      this.#isEligible(follower) &&
+      follower.isCaughtUp(this.#logEndOffset, this.#nowMs, this.#replicaLagTimeMaxMs)
+    )
+  }
+}

@@ -1,0 +1,78 @@
+// Finds where two logs diverge, using leader epochs only (KIP-101, KIP-279). The high watermark is
+// never used as a truncation point, because a follower's copy of it lags.
+
+import { assert } from '@klamm/base'
+import type { EpochCache, EpochEnd } from '../../log/core/epoch-cache.ts'
+
+/** The leader state needed to look up the end offset of an epoch. */
+export interface LeaderLog {
+  readonly epochs: EpochCache
+  readonly leaderEpoch: number
+  readonly logEndOffset: number
+}
+
+/**
+ * The end offset of `epoch` in the leader's log (OffsetForLeaderEpoch). Undefined for an epoch
+ * greater than the leader's own: the requester knows of a newer leader.
+ */
+export function epochEndOnLeader(log: LeaderLog, epoch: number): EpochEnd | undefined {
+  const { epochs, leaderEpoch, logEndOffset } = log
+  if (epoch > leaderEpoch) return undefined
+  // The current epoch ends at the log end offset, even if it has no records yet.
+  if (epoch === leaderEpoch) return { leaderEpoch, endOffset: logEndOffset }
+  const known = epochs.endOffsetFor(epoch, logEndOffset)
+  if (known !== undefined) return known
+  // The epoch is after all records but before this leader's, so this log has none of its records
+  // (KIP-279). Any such records start at our log end offset. A log whose records were all deleted
+  // has no epochs: the requester's epochs ended at or before this offset.
+  return { leaderEpoch: epochs.latestEpoch ?? epoch, endOffset: logEndOffset }
+}
+
+/**
+ * Checks whether a follower has records that the leader lacks, given its `fetchOffset` and
+ * `lastFetchedEpoch` (-1 for an empty log). If so, returns the end of that epoch in this log
+ * (`divergingEpoch` in Fetch v12, KIP-595). Returns undefined if the record before `fetchOffset`,
+ * and hence every earlier one, is the same in both logs.
+ *
+ * Returns `unknown` if that record cannot be compared, because this log has deleted it or the epoch
+ * is greater than the leader's. An epoch smaller than all known ones must not count as a match: the
+ * follower's last records may never have been committed, and it would expose them on becoming
+ * leader.
+ */
+export function divergence(
+  log: LeaderLog,
+  lastFetchedEpoch: number,
+  fetchOffset: number,
+): EpochEnd | 'unknown' | undefined {
+  if (lastFetchedEpoch < 0) return undefined
+  const end = epochEndOnLeader(log, lastFetchedEpoch)
+  if (end === undefined) return 'unknown'
+  const { epochs, leaderEpoch, logEndOffset } = log
+  const [first] = epochs.entries
+  if (lastFetchedEpoch < (first?.epoch ?? leaderEpoch)) {
+    const isAtStart = fetchOffset === (first?.startOffset ?? logEndOffset)
+    return isAtStart && lastFetchedEpoch === epochs.epochBeforeStart ? undefined : 'unknown'
+  }
+  return end.leaderEpoch < lastFetchedEpoch || end.endOffset < fetchOffset ? end : undefined
+}
+
+/**
+ * The offset that the follower truncates to, given the end of an epoch in the leader's log. This
+ * may take several rounds: a follower that lacks that epoch truncates to the end of an earlier one
+ * and fetches again with it.
+ */
+export function truncationOffset(
+  epochs: EpochCache,
+  logEndOffset: number,
+  leaderEnd: EpochEnd,
+): number {
+  const localEnd = epochs.endOffsetFor(leaderEnd.leaderEpoch, logEndOffset)
+  // All local records are from that epoch or earlier ones, so it has no end in the local cache.
+  if (localEnd === undefined) return Math.min(leaderEnd.endOffset, logEndOffset)
+  const offset =
+    localEnd.leaderEpoch === leaderEnd.leaderEpoch
+      ? Math.min(localEnd.endOffset, leaderEnd.endOffset)
+      : localEnd.endOffset
+  assert(offset <= logEndOffset, 'an epoch must end within the log')
+  return offset
+}

@@ -1,0 +1,105 @@
+// Quarantines replicas whose log has missing or corrupt batches, or may have lost its tail. A held
+// replica is neither opened nor written until the controller has recorded the loss and a leader of
+// a later epoch exists to replicate from. So a corrupt log is preserved for as long as no other
+// replica has the data.
+
+import type { Logger } from '@klamm/base/env'
+import { type LocalPartition, noLeader } from '../metadata/index.ts'
+import type { SegmentStore } from '../storage/segments/segment-store.ts'
+import { logIdOf, type ReplicaId } from './replica-id.ts'
+
+export interface HeldReplicasOptions {
+  readonly store: SegmentStore
+  readonly log: Logger
+  /** Reports the loss to the controller; resolves once the controller has recorded it. */
+  readonly report: (replicas: readonly ReplicaId[]) => Promise<void>
+  /** Called after the report. The replicas may be opened once their partitions have a leader. */
+  readonly onReported: (replicas: readonly ReplicaId[]) => void
+  readonly onFailure: (error: unknown) => void
+}
+
+interface Held extends ReplicaId {
+  /** The epoch in which the loss was found. Metadata up to this epoch may rely on the lost data. */
+  readonly leaderEpoch: number
+  isReported: boolean
+}
+
+const offlineMessage =
+  'a partition is offline: its log on this broker is damaged, and no complete replica is ' +
+  'available. Start a broker that has one. If there is none, stop this broker and save the ' +
+  'readable records with "klamm log dump --records"; after the next start "klamm leader elect ' +
+  '--unclean" brings the partition online and deletes the damaged log'
+
+export class QuarantinedReplicas {
+  readonly #options: HeldReplicasOptions
+  readonly #held = new Map<string, Held>()
+  #unsent: Held[] = []
+
+  constructor(options: HeldReplicasOptions) {
+    this.#options = options
+  }
+
+  has(replica: ReplicaId): boolean {
+    return this.#held.has(logIdOf(replica))
+  }
+
+  /** Whether the controller knows of all losses found so far. */
+  get areReported(): boolean {
+    for (const { isReported } of this.#held.values()) if (!isReported) return false
+    return true
+  }
+
+  /** Holds the replica. Call `report` afterwards, once for all losses found together. */
+  hold({ topicId, topicName, partitionIndex }: Lost, leaderEpoch: number, error: Error): void {
+    const held = { topicId, partitionIndex, leaderEpoch, isReported: false }
+    this.#held.set(logIdOf(held), held)
+    this.#unsent.push(held)
+    this.#options.log.error(
+      'replica is corrupt or incomplete: offline until it is re-replicated from the leader',
+      {
+        topic: topicName,
+        partition: partitionIndex,
+        error,
+      },
+    )
+  }
+
+  report(): void {
+    const { report, onReported, onFailure } = this.#options
+    const replicas = this.#unsent
+    if (replicas.length === 0) return
+    this.#unsent = []
+    report(replicas)
+      .then(() => {
+        for (const held of replicas) held.isReported = true
+        onReported(replicas)
+      })
+      .catch(onFailure)
+  }
+
+  /** Whether the replica must stay held. If not, releases it and deletes its corrupt log. */
+  keeps({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
+    const { store, log, onFailure } = this.#options
+    const id = logIdOf({ topicId, partitionIndex })
+    const held = this.#held.get(id)
+    if (held === undefined) return false
+    if (!held.isReported) return true
+    const where = { topic: topicName, partition: partitionIndex }
+    if (partition.leader === noLeader) {
+      log.error(offlineMessage, where)
+      return true
+    }
+    if (partition.leaderEpoch <= held.leaderEpoch) return true
+    this.#held.delete(id)
+    if (store.corruptLogs.has(id)) store.deleteLog(id).catch(onFailure)
+    log.info('re-replicating a lost replica from the leader', where)
+    return false
+  }
+
+  /** Call when the replica is no longer assigned to this broker. */
+  forget(replica: ReplicaId): void {
+    this.#held.delete(logIdOf(replica))
+  }
+}
+
+type Lost = Pick<LocalPartition, 'topicId' | 'topicName' | 'partitionIndex'>

@@ -1,0 +1,208 @@
+// One append on the leader, in two steps. `admitBatch` checks the header and the checksum.
+// `appendAdmitted` checks the leader and the producer's sequence and assigns offsets. The records
+// are validated in between, which may take a while: see produce-queue.ts.
+
+import { assert, present } from '@klamm/base'
+import {
+  type BatchHeader,
+  isTransactionalBatch,
+  patchBatchStart,
+  type RecordError,
+  RecordsError,
+  readBatches,
+  readBatchHeader,
+  stampCreateTime,
+  stampLogAppendTime,
+  verifyCrcs,
+} from '@klamm/protocol'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { PartitionLeader } from '../partition/core/partition-leader.ts'
+import type { Partition } from '../partition/partition.ts'
+import { runRecordTask, type TaskOutcome, type ValidateTask } from '../records/record-tasks.ts'
+import { validateAppend } from './core/append-validator.ts'
+
+export interface AppendOptions {
+  /** -1, 0 or 1, as in Produce. */
+  readonly acks: number
+  readonly origin: 'client' | 'coordinator'
+  readonly zstdIsAllowed: boolean
+  readonly wallMs: number
+}
+
+export interface Appended {
+  readonly error: 'NONE'
+  readonly baseOffset: number
+  /** Exclusive. The response waits until this offset is committed, or durable. */
+  readonly endOffset: number
+  /** -1 with CreateTime. */
+  readonly logAppendTimeMs: number
+}
+
+export interface NotAppended {
+  readonly error: Exclude<ErrorName, 'NONE'>
+  readonly message: string
+  /** The invalid records, if known. */
+  readonly recordErrors: readonly RecordError[]
+}
+
+export type AppendOutcome = Appended | NotAppended
+
+/** A batch whose header and checksum are valid. */
+export interface Admitted {
+  readonly error: 'NONE'
+  readonly partition: Partition
+  readonly leader: PartitionLeader
+  readonly options: AppendOptions
+  readonly batch: Uint8Array
+  readonly header: BatchHeader
+  /** From the topic config at the time the batch arrived. */
+  readonly isLogAppendTime: boolean
+  /** Undefined: the records are trusted. */
+  readonly task: ValidateTask | undefined
+}
+
+/** Takes the place of the task's outcome for a batch without a task. */
+export const unvalidated = {
+  error: 'NONE',
+  maxTimestamp: undefined,
+  recompressed: undefined,
+} as const
+
+/**
+ * Validates and appends synchronously, without a cost limit: for batches that the broker built
+ * itself. The bytes are modified in place and retained.
+ */
+export function appendProduced(
+  partition: Partition,
+  records: Uint8Array,
+  options: AppendOptions,
+): AppendOutcome {
+  const admitted = admitBatch(partition, records, options)
+  const outcome = admitted.error === 'NONE' ? validateAndAppend(admitted) : admitted
+  partition.traffic.produced(outcome.error)
+  return outcome
+}
+
+function validateAndAppend(admitted: Admitted): AppendOutcome {
+  const { task, options } = admitted
+  const validated = task === undefined ? unvalidated : runRecordTask(task).outcome
+  return appendAdmitted(
+    admitted,
+    present(validated, 'an unlimited task must have an outcome'),
+    options.wallMs,
+  )
+}
+
+export function admitBatch(
+  partition: Partition,
+  batch: Uint8Array,
+  options: AppendOptions,
+): Admitted | NotAppended {
+  const { leader, config } = partition
+  if (leader === undefined) return notLeader
+  const unavailable = problemWithLeader(partition, leader, options)
+  if (unavailable !== undefined) return unavailable
+  let headers: BatchHeader[]
+  try {
+    headers = readBatches(batch)
+  } catch (error) {
+    if (!(error instanceof RecordsError)) throw error
+    return refused(error.errorName, error.message)
+  }
+  const { origin, wallMs, zstdIsAllowed } = options
+  const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
+  if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
+  const header = present(headers[0], 'an accepted append must have a batch')
+  if (origin === 'client' && isTransactionalBatch(header)) {
+    // Transactions are not implemented, so this one would stay open forever.
+    return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not supported')
+  }
+  if (!verifyCrcs(batch, headers)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  const rules = verdict.validation
+  const task: ValidateTask | undefined = rules && {
+    kind: 'validate',
+    batch,
+    rules,
+    recompressTo: rules.recompressTo,
+    compressionLevel: config.compressionLevel,
+    maxMessageBytes: config.maxMessageBytes,
+  }
+  const isLogAppendTime = config.messageTimestampType === 'LogAppendTime'
+  return { error: 'NONE', partition, leader, options, batch, header, isLogAppendTime, task }
+}
+
+/** Appends the batch if it is valid and the leader that admitted it still accepts appends. */
+export function appendAdmitted(
+  admitted: Admitted,
+  validated: TaskOutcome<ValidateTask> | typeof unvalidated,
+  wallMs: number,
+): AppendOutcome {
+  if (validated.error !== 'NONE') return validated
+  const { partition, leader, options, isLogAppendTime } = admitted
+  const settled =
+    problemWithLeader(partition, leader, options) ?? checkProducer(partition, admitted.header)
+  if (settled !== undefined) return settled
+  const { maxTimestamp, recompressed } = validated
+  const batch = recompressed ?? admitted.batch
+  const header = recompressed === undefined ? admitted.header : readBatchHeader(recompressed)
+  if (isLogAppendTime) stampLogAppendTime(batch, wallMs)
+  else if (maxTimestamp !== undefined) stampCreateTime(batch, header, maxTimestamp)
+  const baseOffset = partition.log.logEndOffset
+  const endOffset = baseOffset + header.recordCount
+  assert(Number.isSafeInteger(endOffset), 'offsets must be safe integers')
+  partition.log.append(batch, patchBatchStart(batch, baseOffset, leader.leaderEpoch))
+  partition.leaderAppended(leader)
+  partition.traffic.appended(header.recordCount, batch.byteLength)
+  return { error: 'NONE', baseOffset, endOffset, logAppendTimeMs: isLogAppendTime ? wallMs : -1 }
+}
+
+const notLeader = refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the partition leader')
+
+function problemWithLeader(
+  partition: Partition,
+  leader: PartitionLeader,
+  { acks, origin }: AppendOptions,
+): NotAppended | undefined {
+  if (partition.leader !== leader) return notLeader
+  const minIsrError = leader.appendError(acks)
+  if (minIsrError !== 'NONE') return refused(minIsrError, 'the ISR is below min.insync.replicas')
+  const refusal = partition.refusal(origin)
+  return refusal === undefined ? undefined : refused('KAFKA_STORAGE_ERROR', refusal)
+}
+
+/**
+ * Returns undefined if the batch should be appended. A retry gets its original offsets (IDEM-2).
+ */
+function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome | undefined {
+  if (header.producerId < 0) return undefined
+  const batch = {
+    producerId: header.producerId,
+    producerEpoch: header.producerEpoch,
+    baseSequence: header.baseSequence,
+    lastOffsetDelta: header.lastOffsetDelta,
+    isTransactional: isTransactionalBatch(header),
+  }
+  const verdict = partition.log.producers.check(batch, 'verified', partition.mayHaveLostProducers)
+  switch (verdict.kind) {
+    case 'accept':
+      return undefined
+    case 'duplicate':
+      return {
+        error: 'NONE',
+        baseOffset: verdict.baseOffset,
+        endOffset: verdict.lastOffset + 1,
+        logAppendTimeMs:
+          partition.config.messageTimestampType === 'LogAppendTime' ? verdict.timestamp : -1,
+      }
+    case 'error':
+      return refused(
+        verdict.error,
+        `rejected the batch of producer ${header.producerId}, sequence ${header.baseSequence}`,
+      )
+  }
+}
+
+function refused(error: ErrorName, message: string): NotAppended {
+  if (error === 'NONE') throw new RangeError('a rejection must have an error code')
+  return { error, message, recordErrors: [] }
+}

@@ -1,0 +1,99 @@
+// Validates and appends the batches of Produce requests. Almost all are appended before `append`
+// returns. A batch whose validation needs the worker is appended later, and the following batches
+// of its connection or its producer for the same partition wait behind it. Other clients do not
+// wait.
+
+import type { Clock } from '@klamm/base/env'
+import { maxQueuedProduceBytes, queuedBatchOverheadBytes } from '../limits.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { TaskOutcome, ValidateTask } from '../records/record-tasks.ts'
+import { type RecordWork, type RequestBudget, retryLater } from '../records/record-work.ts'
+import {
+  type Admitted,
+  type AppendOptions,
+  type AppendOutcome,
+  admitBatch,
+  appendAdmitted,
+  unvalidated,
+} from './append.ts'
+
+export interface ProduceOptions extends AppendOptions {
+  readonly budget: RequestBudget
+}
+
+export class ProduceQueue {
+  readonly #clock: Clock
+  readonly #work: RecordWork
+  /** For each key of `orderKeys`: resolves when its last queued batch has an outcome. */
+  readonly #tails = new Map<string, Promise<void>>()
+  #queuedBytes = 0
+
+  constructor(clock: Clock, work: RecordWork) {
+    this.#clock = clock
+    this.#work = work
+  }
+
+  /**
+   * Calls `done` once, in the same tick as the append or the rejection. Returns undefined if that
+   * has happened already, else a promise for it. A queued batch is appended even if its connection
+   * closes: a producer with acks=0 does not wait for a response.
+   */
+  append(
+    partition: Partition,
+    records: Uint8Array,
+    options: ProduceOptions,
+    done: (outcome: AppendOutcome) => void,
+  ): Promise<void> | undefined {
+    const { budget } = options
+    const finish = (outcome: AppendOutcome): undefined => {
+      partition.traffic.produced(outcome.error)
+      done(outcome)
+    }
+    const admitted = admitBatch(partition, records, options)
+    if (admitted.error !== 'NONE') return finish(admitted)
+    const { task } = admitted
+    const isBusy = !this.#work.mayRunInline
+    const validated = task === undefined ? unvalidated : this.#work.runInline(task, budget)
+    if (validated !== undefined && !this.#mustWait(admitted, budget)) {
+      return finish(appendAdmitted(admitted, validated, options.wallMs))
+    }
+    const recompressed = validated?.error === 'NONE' ? validated.recompressed : undefined
+    const bytes = records.byteLength + (recompressed?.byteLength ?? 0) + queuedBatchOverheadBytes
+    if (this.#queuedBytes + bytes > maxQueuedProduceBytes) {
+      return finish(retryLater('too many batches are waiting for validation'))
+    }
+    this.#queuedBytes += bytes
+    const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
+    return this.#inOrder(orderKeys(admitted, budget), validation, outcome => {
+      this.#queuedBytes -= bytes
+      finish(appendAdmitted(admitted, outcome, this.#clock.wallMs()))
+    })
+  }
+
+  #mustWait(admitted: Admitted, budget: RequestBudget): boolean {
+    return this.#tails.size > 0 && orderKeys(admitted, budget).some(key => this.#tails.has(key))
+  }
+
+  #inOrder(
+    keys: readonly string[],
+    validation: Validation | Promise<Validation>,
+    append: (outcome: Validation) => void,
+  ): Promise<void> {
+    const earlier = keys.map(key => this.#tails.get(key))
+    const tail = Promise.all([validation, ...earlier]).then(([outcome]) => {
+      for (const key of keys) if (this.#tails.get(key) === tail) this.#tails.delete(key)
+      append(outcome)
+    })
+    for (const key of keys) this.#tails.set(key, tail)
+    return tail
+  }
+}
+
+type Validation = TaskOutcome<ValidateTask> | typeof unvalidated
+
+/** Batches that share a key are appended in the order of their arrival. */
+function orderKeys({ partition, header }: Admitted, { connectionId }: RequestBudget): string[] {
+  const keys = [`${partition.key} connection ${connectionId}`]
+  if (header.producerId >= 0) keys.push(`${partition.key} producer ${header.producerId}`)
+  return keys
+}

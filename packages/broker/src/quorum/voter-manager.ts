@@ -1,0 +1,125 @@
+// Maintains the voter set; runs on the leader. A broker that returns with a new directory id (empty
+// directory or lost Raft state) regains its vote (KIP-853): its old replica is removed, then the
+// new one is added. If there are too few voters, because the cluster grew or one was removed, an
+// observer is promoted. A voter is never removed merely for being offline.
+
+import type { Clock, Logger, Timer } from '@klamm/base/env'
+import type { ConfigChange, ConfigChangeResult, FollowerStatus, Status, VoterId } from '@klamm/raft'
+import { voterCount } from '../config/voter-count.ts'
+import type { BrokerImage } from '../metadata/index.ts'
+
+type SeenStatus = Pick<Status, 'id' | 'role' | 'configuration' | 'followers' | 'lastIndex'>
+type Brokers = ReadonlyMap<number, Pick<BrokerImage, 'zone' | 'fenced'>>
+
+export interface VoterManagerOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  /** The registered brokers, by id. */
+  readonly brokers: () => Brokers
+  readonly status: () => SeenStatus
+  readonly change: (change: ConfigChange) => ConfigChangeResult
+}
+
+/** Check interval in ms. Each check makes at most one change, so replacing a voter takes two. */
+const intervalMs = 500
+
+/**
+ * A replica without contact for this long counts as offline, in ms. Only offline voters are
+ * replaced, so that two processes with the same id do not keep taking the vote from each other.
+ */
+const silentAfterMs = 3_000
+
+/** A new voter counts toward the majority immediately, so it must be nearly caught up. */
+const maxLagEntries = 100
+
+export class VoterManager implements Disposable {
+  readonly #options: VoterManagerOptions
+  #timer: Timer | undefined
+
+  constructor(options: VoterManagerOptions) {
+    this.#options = options
+  }
+
+  /** Starts the checks when this node becomes leader, and stops them otherwise. */
+  roleChanged(role: Status['role']): void {
+    this[Symbol.dispose]()
+    if (role === 'leader') this.#schedule()
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #schedule(): void {
+    this.#timer = this.#options.clock.setTimer(intervalMs, () => {
+      this.#check()
+      this.#schedule()
+    })
+  }
+
+  #check(): void {
+    const { clock, log, brokers, status, change } = this.#options
+    const next = nextChange(status(), brokers(), clock.monotonicMs())
+    if (next === undefined) return
+    // A rejected change (for example, while another is pending) is retried at the next check.
+    if (change(next).ok)
+      log.warn('changing the quorum voters', { change: next.kind, ...next.voter })
+  }
+}
+
+/** The next voter change to make, if any. */
+export function nextChange(
+  status: SeenStatus,
+  brokers: Brokers,
+  nowMs: number,
+): ConfigChange | undefined {
+  if (status.role !== 'leader') return undefined
+  const { followers, configuration, lastIndex } = status
+  const { voters } = configuration
+  const ready = followers.filter(follower => {
+    const isNear = lastIndex - follower.matchIndex <= maxLagEntries
+    return !follower.isVoter && !isSilent(follower, nowMs) && isNear && isReplicating(follower)
+  })
+  for (const { id } of ready) {
+    const old = voters.find(({ nodeId }) => nodeId === id.nodeId)
+    if (old !== undefined && old.nodeId !== status.id.nodeId) {
+      const isGone = isSilent(followerOf(followers, old), nowMs)
+      if (isGone) return { kind: 'removeVoter', voter: old }
+    }
+  }
+  if (voters.length >= voterCount(brokers.size)) return undefined
+  const voter = nextVoter(ready, voters, brokers)
+  return voter === undefined ? undefined : { kind: 'addVoter', voter }
+}
+
+/** Picks a candidate from the zone with the fewest voters, so the quorum survives a zone outage. */
+function nextVoter(
+  ready: readonly FollowerStatus[],
+  voters: readonly VoterId[],
+  brokers: Brokers,
+): VoterId | undefined {
+  const zoneOf = ({ nodeId }: VoterId): string | undefined => brokers.get(nodeId)?.zone
+  const votesBeside = (id: VoterId): number =>
+    voters.filter(voter => zoneOf(voter) === zoneOf(id)).length
+  const candidates = ready
+    .map(({ id }) => id)
+    .filter(({ nodeId }) => brokers.get(nodeId)?.fenced === false)
+    .filter(({ nodeId }) => !voters.some(voter => voter.nodeId === nodeId))
+  return candidates.sort((a, b) => votesBeside(a) - votesBeside(b) || a.nodeId - b.nodeId)[0]
+}
+
+function isReplicating({ state }: FollowerStatus): boolean {
+  return state === 'replicate'
+}
+
+function followerOf(followers: readonly FollowerStatus[], voter: VoterId) {
+  return followers.find(
+    ({ id }) => id.nodeId === voter.nodeId && id.directoryId === voter.directoryId,
+  )
+}
+
+function isSilent(follower: FollowerStatus | undefined, nowMs: number): boolean {
+  const heardMs = follower?.lastContactMs
+  return heardMs === undefined || nowMs - heardMs >= silentAfterMs
+}

@@ -1,0 +1,464 @@
+// From frames to answers: unknown APIs and versions, kinds of failure, forwarding.
+
+import { assert, concatBytes, InvariantError } from '@klamm/base'
+import { silentLogger, TimeoutError } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
+import {
+  AllocateProducerIds,
+  type ApiSchema,
+  ApiVersions,
+  CreateTopics,
+  DecodeError,
+  decodeResponse,
+  encodeRequest,
+  encodeResponse,
+  errorCodes,
+  Heartbeat,
+  KafkaError,
+  type RequestOf,
+} from '@klamm/protocol'
+import { expect, test, vi } from 'vitest'
+import type { Connection } from '../network/connection.ts'
+import { ClientAccount } from '../quota/client-account.ts'
+import { TokenBucket } from '../quota/token-bucket.ts'
+import { unrestricted } from '../security/authorization/access.ts'
+import { anonymous, brokerPrincipal } from '../security/principal.ts'
+import { advertised, apiVersionsAnswer } from './advertised-versions.ts'
+import { Dispatch, type DispatchOptions, raftMessageKey } from './dispatch.ts'
+import { CloseConnection, type Handler, handler, noResponse } from './handler.ts'
+import type { Interception } from './interception.ts'
+
+const heartbeatAnswer = { throttleTimeMs: 0, errorCode: 0 }
+
+function heartbeat(handle: Handler<unknown, typeof Heartbeat>['handle']) {
+  return handler({
+    schema: Heartbeat,
+    versions: [0, 4],
+    handle,
+    refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode }),
+  })
+}
+
+const createTopics = handler({
+  schema: CreateTopics,
+  versions: [2, 7],
+  runsOn: 'controller',
+  handle: () => ({ throttleTimeMs: 7, topics: [] }),
+  refuse: (_request, errorCode) => ({ throttleTimeMs: errorCode, topics: [] }),
+})
+
+const peersOnly = handler({
+  schema: AllocateProducerIds,
+  versions: [0, 0],
+  runsOn: 'controller',
+  allowedCallers: 'peer',
+  handle: () => {
+    throw new KafkaError('THROTTLING_QUOTA_EXCEEDED')
+  },
+  refuse: (_request, errorCode) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    producerIdStart: -1,
+    producerIdLen: 0,
+  }),
+})
+
+const versions = handler({
+  schema: ApiVersions,
+  versions: [0, 5],
+  handle: () => apiVersionsAnswer(0, []),
+  refuse: () => apiVersionsAnswer(0, []),
+})
+
+function dispatching(
+  handlers: readonly Handler<unknown>[],
+  options: Partial<DispatchOptions<unknown>> = {},
+) {
+  const onBug = vi.fn()
+  const onPeerMessage = vi.fn()
+  const dispatch = new Dispatch<unknown>({
+    handlers,
+    services: undefined,
+    isController: () => true,
+    clock: new TestClock(),
+    log: silentLogger,
+    accessOf: () => unrestricted,
+    accountOf: () => undefined,
+    onChange: () => undefined,
+    forward: () => Promise.reject(new Error('not to be forwarded')),
+    onPeerMessage,
+    onBug,
+    ...options,
+  })
+  return { dispatch, onBug, onPeerMessage }
+}
+
+function connectionOf(listener: 'client' | 'peer', abort = new AbortController()): Connection {
+  const principal = listener === 'peer' ? brokerPrincipal : anonymous
+  const { signal } = abort
+  const parts = { listener, principal, id: 1, remoteAddress: 'there', signal, mute: vi.fn() }
+  return parts as unknown as Connection
+}
+
+const client = connectionOf('client')
+const peer = connectionOf('peer')
+
+function frameOf<S extends ApiSchema>(
+  schema: S,
+  version: number,
+  body: Partial<RequestOf<S>>,
+): Uint8Array {
+  const defaults = Object.entries(schema.request).map(([name, field]) => [name, field.default])
+  const whole = { ...Object.fromEntries(defaults), ...body } as RequestOf<S>
+  return concatBytes(encodeRequest(schema, version, 42, 'test', whole)).subarray(4)
+}
+
+const beat = frameOf(Heartbeat, 4, { groupId: 'g' })
+const create = frameOf(CreateTopics, 7, {})
+
+async function answerOf<S extends ApiSchema>(
+  schema: S,
+  version: number,
+  answer: Promise<readonly Uint8Array[] | undefined>,
+) {
+  const frame = concatBytes((await answer) ?? []).subarray(4)
+  return decodeResponse(schema, version, frame)
+}
+
+test('a request reaches its handler in its version and is answered under its id', async () => {
+  const handle = vi.fn(() => heartbeatAnswer)
+  const { dispatch } = dispatching([heartbeat(handle)])
+  const answer = dispatch.answer(client, beat)
+  expect(handle).toHaveBeenCalledOnce()
+  expect(await answerOf(Heartbeat, 4, answer)).toEqual({
+    correlationId: 42,
+    body: heartbeatAnswer,
+  })
+  const [, context, request] = handle.mock.calls[0] as never[]
+  expect(context).toMatchObject({ apiVersion: 4, clientId: 'test', correlationId: 42 })
+  expect(request).toMatchObject({ groupId: 'g' })
+})
+
+test('ApiVersions in a version from the future is answered in version 0', async () => {
+  const { dispatch } = dispatching([versions, heartbeat(() => heartbeatAnswer), peersOnly])
+  const frame = frameOf(ApiVersions, 4, {})
+  new DataView(frame.buffer, frame.byteOffset).setInt16(2, 99)
+  const { correlationId, body } = await answerOf(ApiVersions, 0, dispatch.answer(client, frame))
+  expect(correlationId).toBe(42)
+  expect(body).toMatchObject({
+    errorCode: errorCodes.UNSUPPORTED_VERSION,
+    apiKeys: [
+      { apiKey: 18, minVersion: 0, maxVersion: 5 },
+      { apiKey: 12, minVersion: 0, maxVersion: 4 },
+    ],
+  })
+})
+
+test.each([
+  ['an unknown key', 9_999, 0],
+  ['a version that is not served', Heartbeat.key, 5],
+  ['a raft message', raftMessageKey, 0],
+])('%s closes the connection of a client', async (_what, key, version) => {
+  const { dispatch, onBug, onPeerMessage } = dispatching([
+    heartbeat(() => heartbeatAnswer),
+    peersOnly,
+  ])
+  const frame = beat.slice()
+  new DataView(frame.buffer).setInt16(0, key)
+  new DataView(frame.buffer).setInt16(2, version)
+  await expect(dispatch.answer(client, frame)).rejects.toThrow(DecodeError)
+  expect(onBug).not.toHaveBeenCalled()
+  expect(onPeerMessage).not.toHaveBeenCalled()
+})
+
+test('what only brokers may ask is unknown to clients', async () => {
+  const { dispatch } = dispatching([peersOnly])
+  const frame = frameOf(AllocateProducerIds, 0, {})
+  await expect(dispatch.answer(client, frame)).rejects.toThrow('is not supported')
+})
+
+test.each([[0], [3], [7]])('the first %i bytes of a request are none', async length => {
+  const { dispatch, onBug } = dispatching([heartbeat(() => heartbeatAnswer)])
+  await expect(dispatch.answer(client, beat.slice(0, length))).rejects.toThrow(DecodeError)
+  await expect(dispatch.answer(peer, beat.slice(0, length))).rejects.toThrow(DecodeError)
+  expect(onBug).not.toHaveBeenCalled()
+})
+
+test('a body that is cut off closes the connection and is no bug', async () => {
+  const { dispatch, onBug } = dispatching([heartbeat(() => heartbeatAnswer)])
+  await expect(dispatch.answer(client, beat.slice(0, -4))).rejects.toThrow(DecodeError)
+  expect(onBug).not.toHaveBeenCalled()
+})
+
+test('raft messages of brokers are passed on and not answered', async () => {
+  const { dispatch, onPeerMessage } = dispatching([])
+  const frame = Uint8Array.of(raftMessageKey >> 8, raftMessageKey & 0xff, 1)
+  await expect(dispatch.answer(peer, frame)).resolves.toBeUndefined()
+  expect(onPeerMessage).toHaveBeenCalledExactlyOnceWith(frame)
+})
+
+test('a KafkaError is an answer', async () => {
+  const refusing = heartbeat(() => Promise.reject(new KafkaError('NOT_COORDINATOR')))
+  const { dispatch, onBug } = dispatching([refusing])
+  const { body } = await answerOf(Heartbeat, 4, dispatch.answer(client, beat))
+  expect(body.errorCode).toBe(errorCodes.NOT_COORDINATOR)
+  expect(onBug).not.toHaveBeenCalled()
+})
+
+test('anything else that is thrown is a bug', async () => {
+  const error = new TypeError('of undefined')
+  const { dispatch, onBug } = dispatching([heartbeat(() => Promise.reject(error))])
+  await expect(dispatch.answer(client, beat)).rejects.toBe(error)
+  expect(onBug).toHaveBeenCalledExactlyOnceWith(error)
+})
+
+test('a handler may have the connection closed, which is no bug', async () => {
+  const error = new CloseConnection('acks=0')
+  const { dispatch, onBug } = dispatching([heartbeat(() => Promise.reject(error))])
+  await expect(dispatch.answer(client, beat)).rejects.toBe(error)
+  expect(onBug).not.toHaveBeenCalled()
+})
+
+test('once the client is gone failures are its consequence, but broken invariants are not', async () => {
+  const abort = new AbortController()
+  abort.abort(new Error('closed'))
+  const gone = connectionOf('client', abort)
+  const failing = (error: Error) => dispatching([heartbeat(() => Promise.reject(error))])
+  const harmless = failing(new Error('closed'))
+  await expect(harmless.dispatch.answer(gone, beat)).rejects.toThrow('closed')
+  expect(harmless.onBug).not.toHaveBeenCalled()
+  const broken = failing(new InvariantError('always true'))
+  await expect(broken.dispatch.answer(gone, beat)).rejects.toThrow('always true')
+  expect(broken.onBug).toHaveBeenCalledOnce()
+})
+
+test('what is done to requests on purpose is done to those of clients', async () => {
+  const handle = vi.fn(() => heartbeatAnswer)
+  const clock = new TestClock()
+  const interceptions: Interception[] = [
+    { error: 'REBALANCE_IN_PROGRESS' },
+    { delayMs: 500 },
+    { loses: 'request' },
+    { loses: 'answer' },
+  ]
+  const intercept = (apiKey: number) => (apiKey === 12 ? interceptions.shift() : undefined)
+  const { dispatch, onBug } = dispatching([heartbeat(handle)], { intercept, clock })
+  const refused = await answerOf(Heartbeat, 4, dispatch.answer(client, beat))
+  expect(refused.body.errorCode).toBe(errorCodes.REBALANCE_IN_PROGRESS)
+  expect(handle).not.toHaveBeenCalled()
+  await answerOf(Heartbeat, 4, dispatch.answer(peer, beat))
+  let late: unknown
+  dispatch.answer(client, beat).then(answer => {
+    late = answer
+  })
+  await new Promise(resolve => setImmediate(resolve))
+  clock.advance(499)
+  await new Promise(resolve => setImmediate(resolve))
+  expect(late).toBeUndefined()
+  clock.advance(1)
+  await new Promise(resolve => setImmediate(resolve))
+  expect(late).toBeDefined()
+  expect(handle).toHaveBeenCalledTimes(2)
+  await expect(dispatch.answer(client, beat)).rejects.toThrow(CloseConnection)
+  expect(handle).toHaveBeenCalledTimes(2)
+  await expect(dispatch.answer(client, beat)).rejects.toThrow(CloseConnection)
+  expect(handle).toHaveBeenCalledTimes(3)
+  expect((await answerOf(Heartbeat, 4, dispatch.answer(client, beat))).body.errorCode).toBe(0)
+  expect(onBug).not.toHaveBeenCalled()
+})
+
+test('a request without an answer has none', async () => {
+  const { dispatch } = dispatching([heartbeat(() => noResponse)])
+  await expect(dispatch.answer(client, beat)).resolves.toBeUndefined()
+})
+
+test('what belongs to the controller is forwarded as it came, unless it is here', async () => {
+  const response = concatBytes(
+    encodeResponse(CreateTopics, 7, 42, { throttleTimeMs: 9, topics: [] }),
+  )
+  const forward = vi.fn(() => Promise.resolve(response.subarray(4)))
+  let isController = false
+  const { dispatch } = dispatching([createTopics], { forward, isController: () => isController })
+  const forwarded = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
+  expect(forwarded).toMatchObject({ correlationId: 42, body: { throttleTimeMs: 9 } })
+  const handler = expect.objectContaining({ isRepeatable: true })
+  expect(forward).toHaveBeenCalledExactlyOnceWith(create, expect.anything(), handler)
+  isController = true
+  const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
+  expect(body.throttleTimeMs).toBe(7)
+  expect(forward).toHaveBeenCalledOnce()
+})
+
+test('before a login is done nothing else is answered, and tokens may come without requests', async () => {
+  const steps: [string, unknown][] = []
+  const state = { expectsBareToken: false }
+  const sasl = {
+    allows: (apiKey: number) => apiKey === 18,
+    get expectsBareToken() {
+      return state.expectsBareToken
+    },
+    authenticate: async (token: Uint8Array) => {
+      steps.push(['token', [...token]])
+      return { errorCode: token[0] === 1 ? 0 : 58, authBytes: Uint8Array.of(9) }
+    },
+  }
+  const stranger = { ...client, sasl } as unknown as Connection
+  const { dispatch } = dispatching([heartbeat(() => heartbeatAnswer), versions])
+  await expect(dispatch.answer(stranger, beat)).rejects.toThrow('before SASL authentication')
+  expect(await dispatch.answer(stranger, frameOf(ApiVersions, 0, {}))).toBeDefined()
+  state.expectsBareToken = true
+  const answer = concatBytes((await dispatch.answer(stranger, Uint8Array.of(1, 2))) ?? [])
+  expect([...answer]).toEqual([0, 0, 0, 1, 9])
+  await expect(dispatch.answer(stranger, Uint8Array.of(2))).rejects.toThrow('authentication failed')
+  expect(steps).toHaveLength(2)
+})
+
+test('a broker that asks the wrong one is told so: nobody asks in its place', async () => {
+  const { dispatch } = dispatching([peersOnly], { isController: () => false })
+  const frame = frameOf(AllocateProducerIds, 0, {})
+  const { body } = await answerOf(AllocateProducerIds, 0, dispatch.answer(peer, frame))
+  expect(body).toMatchObject({ errorCode: errorCodes.NOT_CONTROLLER })
+})
+
+test('what is no request is not forwarded', async () => {
+  const forward = vi.fn()
+  const { dispatch } = dispatching([createTopics], { forward, isController: () => false })
+  await expect(dispatch.answer(client, create.slice(0, -3))).rejects.toThrow(DecodeError)
+  expect(forward).not.toHaveBeenCalled()
+})
+
+test('a controller that does not answer is a refusal', async () => {
+  const forward = () => Promise.reject(new KafkaError('REQUEST_TIMED_OUT'))
+  const { dispatch } = dispatching([createTopics], { forward, isController: () => false })
+  const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
+  expect(body.throttleTimeMs).toBe(errorCodes.REQUEST_TIMED_OUT)
+  const late = () => Promise.reject(new TimeoutError('nobody expected this'))
+  const other = dispatching([createTopics], { forward: late, isController: () => false })
+  await expect(other.dispatch.answer(client, create)).rejects.toThrow(TimeoutError)
+  expect(other.onBug).toHaveBeenCalledOnce()
+})
+
+test('a forwarded request is answered as a whole frame, under the id of the client', async () => {
+  const { dispatch } = dispatching([createTopics, heartbeat(() => heartbeatAnswer), peersOnly])
+  const context = connectionOf('client') as never
+  const frame = await dispatch.answerForwarded(create, context)
+  expect(decodeResponse(CreateTopics, 7, frame).correlationId).toBe(42)
+  // What a broker asks for itself is not forwarded either.
+  for (const other of [beat, frameOf(AllocateProducerIds, 0, {})]) {
+    await expect(dispatch.answerForwarded(other, context)).rejects.toMatchObject({
+      errorName: 'INVALID_REQUEST',
+    })
+  }
+})
+
+test('only the active controller answers what was forwarded', async () => {
+  const { dispatch } = dispatching([createTopics], { isController: () => false })
+  await expect(dispatch.answerForwarded(create, client as never)).rejects.toMatchObject({
+    errorName: 'NOT_CONTROLLER',
+  })
+})
+
+test.each([
+  [true, 'NOT_CONTROLLER'],
+  [false, 'REQUEST_TIMED_OUT'],
+] as const)(
+  'a controller that resigned before the commit: repeatable %s, then it says %s',
+  async (isRepeatable, errorName) => {
+    const handle = () => Promise.reject(new KafkaError('REQUEST_TIMED_OUT'))
+    const { dispatch } = dispatching([{ ...createTopics, isRepeatable, handle }])
+    const { body } = await answerOf(CreateTopics, 7, dispatch.answer(client, create))
+    expect(body.throttleTimeMs).toBe(errorCodes[errorName])
+    const context = connectionOf('client') as never
+    const forwarded = dispatch.answerForwarded(create, context)
+    // What may be repeated is asked of the next controller; else the client has its answer.
+    if (isRepeatable) await expect(forwarded).rejects.toMatchObject({ errorName })
+    else {
+      const told = decodeResponse(CreateTopics, 7, await forwarded).body
+      expect(told.throttleTimeMs).toBe(errorCodes[errorName])
+    }
+  },
+)
+
+test('a broker is refused by itself as by any other', async () => {
+  const { dispatch } = dispatching([peersOnly])
+  const { signal } = new AbortController()
+  const own = await dispatch.call(AllocateProducerIds, 0, { brokerId: 1, brokerEpoch: 1 }, signal)
+  expect(own.errorCode).toBe(errorCodes.THROTTLING_QUOTA_EXCEEDED)
+  const frame = frameOf(AllocateProducerIds, 0, {})
+  const { body } = await answerOf(AllocateProducerIds, 0, dispatch.answer(peer, frame))
+  expect(body).toEqual(own)
+})
+
+test('Produce is advertised from 0, though it is served from 3', () => {
+  const apiKeys = advertised([
+    { schema: { key: 0 }, versions: [3, 13], allowedCallers: 'anyone' },
+  ] as never)
+  expect(apiKeys).toEqual([{ apiKey: 0, minVersion: 0, maxVersion: 13 }])
+})
+
+test('who has used too much is told at once for how long it is not read', async () => {
+  const account = new ClientAccount({
+    produced: [],
+    fetched: [],
+    workedMs: new TokenBucket(1, 10, 0),
+    changed: undefined,
+    maxThrottleMs: 10_000,
+  })
+  const clock = new TestClock()
+  const accountOf = vi.fn(() => account)
+  const handle = () => {
+    clock.advance(12)
+    return heartbeatAnswer
+  }
+  const { dispatch } = dispatching([heartbeat(handle)], { clock, accountOf })
+  const mute = vi.fn()
+  const answer = dispatch.answer({ ...client, mute } as unknown as Connection, beat)
+  expect(await answerOf(Heartbeat, 4, answer)).toEqual({
+    correlationId: 42,
+    body: { ...heartbeatAnswer, throttleTimeMs: 2_000 },
+  })
+  expect(mute).toHaveBeenCalledExactlyOnceWith(2_000)
+  expect(accountOf).toHaveBeenCalledExactlyOnceWith({ type: 'User', name: 'ANONYMOUS' }, 'test')
+  await dispatch.answer(peer, beat)
+  expect(accountOf).toHaveBeenCalledOnce()
+})
+
+test('a client that the controller holds up is not read from, be it here or elsewhere', async () => {
+  for (const isController of [true, false]) {
+    const connection = connectionOf('client')
+    const account = new ClientAccount({
+      produced: [],
+      fetched: [],
+      workedMs: undefined,
+      changed: undefined,
+      maxThrottleMs: 10_000,
+    })
+    const answer = { throttleTimeMs: 7, topics: [] }
+    const { dispatch } = dispatching([createTopics], {
+      isController: () => isController,
+      accountOf: () => account,
+      forward: async () => concatBytes(encodeResponse(CreateTopics, 7, 42, answer)).subarray(4),
+    })
+    const { body } = await answerOf(CreateTopics, 7, dispatch.answer(connection, create))
+    expect(body).toEqual(answer)
+    expect(connection.mute).toHaveBeenCalledExactlyOnceWith(7)
+  }
+})
+
+test.each([
+  ['a handler', (): never => assert(false, 'broken') as never],
+  ['encoding a response', () => ({ ...heartbeatAnswer, errorCode: 0n as unknown as number })],
+])('a bug in %s is logged as an error with the name of the API, seldom', async (_where, handle) => {
+  const error = vi.fn()
+  const clock = new TestClock()
+  const { dispatch } = dispatching([heartbeat(handle)], { clock, log: { ...silentLogger, error } })
+  for (let i = 0; i < 3; i++) await expect(dispatch.answer(client, beat)).rejects.toThrow()
+  clock.advance(10_000)
+  await expect(dispatch.answer(client, beat)).rejects.toThrow()
+  expect(error.mock.calls).toEqual(
+    [0, 2].map(suppressed => [
+      'Heartbeat request failed with an internal error',
+      expect.objectContaining({ api: 'Heartbeat', suppressed, error: expect.any(Error) }),
+    ]),
+  )
+})

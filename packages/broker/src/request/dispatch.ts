@@ -1,0 +1,432 @@
+// Dispatches a request frame: decodes it, runs its handler or forwards it to the controller, and
+// encodes the response. This is the one place where request failures are classified.
+
+import { assert, concatBytes, putInt32, totalBytes } from '@klamm/base'
+import type { Clock, Logger } from '@klamm/base/env'
+import {
+  type ApiSchema,
+  ApiVersions,
+  DecodeError,
+  decodeRequest,
+  decodeResponse,
+  type ErrorName,
+  encodeResponse,
+  errorCodes,
+  Fetch,
+  KafkaError,
+  Produce,
+  peekRequestHeader,
+  type RequestHeader,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
+import type { Connection, ResponseChunks } from '../network/connection.ts'
+import type { ClientAccount } from '../quota/client-account.ts'
+import { type AuditEvent, isAudited, itemsOf } from '../security/audit/audit-events.ts'
+import { type Access, unrestricted } from '../security/authorization/access.ts'
+import type { Sender } from '../security/principal.ts'
+import { brokerPrincipal, type Principal } from '../security/principal.ts'
+import { advertised, apiVersionsAnswer } from './advertised-versions.ts'
+import { classify, type Failure, toldName } from './failures.ts'
+import { handleAllowed } from './guard.ts'
+import { CloseConnection, type Handler, noResponse, type RequestContext } from './handler.ts'
+import type { Intercept, Interception } from './interception.ts'
+import { RequestFailures } from './request-failures.ts'
+
+export interface DispatchOptions<Services> {
+  readonly handlers: readonly Handler<Services>[]
+  readonly services: Services
+  /** True when this broker is the active controller. */
+  readonly isController: () => boolean
+  /** Forwards a request frame to the active controller; resolves with the response frame's body. */
+  readonly forward: (
+    frame: Uint8Array,
+    context: RequestContext,
+    handler: Pick<Handler<Services>, 'isRepeatable'>,
+  ) => Promise<Uint8Array>
+  readonly clock: Clock
+  readonly log: Logger
+  /** Returns a client's permissions, by principal and address. */
+  readonly accessOf: (sender: Sender) => Access
+  /** Returns a client's quota account; undefined if it has no quota. */
+  readonly accountOf: (user: Principal, clientId: string | null) => ClientAccount | undefined
+  /** Called for each attempted mutation while ACLs are enforced, for the audit log. */
+  readonly onChange: (
+    schema: ApiSchema,
+    context: RequestContext,
+    items: AuditEvent['items'],
+  ) => void
+  readonly intercept?: Intercept | undefined
+  /** A private one-way message between brokers. */
+  readonly onPeerMessage: (frame: Uint8Array) => void
+  /** Called on a bug, after which the broker's state cannot be trusted. */
+  readonly onBug: (error: unknown) => void
+}
+
+/** The private API key of raft messages: one-way, peer network only, the body is the message. */
+export const raftMessageKey = 32_000
+
+export class Dispatch<Services> {
+  readonly #options: DispatchOptions<Services>
+  readonly #byKey = new Map<number, Handler<Services>>()
+  readonly #failures: RequestFailures
+
+  constructor(options: DispatchOptions<Services>) {
+    this.#options = options
+    this.#failures = new RequestFailures(options.clock, options.log)
+    for (const handler of options.handlers) this.#byKey.set(handler.schema.key, handler)
+  }
+
+  /** Answers one frame; a rejection means that the connection must be closed. */
+  answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+    if (connection.listener === 'peer' && apiKeyOf(frame) === raftMessageKey) {
+      this.#options.onPeerMessage(frame)
+      return Promise.resolve(undefined)
+    }
+    if (connection.sasl?.expectsBareToken === true) return bareAnswer(connection, frame)
+    if (connection.sasl?.allows(apiKeyOf(frame)) === false) {
+      return Promise.reject(new CloseConnection('request received before SASL authentication'))
+    }
+    const isClient = connection.listener === 'client'
+    const interception = isClient ? this.#options.intercept?.(apiKeyOf(frame)) : undefined
+    if (interception !== undefined) return this.#intercepted(interception, connection, frame)
+    // The synchronous part runs now; a throw becomes a rejection.
+    try {
+      return this.#answer(connection, frame)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /**
+   * Handles a request from this broker to itself like an inter-broker request, including error
+   * responses. The only KafkaError it rejects with is NOT_CONTROLLER.
+   */
+  async call<S extends ApiSchema>(
+    schema: S,
+    version: number,
+    request: RequestOf<S>,
+    signal: AbortSignal,
+  ): Promise<ResponseOf<S>> {
+    const handler = this.#byKey.get(schema.key)
+    assert(handler !== undefined, 'a local request has a handler')
+    const context: RequestContext = {
+      apiVersion: version,
+      correlationId: 0,
+      clientId: null,
+      listener: 'peer',
+      principal: brokerPrincipal,
+      listenerName: undefined,
+      sasl: undefined,
+      connectionId: 0,
+      remoteAddress: 'self',
+      requestBytes: 0,
+      access: unrestricted,
+      account: undefined,
+      signal,
+    }
+    this.#mustBeController(handler)
+    const response = await this.#ownAnswer(handler, context, request)
+    // The handler was found by the key of this schema.
+    return response as ResponseOf<S>
+  }
+
+  /**
+   * Handles a request that another broker forwarded (KIP-590). `context` identifies the original
+   * client. Resolves with the response frame.
+   */
+  async answerForwarded(frame: Uint8Array, context: RequestContext): Promise<Uint8Array> {
+    const header = peekRequestHeader(frame)
+    const handler = this.#byKey.get(header.apiKey)
+    if (handler === undefined || !isVersionServed(handler, header.apiVersion)) {
+      throw new KafkaError('UNSUPPORTED_VERSION', `API key ${header.apiKey} is not supported`)
+    }
+    if (handler.runsOn !== 'controller' || handler.allowedCallers === 'peer') {
+      throw new KafkaError('INVALID_REQUEST', `API key ${header.apiKey} cannot be forwarded`)
+    }
+    this.#mustBeController(handler)
+    const { schema } = handler
+    const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
+    const inner = {
+      ...context,
+      apiVersion: header.apiVersion,
+      clientId: header.clientId,
+      access: this.#options.accessOf(context),
+      account: this.#options.accountOf(context.principal, header.clientId),
+    }
+    const response = await this.#ownAnswer(handler, inner, request)
+    const chunks = this.#encode(schema, { ...inner, correlationId: header.correlationId }, response)
+    return concatBytes(chunks).subarray(4)
+  }
+
+  /** Turns a KafkaError into a response, but throws NOT_CONTROLLER so that the caller retries. */
+  async #ownAnswer(
+    handler: Handler<Services>,
+    context: RequestContext,
+    request: RequestOf<ApiSchema>,
+  ): Promise<ResponseOf<ApiSchema>> {
+    try {
+      const response = await this.#answerOf(handler, context, request)
+      assert(response !== noResponse, 'an inter-broker request has a response')
+      return response
+    } catch (error) {
+      if (!(error instanceof KafkaError)) {
+        if (classify(error, context.signal).kind === 'crash')
+          this.#failures.report(handler.schema, context, error)
+        throw error
+      }
+      const errorName = toldName(handler, error.errorName)
+      if (errorName === 'NOT_CONTROLLER') throw new KafkaError(errorName, error.message)
+      return handler.refuse(request, errorCodes[errorName], context)
+    }
+  }
+
+  #mustBeController({ runsOn }: Handler<Services>): void {
+    if (runsOn !== 'controller' || this.#options.isController()) return
+    throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
+  }
+
+  async #intercepted(
+    { error, delayMs = 0, loses }: Interception,
+    connection: Connection,
+    frame: Uint8Array,
+  ): Promise<ResponseChunks> {
+    const isDone = error === undefined && loses !== 'request'
+    const answer = isDone ? await this.#answer(connection, frame) : undefined
+    if (delayMs > 0) await this.#options.clock.sleep(delayMs, connection.signal)
+    if (loses !== undefined) throw new CloseConnection('connection closed by fault injection')
+    return error === undefined ? answer : this.#refused(connection, frame, error)
+  }
+
+  #refused(connection: Connection, frame: Uint8Array, error: ErrorName): ResponseChunks {
+    const header = peekRequestHeader(frame)
+    const handler = this.#byKey.get(header.apiKey)
+    if (handler === undefined) return this.#unsupported(header)
+    const { schema } = handler
+    const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
+    const context = this.#contextOf(connection, header, frame)
+    const response = refusalOf(handler, request, error, context)
+    return this.#encode(schema, context, response)
+  }
+
+  #contextOf(connection: Connection, header: RequestHeader, frame: Uint8Array): RequestContext {
+    const { apiVersion, correlationId, clientId } = header
+    const { listener, listenerName, sasl, principal, remoteAddress, signal } = connection
+    return {
+      apiVersion,
+      correlationId,
+      clientId,
+      listener,
+      principal,
+      listenerName,
+      sasl,
+      connectionId: connection.id,
+      remoteAddress,
+      requestBytes: frame.byteLength,
+      access: listener === 'client' ? this.#options.accessOf(connection) : unrestricted,
+      account: listener === 'client' ? this.#options.accountOf(principal, clientId) : undefined,
+      signal,
+    }
+  }
+
+  #answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+    const header = peekRequestHeader(frame)
+    const handler = this.#byKey.get(header.apiKey)
+    const isServed = handler !== undefined && isVersionServed(handler, header.apiVersion)
+    if (!isServed || (handler.allowedCallers === 'peer' && connection.listener !== 'peer')) {
+      return Promise.resolve(this.#unsupported(header))
+    }
+    const context = this.#contextOf(connection, header, frame)
+    if (handler.runsOn === 'controller' && !this.#options.isController()) {
+      // Inter-broker requests are not forwarded: brokers find the controller themselves.
+      if (connection.listener === 'peer') {
+        return Promise.resolve(this.#refused(connection, frame, 'NOT_CONTROLLER'))
+      }
+      return this.#forward(connection, handler, header, frame, context)
+    }
+    return this.#handle(connection, handler, header, frame, context)
+  }
+
+  async #handle(
+    connection: Connection,
+    handler: Handler<Services>,
+    header: RequestHeader,
+    frame: Uint8Array,
+    context: RequestContext,
+  ): Promise<ResponseChunks> {
+    const { schema } = handler
+    const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
+    let response: Awaited<ReturnType<typeof handler.handle>>
+    try {
+      response = await this.#begin(handler, context, request)
+    } catch (error) {
+      const failure = this.#classify(handler, context, error)
+      if (failure.kind !== 'answer') throw error
+      const errorName = toldName(handler, failure.errorName)
+      response = refusalOf(handler, request, errorName, context)
+    }
+    const chunks = response === noResponse ? undefined : this.#encode(schema, context, response)
+    const ownMs = response === noResponse ? 0 : throttleIn(response)
+    const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
+    if (throttleTimeMs === 0) return chunks
+    // Respond first and then mute, so that the client learns its throttle time (KIP-219).
+    connection.mute(throttleTimeMs)
+    if (response === noResponse) return undefined
+    return this.#encode(schema, context, { ...response, throttleTimeMs })
+  }
+
+  /** A bug in a handler may have left state half changed, so it stops the broker. */
+  #classify({ schema }: Handler<Services>, context: RequestContext, error: unknown): Failure {
+    const failure = classify(error, context.signal)
+    if (failure.kind === 'crash') {
+      this.#failures.report(schema, context, error)
+      this.#options.onBug(failure.bug)
+    }
+    return failure
+  }
+
+  /** Encoding changes no state, so a failure only closes the connection. */
+  #encode(schema: ApiSchema, context: RequestContext, response: ResponseOf<ApiSchema>) {
+    try {
+      return encodeResponse(schema, context.apiVersion, context.correlationId, response)
+    } catch (error) {
+      this.#failures.report(schema, context, error)
+      throw new CloseConnection(`the ${schema.name} response could not be encoded`)
+    }
+  }
+
+  /** Runs the synchronous part of the handler and charges its time to the client's quota. */
+  #begin(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
+    const { clock } = this.#options
+    const { account } = context
+    if (account === undefined) return this.#answerOf(handler, context, request)
+    const beganMs = clock.monotonicMs()
+    const response = this.#answerOf(handler, context, request)
+    const nowMs = clock.monotonicMs()
+    account.worked(nowMs - beganMs, nowMs)
+    return response
+  }
+
+  #answerOf(handler: Handler<Services>, context: RequestContext, request: RequestOf<ApiSchema>) {
+    const mustAudit = context.access.isEnforced && isAudited(handler.schema, request)
+    if (mustAudit) return this.#audited(handler, context, request)
+    return handleAllowed(handler, this.#options.services, context, request)
+  }
+
+  /** Runs the handler and records an audit event, whether the request succeeds or fails. */
+  async #audited(
+    handler: Handler<Services>,
+    context: RequestContext,
+    request: RequestOf<ApiSchema>,
+  ) {
+    const { services, onChange } = this.#options
+    const { schema } = handler
+    try {
+      const response = await handleAllowed(handler, services, context, request)
+      if (response !== noResponse) onChange(schema, context, itemsOf(schema, request, response))
+      return response
+    } catch (error) {
+      // On NOT_CONTROLLER the request is retried on another broker, which audits it.
+      if (error instanceof KafkaError && error.errorName !== 'NOT_CONTROLLER') {
+        onChange(schema, context, itemsOf(schema, request, error.errorName))
+      }
+      throw error
+    }
+  }
+
+  /** Charges the request to the client's quotas and returns the throttle time, in ms. */
+  #charge(
+    { schema: { key } }: Handler<Services>,
+    { account, requestBytes }: RequestContext,
+    chunks: ResponseChunks,
+  ): number {
+    if (account === undefined) return 0
+    const nowMs = this.#options.clock.monotonicMs()
+    if (key === Produce.key) return account.answered('produce', requestBytes, nowMs)
+    if (key === Fetch.key) return account.answered('fetch', totalBytes(chunks ?? []), nowMs)
+    return account.answered('other', 0, nowMs)
+  }
+
+  async #forward(
+    connection: Connection,
+    handler: Handler<Services>,
+    header: RequestHeader,
+    frame: Uint8Array,
+    context: RequestContext,
+  ): Promise<ResponseChunks> {
+    // Decode before forwarding, so that a malformed request closes only its sender's connection.
+    const request = decodeRequest(handler.schema, header.apiVersion, frame, header.bodyOffset)
+    try {
+      const response = await this.#options.forward(frame, context, handler)
+      if (context.account !== undefined) {
+        const { body } = decodeResponse(handler.schema, header.apiVersion, response)
+        if (throttleIn(body) > 0) connection.mute(throttleIn(body))
+      }
+      return framed(response)
+    } catch (error) {
+      const failure = this.#classify(handler, context, error)
+      if (failure.kind !== 'answer') throw error
+      const refusal = handler.refuse(request, errorCodes[failure.errorName], context)
+      return this.#encode(handler.schema, context, refusal)
+    }
+  }
+
+  /**
+   * An unsupported ApiVersions version gets a v0 response with the supported versions, so that the
+   * client can retry (KIP-511). Any other unsupported request closes the connection.
+   */
+  #unsupported(header: RequestHeader): ResponseChunks {
+    if (header.apiKey !== ApiVersions.key) {
+      throw new DecodeError(
+        `API key ${header.apiKey} version ${header.apiVersion} is not supported`,
+      )
+    }
+    const apiKeys = advertised(this.#options.handlers)
+    const response = apiVersionsAnswer(errorCodes.UNSUPPORTED_VERSION, apiKeys)
+    return encodeResponse(ApiVersions, 0, header.correlationId, response)
+  }
+}
+
+/** The error response for a request that was rejected as a whole. */
+function refusalOf(
+  handler: Handler<never>,
+  request: RequestOf<ApiSchema>,
+  error: ErrorName,
+  context: RequestContext,
+): ResponseOf<ApiSchema> {
+  if (handler.schema === Produce && 'acks' in request && request.acks === 0) {
+    throw new CloseConnection('produce with acks=0 was rejected')
+  }
+  return handler.refuse(request, errorCodes[error], context)
+}
+
+/** The throttle time that the handler set, in ms; handlers enforce some quotas themselves. */
+function throttleIn(response: ResponseOf<ApiSchema>): number {
+  return 'throttleTimeMs' in response ? Number(response.throttleTimeMs) : 0
+}
+
+/**
+ * Handles a raw SASL token (SaslHandshake v0). A failure closes the connection without a response.
+ */
+async function bareAnswer(
+  { sasl, signal }: Connection,
+  token: Uint8Array,
+): Promise<ResponseChunks> {
+  const answer = await sasl?.authenticate(token, signal)
+  if (answer?.errorCode !== errorCodes.NONE) throw new CloseConnection('SASL authentication failed')
+  return framed(answer.authBytes)
+}
+
+function framed(bytes: Uint8Array): ResponseChunks {
+  const prefix = new Uint8Array(4)
+  putInt32(prefix, 0, bytes.byteLength)
+  return [prefix, bytes]
+}
+
+function isVersionServed(handler: Handler<never>, version: number): boolean {
+  return version >= handler.versions[0] && version <= handler.versions[1]
+}
+
+function apiKeyOf(frame: Uint8Array): number {
+  return frame.byteLength < 2 ? -1 : ((frame[0] ?? 0) << 8) | (frame[1] ?? 0)
+}

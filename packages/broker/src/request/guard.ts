@@ -1,0 +1,119 @@
+// Enforces the access table, in this one place: passes only the authorized items of a request to
+// the handler, adds errors for the denied ones, and filters the response.
+
+import {
+  type ApiSchema,
+  type ErrorName,
+  errorCodes,
+  KafkaError,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
+import type { AccessRow, Items } from '../security/authorization/acl-rule.ts'
+import { accessTable } from '../security/authorization/acl-table.ts'
+import { CloseConnection, type Handler, noResponse, type RequestContext } from './handler.ts'
+
+type Request = RequestOf<ApiSchema>
+type Response = ResponseOf<ApiSchema>
+type Answer = Response | typeof noResponse
+
+/** A denied request item and its index in the request's list. */
+interface Refused {
+  readonly items: Items
+  readonly index: number
+  readonly item: unknown
+  readonly error: ErrorName
+}
+
+/**
+ * Calls `handler.handle` subject to the API's row in the access table. Throws KafkaError if the
+ * whole request is denied. The handler's synchronous part runs before this returns.
+ */
+export function handleAllowed<Services>(
+  handler: Handler<Services>,
+  services: Services,
+  context: RequestContext,
+  request: Request,
+): Answer | Promise<Answer> {
+  const row: AccessRow = accessTable[handler.schema.name]
+  mustBeAllowed(row, context, request)
+  const refused = refusedItems(row, context, request)
+  const allowed = refused.length === 0 ? request : without(request, refused)
+  const answer = handler.handle(services, context, allowed)
+  if (refused.length === 0 && row.waits !== true && row.shown === undefined) return answer
+  return completed(row, handler, context, request, allowed, refused, answer)
+}
+
+function mustBeAllowed({ whole }: AccessRow, context: RequestContext, request: Request): void {
+  const error = whole?.refusal(request, context, request)
+  if (error !== undefined) throw new KafkaError(error, `needs ${whole?.text}`)
+}
+
+function refusedItems({ items = [] }: AccessRow, context: RequestContext, request: Request) {
+  const refused: Refused[] = []
+  for (const each of items) {
+    listOf(request, each.asked).forEach((item, index) => {
+      const error = each.need.refusal(item, context, request)
+      if (error !== undefined) refused.push({ items: each, index, item, error })
+    })
+  }
+  return refused
+}
+
+/** The request without the denied items. */
+function without(request: Request, refused: readonly Refused[]): Request {
+  const allowed: { [name: string]: unknown } = { ...request }
+  for (const { asked } of new Set(refused.map(({ items }) => items))) {
+    const gone = new Set(refused.flatMap(each => (each.items.asked === asked ? [each.index] : [])))
+    allowed[asked] = listOf(request, asked).filter((_item, index) => !gone.has(index))
+  }
+  return allowed
+}
+
+async function completed<Services>(
+  row: AccessRow,
+  handler: Handler<Services>,
+  context: RequestContext,
+  request: Request,
+  allowed: Request,
+  refused: readonly Refused[],
+  answer: Answer | Promise<Answer>,
+): Promise<Answer> {
+  const response = await answer
+  if (response === noResponse) {
+    // Without a response, closing the connection is the only way to report the denial.
+    if (refused.length > 0) throw new CloseConnection('produce with acks=0: authorization failed')
+    return response
+  }
+  if (row.waits === true) mustBeAllowed(row, context, request)
+  const shown = row.shown?.(response, context, allowed) ?? response
+  return refused.length === 0 ? shown : withRefusals(handler, context, request, shown, refused)
+}
+
+/** Inserts errors for the denied items into the response, at their positions in the request. */
+function withRefusals<Services>(
+  handler: Handler<Services>,
+  context: RequestContext,
+  request: Request,
+  response: Response,
+  refused: readonly Refused[],
+): Response {
+  const complete: { [name: string]: unknown } = { ...response }
+  for (const items of new Set(refused.map(each => each.items))) {
+    const { asked, answered } = items
+    const answers = [...listOf(response, answered)].reverse()
+    const merged: unknown[] = []
+    for (const { index, item, error } of refused.filter(each => each.items === items)) {
+      while (merged.length < index && answers.length > 0) merged.push(answers.pop())
+      const refusal = handler.refuse({ ...request, [asked]: [item] }, errorCodes[error], context)
+      merged.push(...listOf(refusal, answered))
+    }
+    complete[answered] = merged.concat(answers.reverse())
+  }
+  return complete
+}
+
+function listOf(message: { readonly [name: string]: unknown }, name: string): readonly unknown[] {
+  const list = message[name]
+  return Array.isArray(list) ? list : []
+}

@@ -1,0 +1,102 @@
+// The interface of an API handler, and the request context that it receives.
+
+import { assert } from '@klamm/base'
+import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
+import type { ListenerKind } from '../network/listener-kind.ts'
+import type { ClientAccount } from '../quota/client-account.ts'
+import type { SaslSession } from '../security/authentication/sasl-session.ts'
+import type { Access } from '../security/authorization/access.ts'
+import type { GuardedApi } from '../security/authorization/acl-table.ts'
+import type { Principal } from '../security/principal.ts'
+
+export interface RequestContext {
+  readonly apiVersion: number
+  readonly correlationId: number
+  readonly clientId: string | null
+  readonly listener: ListenerKind
+  /** The authenticated principal; for a forwarded request, that of the original client. */
+  readonly principal: Principal
+  /** The client's listener, which selects the broker endpoints returned to it. Undefined: any. */
+  readonly listenerName: string | undefined
+  /** Undefined on listeners without SASL. */
+  readonly sasl: SaslSession | undefined
+  /** Unique for the lifetime of this broker. */
+  readonly connectionId: number
+  readonly remoteAddress: string
+  /** Size of the request frame, which stays in memory until the response is ready. */
+  readonly requestBytes: number
+  /** The client's permissions. Those that the access table requires are already checked. */
+  readonly access: Access
+  /** Undefined: the client has no quota. */
+  readonly account: ClientAccount | undefined
+  /** Aborted when the connection closes or the broker stops. */
+  readonly signal: AbortSignal
+}
+
+/** The schema of an API that has a row in the access table. */
+export type ServedSchema = ApiSchema & { readonly name: GuardedApi }
+
+type Awaitable<T> = T | Promise<T>
+
+/**
+ * The handler of one API. `Needs` is the subset of BrokerServices that it uses, so tests can pass
+ * only that.
+ *
+ * `handle` runs up to its first await before the connection's next request is processed. Work that
+ * depends on request order must happen there.
+ */
+export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
+  readonly schema: S
+  /** The supported version range, which ApiVersions advertises. */
+  readonly versions: readonly [number, number]
+  /** `controller`: forwarded to the active controller when that is another broker. */
+  readonly runsOn: 'broker' | 'controller'
+  /**
+   * For controller APIs: whether running the request twice has the same effect and response as
+   * once. If not, a request with an unknown outcome is not retried (TOPIC_ALREADY_EXISTS could stem
+   * from the first attempt), and the client gets REQUEST_TIMED_OUT.
+   */
+  readonly isRepeatable: boolean
+  /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */
+  readonly allowedCallers: 'anyone' | 'peer'
+  handle(
+    needs: Needs,
+    context: RequestContext,
+    request: RequestOf<S>,
+  ): Awaitable<ResponseOf<S> | typeof noResponse>
+  /**
+   * Builds the response for a request that fails as a whole, with `errorCode` in every error field.
+   */
+  refuse(request: RequestOf<S>, errorCode: number, context: RequestContext): ResponseOf<S>
+}
+
+/** Returned by `handle` when the protocol has no response (Produce with acks=0). */
+export const noResponse: unique symbol = Symbol('noResponse')
+
+/** Thrown by `handle` when the protocol requires closing the connection. Not a broker failure. */
+export class CloseConnection extends Error {
+  override readonly name = 'CloseConnection'
+}
+
+interface Definition<Needs, S extends ServedSchema> {
+  readonly schema: S
+  readonly versions: readonly [number, number]
+  readonly runsOn?: 'broker' | 'controller'
+  readonly allowedCallers?: 'anyone' | 'peer'
+  readonly isRepeatable?: boolean
+  readonly handle: Handler<Needs, S>['handle']
+  readonly refuse: Handler<Needs, S>['refuse']
+}
+
+/** Defines a handler. Defaults: `runsOn: 'broker'`, `allowedCallers: 'anyone'`, `isRepeatable: true`. */
+export function handler<Needs, S extends ServedSchema>(
+  definition: Definition<Needs, S>,
+): Handler<Needs, S> {
+  const [first, last] = definition.versions
+  const [known, newest] = definition.schema.versions
+  assert(
+    known <= first && first <= last && last <= newest,
+    'a handler supports only versions that its schema defines',
+  )
+  return { runsOn: 'broker', allowedCallers: 'anyone', isRepeatable: true, ...definition }
+}

@@ -1,0 +1,54 @@
+// Decides which of a log's oldest records to delete under time-based and size-based retention.
+
+import { batchTimeOf } from '../../log/core/append-time.ts'
+
+export interface RetentionLimits {
+  /** Maximum age of a record; -1 for no limit. */
+  readonly retentionMs: number
+  /** Size-based retention keeps at least this many bytes of the newest records; -1 for no limit. */
+  readonly retentionBytes: number
+}
+
+/** The log state that retention needs. Batches are ordered oldest first. */
+export interface AgingLog {
+  readonly logStartOffset: number
+  /** Records from this offset on are uncommitted or undecided, and must not be deleted. */
+  readonly lastStableOffset: number
+  readonly sizeBytes: number
+  /** Wall time at which the log was opened. */
+  readonly openedMs: number
+  readonly batches: Iterable<AgingBatch>
+}
+
+export interface AgingBatch {
+  /** Inclusive. */
+  readonly lastOffset: number
+  /** As in the index; see append-time.ts. */
+  readonly maxTimestamp: number
+  readonly sizeInBytes: number
+}
+
+/**
+ * Returns the new log start offset. Works per batch, whereas Kafka deletes whole segments, so a
+ * batch is deleted as soon as it qualifies. A batch with neither a timestamp nor an append time is
+ * deleted with the next expired batch, or once the log has been open for the retention time.
+ */
+export function retainedFrom(log: AgingLog, limits: RetentionLimits, wallMs: number): number {
+  const { retentionMs, retentionBytes } = limits
+  let offset = log.logStartOffset
+  /** Bytes above the limit; negative if deleting the batch would go below retention.bytes. */
+  let excessBytes = retentionBytes < 0 ? -1 : log.sizeBytes - retentionBytes
+  let mayBeOld = retentionMs >= 0
+  const isOpenedLongAgo = wallMs - log.openedMs > retentionMs
+  for (const batch of log.batches) {
+    const { lastOffset, sizeInBytes } = batch
+    if (lastOffset >= log.lastStableOffset) break
+    const timeMs = batchTimeOf(batch) ?? (isOpenedLongAgo ? log.openedMs : undefined)
+    const hasTime = timeMs !== undefined
+    excessBytes -= sizeInBytes
+    if (hasTime && wallMs - timeMs <= retentionMs) mayBeOld = false
+    if (excessBytes < 0 && !mayBeOld) break
+    if (excessBytes >= 0 || hasTime) offset = lastOffset + 1
+  }
+  return offset
+}

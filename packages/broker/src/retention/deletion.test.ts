@@ -1,0 +1,43 @@
+// When whoever had records deleted is told so.
+
+import { expect, test } from 'vitest'
+import {
+  brokers,
+  followerFetches,
+  openReplica,
+  partitionImage,
+} from '../partition/testing/replica.ts'
+
+test('while too few are in sync it waits: one that is away may lead again', async () => {
+  const replica = await openReplica({ 'min.insync.replicas': '2' })
+  const { partition } = replica
+  const alone = { brokerEpoch: 10, eligible: new Map([[1, 10]]) }
+  partition.lead(partitionImage({ isr: [1], elr: [2] }), alone)
+  const answers: string[] = []
+  partition.whenDeleted(0, error => answers.push(error))
+  expect(answers).toEqual([])
+  partition.lead(partitionImage({ isr: [1, 2], partitionEpoch: 2 }), alone)
+  expect(answers).toEqual([])
+  // In the ISR it may lead next: it has to say that it has none of them either.
+  await followerFetches(replica, 0)
+  expect(answers).toEqual(['NONE'])
+})
+
+test('it is told when no replica that is there has any of them', async () => {
+  const { partition } = await openReplica()
+  partition.lead(partitionImage(), brokers)
+  const answers: string[] = []
+  partition.whenDeleted(0, error => answers.push(error))
+  expect(answers).toEqual([])
+  partition.leader?.followerFetched({
+    replicaId: 2,
+    brokerEpoch: 20,
+    currentLeaderEpoch: 1,
+    fetchOffset: 0,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
+    nowMs: 0,
+  })
+  partition.whenDeleted(0, error => answers.push(error))
+  expect(answers).toEqual(['NONE', 'NONE'])
+})

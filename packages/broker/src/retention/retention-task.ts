@@ -1,0 +1,104 @@
+// Deletes the oldest records of the partitions that this broker leads: periodically for time and
+// size retention, and immediately for DeleteRecords. Followers adopt the new log start offset.
+
+import { type Clock, TaskScope } from '@klamm/base/env'
+import type { ErrorName } from '@klamm/protocol/errors'
+import { pause } from '../background/pause.ts'
+import type { PartitionLeader } from '../partition/core/partition-leader.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { BatchInfo } from '../storage/segments/segment-store.ts'
+import { retainedFrom } from './core/retention-policy.ts'
+
+export interface RetentionOptions {
+  readonly clock: Clock
+  /** All online replicas. */
+  readonly partitions: Iterable<Partition>
+  /** log.retention.check.interval.ms, which may change. */
+  readonly checkIntervalMs: () => number
+  /** producer.id.expiration.ms, which may change. */
+  readonly producerExpirationMs: () => number
+  readonly onFailure: (error: unknown) => void
+}
+
+/** Batches scanned per step, which blocks the event loop for a few ms. */
+const stepBatches = 20_000
+
+export class Retention implements AsyncDisposable {
+  readonly #options: RetentionOptions
+  readonly #scope: TaskScope
+
+  private constructor(options: RetentionOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+  }
+
+  static start(options: RetentionOptions): Retention {
+    const retention = new Retention(options)
+    retention.#scope.spawn('retention', signal => retention.#run(signal))
+    return retention
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, partitions, checkIntervalMs, producerExpirationMs } = this.#options
+    for (;;) {
+      await pause(clock, checkIntervalMs, signal)
+      const wallMs = clock.wallMs()
+      for (const partition of [...partitions]) {
+        partition.log.expireProducers(producerExpirationMs())
+        while (retain(partition, wallMs)) await clock.sleep(1, signal)
+      }
+    }
+  }
+}
+
+/** Applies retention to one partition. Returns true if more records may be due for deletion. */
+function retain(partition: Partition, wallMs: number): boolean {
+  const { leader, log, config, highWatermark } = partition
+  if (leader === undefined || !config.isDeleted) return false
+  const { logStartOffset, sizeBytes, openedMs } = log
+  let seen = 0
+  function* oldest(): Generator<BatchInfo> {
+    for (const batch of log.batches(logStartOffset, highWatermark)) {
+      if (seen === stepBatches) return
+      seen += 1
+      yield batch
+    }
+  }
+  const aging = {
+    logStartOffset,
+    lastStableOffset: highWatermark,
+    sizeBytes,
+    openedMs,
+    batches: oldest(),
+  }
+  const offset = retainedFrom(aging, config, wallMs)
+  partition.startAt(leader, offset)
+  return seen === stepBatches && offset > logStartOffset
+}
+
+export type Deletion =
+  /** Records before `offset` are being deleted; see `Partition.whenDeleted`. */
+  | { readonly error: 'NONE'; readonly leader: PartitionLeader; readonly offset: number }
+  | { readonly error: Exclude<ErrorName, 'NONE'> }
+
+/** The special offset that deletes all committed records. */
+const committedOffset = -1
+
+/** Deletes the records before an offset, for a DeleteRecords request (KIP-107). */
+export function deleteRecords(partition: Partition, requested: number): Deletion {
+  const { leader, config, highWatermark } = partition
+  if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
+  // A compact-only topic guarantees that the last record of every key is kept.
+  if (config.isCompacted && !config.isDeleted) return { error: 'POLICY_VIOLATION' }
+  // A new leader may not know yet how much is committed (KIP-207).
+  const maybeCommitted = Math.max(highWatermark, leader.leaderEpochStartOffset)
+  const offset = requested === committedOffset ? maybeCommitted : requested
+  if (offset < 0 || offset > maybeCommitted) return { error: 'OFFSET_OUT_OF_RANGE' }
+  if (offset > highWatermark) return { error: 'OFFSET_NOT_AVAILABLE' }
+  partition.startAt(leader, offset)
+  return { error: 'NONE', leader, offset }
+}

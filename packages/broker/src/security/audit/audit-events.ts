@@ -1,0 +1,176 @@
+// Builds audit events for mutating requests: the sender, the affected resources and the outcome.
+// Config values are never included, since they may be secrets. The content comes from a possibly
+// untrusted client, so its size is bounded.
+
+import {
+  AddRaftVoter,
+  AlterClientQuotas,
+  AlterConfigs,
+  AlterPartitionReassignments,
+  AlterUserScramCredentials,
+  type ApiSchema,
+  CreateAcls,
+  CreatePartitions,
+  CreateTopics,
+  DeleteAcls,
+  DeleteGroups,
+  DeleteRecords,
+  DeleteTopics,
+  ElectLeaders,
+  type ErrorName,
+  errorNameOf,
+  IncrementalAlterConfigs,
+  OffsetDelete,
+  RemoveRaftVoter,
+  type RequestOf,
+  type ResponseOf,
+  UnregisterBroker,
+  UpdateFeatures,
+} from '@klamm/protocol'
+import { aclOf } from '../../metadata/acl-codes.ts'
+import type { Access } from '../authorization/access.ts'
+
+/** The value of one record of the audit log, as JSON. */
+export interface AuditEvent {
+  /** In ms since 1970. */
+  readonly time: number
+  /** Id of the broker that handled the request. */
+  readonly broker: number
+  /** `User:alice`. */
+  readonly user: string
+  readonly host: string
+  readonly client: string | null
+  readonly api: string
+  readonly items: readonly { readonly what: string; readonly error: ErrorName }[]
+  /** Number of further failed items that are not listed. */
+  readonly moreRefused?: number
+}
+
+/** Maximum items per event; a larger request produces several events. */
+const maxItems = 100
+/** Maximum failed items listed per request, since they changed nothing. */
+const maxRefusedItems = 10
+/** Length limit for group, user and client names, which are otherwise unbounded. */
+const maxCharacters = 300
+
+/** The resources of a request, in response order; a nested list shares one result. */
+type Subjects = readonly (string | readonly string[])[]
+
+const subjects = new Map<string, (request: RequestOf<ApiSchema>) => Subjects>()
+
+function changes<S extends ApiSchema>(
+  { name }: S,
+  about: (request: RequestOf<S>) => Subjects,
+): void {
+  // The cast is safe because the entry is looked up by this schema's name.
+  subjects.set(name, request => about(request as RequestOf<S>))
+}
+
+// Duplicate names get one result in the response.
+changes(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
+changes(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
+changes(DeleteTopics, ({ topics, topicNames }) =>
+  topicNames.length > 0 ? topicNames : topics.map(({ name, topicId }) => name ?? topicId),
+)
+changes(CreatePartitions, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count}`))
+changes(DeleteRecords, ({ topics }) => topics.map(({ name }) => name))
+changes(OffsetDelete, ({ groupId, topics }) => topics.map(({ name }) => `${groupId}: ${name}`))
+changes(AlterConfigs, ({ resources }) => resources.map(configured))
+changes(IncrementalAlterConfigs, ({ resources }) => resources.map(configured))
+changes(CreateAcls, ({ creations }) =>
+  creations.map(acl => {
+    const said = aclOf({ ...acl, patternType: acl.resourcePatternType }, acl)
+    return said === undefined ? 'nothing known' : Object.values(said).join(' ')
+  }),
+)
+changes(DeleteAcls, ({ filters }) =>
+  filters.map(filter => `${filter.principalFilter ?? '*'} ${filter.resourceNameFilter ?? '*'}`),
+)
+changes(AlterUserScramCredentials, ({ upsertions, deletions }) => [
+  ...new Set([...deletions, ...upsertions].map(({ name }) => name)),
+])
+changes(AlterClientQuotas, ({ entries }) =>
+  entries.map(({ entity }) =>
+    entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? ''}`).join(' '),
+  ),
+)
+changes(AlterPartitionReassignments, ({ topics }) => topics.map(({ name }) => name))
+changes(ElectLeaders, ({ topicPartitions }) => topicPartitions?.map(({ topic }) => topic) ?? ['*'])
+changes(UpdateFeatures, ({ featureUpdates }) =>
+  featureUpdates.map(({ feature, maxVersionLevel }) => `${feature}: ${maxVersionLevel}`),
+)
+changes(UnregisterBroker, ({ brokerId }) => [`${brokerId}`])
+changes(AddRaftVoter, ({ voterId }) => [`${voterId}`])
+changes(RemoveRaftVoter, ({ voterId }) => [`${voterId}`])
+
+function configured(resource: {
+  readonly resourceName: string
+  readonly configs: readonly { readonly name: string }[]
+}): readonly string[] {
+  return resource.configs.map(({ name }) => `${resource.resourceName}: ${name}`)
+}
+
+/** Whether the request is audited. A `validateOnly` request changes nothing, so it is not. */
+export function isAudited({ name }: ApiSchema, request: RequestOf<ApiSchema>): boolean {
+  const isTrial = 'validateOnly' in request && request.validateOnly === true
+  return subjects.has(name) && !isTrial
+}
+
+/** `outcome` is the response, or the error with which the whole request failed. */
+export function itemsOf(
+  { name }: ApiSchema,
+  request: RequestOf<ApiSchema>,
+  outcome: ResponseOf<ApiSchema> | ErrorName,
+): AuditEvent['items'] {
+  const about = subjects.get(name)?.(request) ?? []
+  const errorOf = typeof outcome === 'string' ? () => outcome : errorsIn(outcome, about.length)
+  return about.flatMap((each, i) => {
+    const error = errorOf(i)
+    return (typeof each === 'string' ? [each] : each).map(what => ({ what, error }))
+  })
+}
+
+function errorsIn(outcome: ResponseOf<ApiSchema>, count: number): (index: number) => ErrorName {
+  const lists = Object.values(outcome).filter(value => Array.isArray(value))
+  const answers: readonly unknown[] = lists.find(list => list.length === count) ?? []
+  return i => errorIn(answers[i]) ?? errorIn(outcome) ?? 'NONE'
+}
+
+/**
+ * The error of a result, or else the first among its partitions. Undefined if it has no error
+ * field.
+ */
+function errorIn(answer: unknown): ErrorName | undefined {
+  if (typeof answer !== 'object' || answer === null) return undefined
+  if ('errorCode' in answer) return errorNameOf(Number(answer.errorCode))
+  const partitions: readonly unknown[] = Object.values(answer).find(Array.isArray) ?? []
+  const errors = partitions.map(errorIn)
+  return errors.find(error => error !== 'NONE') ?? errors[0]
+}
+
+/** Builds the events of one request: all successful items and the first few failed ones. */
+export function auditEvents(
+  context: { readonly access: Access; readonly clientId: string | null },
+  { items, ...about }: Pick<AuditEvent, 'time' | 'broker' | 'api' | 'items'>,
+): AuditEvent[] {
+  const { principal, host } = context.access.asker
+  const client = context.clientId === null ? null : shortened(context.clientId)
+  const event = { ...about, user: shortened(principal), host, client }
+  const refused = items.filter(({ error }) => error !== 'NONE')
+  const leftOut = new Set(refused.slice(maxRefusedItems))
+  const told = items.filter(item => !leftOut.has(item))
+  const events: AuditEvent[] = []
+  for (let i = 0; i < told.length; i += maxItems) {
+    const some = told.slice(i, i + maxItems)
+    events.push({ ...event, items: some.map(item => ({ ...item, what: shortened(item.what) })) })
+  }
+  const last = events.pop()
+  if (last === undefined || leftOut.size === 0) return last === undefined ? [] : [...events, last]
+  return [...events, { ...last, moreRefused: leftOut.size }]
+}
+
+/** Truncates in the middle, because the end may be the significant part. */
+function shortened(text: string): string {
+  const half = maxCharacters / 2
+  return text.length <= maxCharacters ? text : `${text.slice(0, half)}…${text.slice(-half)}`
+}

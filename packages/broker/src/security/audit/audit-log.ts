@@ -1,0 +1,167 @@
+// Writes audit events to an internal topic in the background. Events that overflow the buffer, or
+// are still unwritten at shutdown, go to the broker's log file instead.
+
+import { Backoff, type Random } from '@klamm/base'
+import { type Clock, type Logger, NetworkError, TaskScope } from '@klamm/base/env'
+import {
+  type ApiSchema,
+  BatchBuilder,
+  errorCodes,
+  KafkaError,
+  Produce,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
+import { auditTopic, type MetadataImage } from '../../metadata/index.ts'
+import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
+import type { AuditEvent } from './audit-events.ts'
+
+export interface AuditLogOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly random: Random
+  readonly image: () => MetadataImage
+  readonly topicsOnDemand: TopicsOnDemand
+  /** Sends an inter-broker request to a broker, possibly this one. */
+  readonly ask: <S extends ApiSchema>(
+    brokerId: number,
+    schema: S,
+    version: number,
+    request: RequestOf<S>,
+    signal: AbortSignal,
+  ) => Promise<ResponseOf<S>>
+  readonly onFailure: (error: unknown) => void
+}
+
+/** Buffer limit in characters of JSON: tens of thousands of events. */
+const maxWaitingCharacters = 8_000_000
+/** Far less than max.message.bytes. */
+const maxBatchCharacters = 250_000
+
+/**
+ * Maximum failed requests audited per user and minute, so unauthorized users cannot fill the disks.
+ */
+const maxRefusedPerMinute = 100
+const minuteMs = 60_000
+const produceVersion = 12
+const timeoutMs = 10_000
+const retryBackoff = { initialMs: 100, maxMs: 5_000 }
+
+interface Waiting {
+  readonly event: AuditEvent
+  readonly json: string
+}
+
+export class AuditLog implements AsyncDisposable {
+  readonly #options: AuditLogOptions
+  readonly #scope: TaskScope
+  readonly #waiting: Waiting[] = []
+  #waitingCharacters = 0
+  #isWriting = false
+  /** Number of entirely failed requests in the current minute, by user. */
+  readonly #refused = new Map<string, number>()
+  #minute = 0
+
+  constructor(options: AuditLogOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+  }
+
+  /** Queues the event without waiting for the write. */
+  add(event: AuditEvent): void {
+    if (event.items.every(({ error }) => error !== 'NONE') && this.#isRateLimited(event)) return
+    const json = JSON.stringify(event)
+    if (this.#waitingCharacters + json.length > maxWaitingCharacters) {
+      this.#logInstead(event)
+      return
+    }
+    this.#waiting.push({ event, json })
+    this.#waitingCharacters += json.length
+    if (this.#isWriting) return
+    this.#isWriting = true
+    this.#scope.spawn('write the audit log', async signal => {
+      try {
+        await this.#write(signal)
+      } finally {
+        this.#isWriting = false
+      }
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+    for (const { event } of this.#waiting.splice(0)) this.#logInstead(event)
+  }
+
+  #isRateLimited({ user, time }: AuditEvent): boolean {
+    const minute = Math.floor(time / minuteMs)
+    if (minute !== this.#minute) this.#refused.clear()
+    this.#minute = minute
+    const count = (this.#refused.get(user) ?? 0) + 1
+    this.#refused.set(user, count)
+    if (count === maxRefusedPerMinute + 1) {
+      this.#options.log.warn(
+        'audit rate limit reached: failed requests of this user are not audited this minute',
+        { user },
+      )
+    }
+    return count > maxRefusedPerMinute
+  }
+
+  async #write(signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#options
+    const backoff = new Backoff(retryBackoff, random)
+    while (this.#waiting.length > 0) {
+      const some = this.#nextBatch()
+      if (await this.#isStored(some, signal)) {
+        this.#waiting.splice(0, some.length)
+        for (const { json } of some) this.#waitingCharacters -= json.length
+        backoff.succeeded()
+      } else {
+        await clock.sleep(backoff.failed(), signal)
+      }
+    }
+  }
+
+  #nextBatch(): readonly Waiting[] {
+    let characters = 0
+    const end = this.#waiting.findIndex(({ json }) => {
+      characters += json.length
+      return characters > maxBatchCharacters
+    })
+    return this.#waiting.slice(0, end < 0 ? undefined : Math.max(1, end))
+  }
+
+  /** Produces one batch. If the response is lost, the retry may duplicate the events. */
+  async #isStored(events: readonly Waiting[], signal: AbortSignal): Promise<boolean> {
+    const { image, topicsOnDemand, ask } = this.#options
+    const topic = image().topics.byName(auditTopic)
+    if (topic === undefined) topicsOnDemand.ensure(auditTopic)
+    const leader = topic?.partitions[0]?.leader ?? -1
+    if (leader < 0) return false
+    const partitionData = [{ index: 0, records: [batchOf(events)] }]
+    const topicData = [{ name: auditTopic, topicId: topic?.id ?? '', partitionData }]
+    const request = { transactionalId: null, acks: -1, timeoutMs, topicData }
+    try {
+      const answer = await ask(leader, Produce, produceVersion, request, signal)
+      return answer.responses[0]?.partitionResponses[0]?.errorCode === errorCodes.NONE
+    } catch (error) {
+      if (error instanceof NetworkError || error instanceof KafkaError) return false
+      throw error
+    }
+  }
+
+  #logInstead(event: AuditEvent): void {
+    this.#options.log.warn('audit event could not be written to the audit topic', { ...event })
+  }
+}
+
+function batchOf(events: readonly Waiting[]): Uint8Array {
+  const builder = new BatchBuilder()
+  const encoder = new TextEncoder()
+  for (const { event, json } of events) {
+    const [key, value] = [encoder.encode(event.user), encoder.encode(json)]
+    builder.append({ key, value, timestamp: event.time })
+  }
+  return builder.build({ compression: 'none' })
+}

@@ -1,0 +1,77 @@
+// SCRAM verifiers for password checks, including decoys for unknown users. To prevent user
+// enumeration (SEC-4), real and decoy verifiers look alike and take equally long.
+
+import { Buffer } from 'node:buffer'
+import { createHmac } from 'node:crypto'
+import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/protocol'
+import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
+
+/** The default for clusters without users. */
+const usualIterations = 4_096
+const usualWay: ScramProfile = { 'SCRAM-SHA-512': usualIterations }
+
+/** The same salt length as Kafka's own tool uses. */
+const saltBytes = 16
+
+export function verifierFor(
+  users: UsersImage,
+  user: string,
+  mechanism: ScramMechanism,
+): ScramVerifier {
+  const credential = users.credentialOf(user, mechanism)
+  // Always computed, so that timing does not reveal whether the user exists.
+  const decoy = decoyFor(users, user, mechanism)
+  return credential === undefined ? decoy : verifierIn(credential)
+}
+
+/** Selects the SCRAM credential against which the user's PLAIN password is checked. */
+export function mechanismOf(users: UsersImage, user: string): ScramMechanism {
+  return wayFor(users, user)['SCRAM-SHA-512'] === undefined ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
+}
+
+export function credentialIn(verifier: ScramVerifier): ScramCredential {
+  return {
+    iterations: verifier.iterations,
+    salt: base64(verifier.salt),
+    storedKey: base64(verifier.storedKey),
+    serverKey: base64(verifier.serverKey),
+  }
+}
+
+function verifierIn({ iterations, salt, storedKey, serverKey }: ScramCredential): ScramVerifier {
+  return {
+    iterations,
+    salt: Buffer.from(salt, 'base64'),
+    storedKey: Buffer.from(storedKey, 'base64'),
+    serverKey: Buffer.from(serverKey, 'base64'),
+  }
+}
+
+/** A verifier that no password matches. For a given name it is the same on every broker. */
+function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): ScramVerifier {
+  const made = (what: string): Buffer => decoyBytes(users, `${what}/${mechanism}/${user}`)
+  const length = digestBytes[mechanism]
+  const way = wayFor(users, user)
+  const [any = usualIterations] = Object.values(way)
+  return {
+    iterations: way[mechanism] ?? any,
+    salt: made('salt').subarray(0, saltBytes),
+    storedKey: made('stored key').subarray(0, length),
+    serverKey: made('server key').subarray(0, length),
+  }
+}
+
+/** An unknown user gets the mechanisms and iteration counts of some existing user. */
+function wayFor(users: UsersImage, user: string): ScramProfile {
+  const { ways } = users
+  const chosen = ways[decoyBytes(users, `way/${user}`).readUInt32BE() % ways.length]
+  return users.wayOf(user) ?? chosen ?? usualWay
+}
+
+function decoyBytes(users: UsersImage, what: string): Buffer {
+  return createHmac('sha512', users.decoyKey).update(what).digest()
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('base64')
+}

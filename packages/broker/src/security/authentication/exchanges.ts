@@ -1,0 +1,85 @@
+// The server side of each SASL mechanism: takes a client token and returns the next step. A
+// malformed token throws DecodeError.
+
+import { Buffer } from 'node:buffer'
+import type { Clock, Secrets } from '@klamm/base/env'
+import {
+  isPasswordOf,
+  readBearerMessage,
+  readPlainMessage,
+  type ScramMechanism,
+  ScramServer,
+  scramHashes,
+} from '@klamm/protocol'
+import type { UsersImage } from '../../metadata/index.ts'
+import { mechanismOf, verifierFor } from './credentials.ts'
+
+export type Step =
+  | { readonly kind: 'more'; readonly token: Uint8Array }
+  | {
+      readonly kind: 'proven'
+      readonly token: Uint8Array
+      readonly user: string
+      /** How long the authentication is valid, in ms. Default: indefinitely. */
+      readonly validMs?: number
+    }
+  | { readonly kind: 'refused' }
+
+/** Handles the next token; the signal cancels the step. Not called after the exchange ends. */
+export type Exchange = (token: Uint8Array, signal: AbortSignal) => Step | Promise<Step>
+
+/** Resolves with the token's user and remaining validity in ms, or undefined if it is invalid. */
+export type CheckToken = (
+  token: string,
+  wallMs: number,
+) => Promise<{ readonly user: string; readonly validMs: number } | undefined>
+
+export interface ExchangeNeeds {
+  readonly clock: Clock
+  /** Undefined if the listener does not accept bearer tokens. */
+  readonly checkToken?: CheckToken | undefined
+  /** The users in the current metadata. */
+  readonly users: () => UsersImage
+  readonly secrets: Secrets
+}
+
+/** The same nonce size as in Kafka. Encoded in characters that SCRAM messages allow. */
+const nonceBytes = 24
+
+const nothing = new Uint8Array()
+
+export function scramExchange(
+  mechanism: ScramMechanism,
+  { users, secrets }: ExchangeNeeds,
+): Exchange {
+  const nonce = Buffer.from(secrets.random(nonceBytes)).toString('base64url')
+  const server = new ScramServer(mechanism, nonce)
+  let user: string | undefined
+  return message => {
+    if (user === undefined) {
+      user = server.begin(message)
+      return { kind: 'more', token: server.challenge(verifierFor(users(), user, mechanism)) }
+    }
+    const token = server.finish(message)
+    return token === undefined ? { kind: 'refused' } : { kind: 'proven', token, user }
+  }
+}
+
+export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
+  return async (message, signal) => {
+    const { user, password } = readPlainMessage(message)
+    const mechanism = mechanismOf(users(), user)
+    const verifier = verifierFor(users(), user, mechanism)
+    const salted = await secrets.salted(scramHashes[mechanism], password, verifier, signal)
+    const isRight = isPasswordOf(mechanism, verifier, salted)
+    return isRight ? { kind: 'proven', token: nothing, user } : { kind: 'refused' }
+  }
+}
+
+/** Fails without an error challenge, which not all clients handle (RFC 7628 section 3.2.3). */
+export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
+  return async message => {
+    const found = await checkToken?.(readBearerMessage(message), clock.wallMs())
+    return found === undefined ? { kind: 'refused' } : { kind: 'proven', token: nothing, ...found }
+  }
+}

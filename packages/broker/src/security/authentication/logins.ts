@@ -1,0 +1,68 @@
+// Creates the SASL session of each connection from the configs of its listener.
+
+import type { Logger } from '@klamm/base/env'
+import { listOf } from '../../config/definition.ts'
+import { listenerValue } from '../../config/listeners.ts'
+import {
+  bearerExchange,
+  type CheckToken,
+  type Exchange,
+  type ExchangeNeeds,
+  plainExchange,
+  scramExchange,
+} from './exchanges.ts'
+import { SaslSession, type SaslSessionOptions } from './sasl-session.ts'
+
+export interface LoginsOptions extends ExchangeNeeds {
+  /** The bearer token validator of each listener that accepts tokens. */
+  readonly checksOfTokens: ReadonlyMap<string, CheckToken | undefined>
+  /** The broker's static configs. */
+  readonly config: ReadonlyMap<string, string>
+  readonly log: Logger
+}
+
+type Begin = (needs: ExchangeNeeds) => Exchange
+
+const known: ReadonlyMap<string, Begin> = new Map([
+  ['SCRAM-SHA-512', needs => scramExchange('SCRAM-SHA-512', needs)],
+  ['SCRAM-SHA-256', needs => scramExchange('SCRAM-SHA-256', needs)],
+  ['PLAIN', plainExchange],
+  ['OAUTHBEARER', bearerExchange],
+] satisfies [string, Begin][])
+
+export class Logins {
+  readonly #options: LoginsOptions
+  readonly #byListener = new Map<string, Omit<SaslSessionOptions, 'remoteAddress'>>()
+
+  constructor(options: LoginsOptions) {
+    this.#options = options
+  }
+
+  begin(listener: string, remoteAddress: string): SaslSession {
+    let settings = this.#byListener.get(listener)
+    if (settings === undefined) {
+      settings = this.#settingsOf(listener)
+      this.#byListener.set(listener, settings)
+    }
+    return new SaslSession({ ...settings, remoteAddress })
+  }
+
+  #settingsOf(listener: string): Omit<SaslSessionOptions, 'remoteAddress'> {
+    const { config, clock, log } = this.#options
+    const value = (name: string): string => listenerValue(config, listener, name) ?? ''
+    const needs = { ...this.#options, checkToken: this.#options.checksOfTokens.get(listener) }
+    const mechanisms = new Map<string, () => Exchange>()
+    for (const name of listOf(value('sasl.enabled.mechanisms'))) {
+      const begin = known.get(name)
+      if (begin !== undefined) mechanisms.set(name, () => begin(needs))
+    }
+    return {
+      mechanisms,
+      maxReauthMs: Number(value('connections.max.reauth.ms')) || Number.POSITIVE_INFINITY,
+      failureDelayMs: Number(value('connection.failed.authentication.delay.ms')),
+      maxRequestBytes: Number(value('sasl.server.max.receive.size')),
+      clock,
+      log,
+    }
+  }
+}

@@ -1,0 +1,33 @@
+// Creates the SCRAM credentials of a new cluster's users. Runs in the process that has the
+// passwords, so that brokers never see them.
+
+import { Buffer } from 'node:buffer'
+import type { Secrets } from '@klamm/base/env'
+import { scramHashes, verifierOf } from '@klamm/protocol'
+import { scramMechanisms, type UserCredential } from '../../metadata/index.ts'
+import { credentialIn } from './credentials.ts'
+
+/** Kafka's maximum, which slows down brute-force attacks on stolen credentials. */
+const iterations = 16_384
+const saltBytes = 16
+
+/** Each user gets a credential for every SCRAM mechanism. */
+export async function newUsers(
+  users: readonly { readonly name: string; readonly password: string }[],
+  secrets: Secrets,
+): Promise<readonly UserCredential[]> {
+  const made: UserCredential[] = []
+  for (const { name: user, password } of users) {
+    for (const mechanism of scramMechanisms) {
+      const how = { salt: secrets.random(saltBytes), iterations }
+      const salted = await secrets.salted(scramHashes[mechanism], password, how)
+      made.push({ user, mechanism, credential: credentialIn(verifierOf(mechanism, salted, how)) })
+    }
+  }
+  return made
+}
+
+/** Random, in base64: see `UsersImage`. */
+export function newDecoyKey(secrets: Secrets): string {
+  return Buffer.from(secrets.random(32)).toString('base64')
+}

@@ -1,0 +1,102 @@
+// Kafka's ssl.principal.mapping.rules: maps a certificate's subject to a user name. Patterns must
+// match the whole subject, and run in linear time because subjects are untrusted input.
+
+import { RE2JS, RE2JSException } from 're2js'
+import type { UserNames } from '../principal.ts'
+
+interface Rule {
+  readonly pattern: RE2JS
+  /** With `$1` for the first group. */
+  readonly replacement: string
+  /** The same with backslashes as escapes, as in Kafka. For an alias they are literal. */
+  readonly unescaped: string
+  readonly letters: string
+}
+
+/** Matches one rule and its trailing comma. */
+const form = /\s*(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y
+
+/** One attribute of a subject in OpenSSL's form: its type with the equals sign, and its value. */
+const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
+
+/** An attribute type that rules look for, followed by an equals sign. */
+const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l|st))=/gi
+
+/** Stands in for an equals sign. OpenSSL's form has control characters only as escapes. */
+const maskedEquals = '\x01'
+
+export class PrincipalRules {
+  /** An undefined entry is DEFAULT, which keeps the subject unchanged. */
+  readonly #rules: readonly (Rule | undefined)[]
+
+  private constructor(rules: readonly (Rule | undefined)[]) {
+    this.#rules = rules
+  }
+
+  /** Returns the rules, or an error message. */
+  static parse(text: string): PrincipalRules | string {
+    const rules: (Rule | undefined)[] = []
+    form.lastIndex = 0
+    while (form.lastIndex < text.length) {
+      const from = form.lastIndex
+      const match = form.exec(text)
+      if (match === null)
+        return `a rule must be DEFAULT or RULE:pattern/name/, got '${text.slice(from)}'`
+      const [, pattern, replacement = '', letters = ''] = match
+      try {
+        const compiled = pattern === undefined ? undefined : RE2JS.compile(pattern)
+        const unescaped = replacement.replaceAll(/\\(.)/g, (_, char) =>
+          char === '$' ? '$$' : char,
+        )
+        rules.push(compiled && { pattern: compiled, replacement, unescaped, letters })
+      } catch (error) {
+        if (!(error instanceof RE2JSException)) throw error
+        return `'${pattern}' is not a valid pattern: ${error.message}`
+      }
+    }
+    return new PrincipalRules(rules)
+  }
+
+  /**
+   * The user for a subject; undefined when no rule matches. Rules may be written for either form of
+   * the subject. Kafka's form does not fall through to a rule after the one that matches the other:
+   * that would give the client the rights of a catch-all rule as well.
+   */
+  userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
+    const masked = otherForm === undefined ? subject : maskValues(otherForm)
+    let name: string | undefined
+    for (const rule of this.#rules) {
+      name ??= mapped(rule, subject, 'unescaped')
+      const found = mapped(rule, masked, 'replacement')
+      if (found === undefined) continue
+      const alias = otherForm === undefined ? found : found.replaceAll(maskedEquals, '=')
+      return name === undefined || name === alias ? { name: alias } : { name, alias }
+    }
+    return name === undefined ? undefined : { name }
+  }
+}
+
+/**
+ * Unlike Java, OpenSSL does not escape `=` in a value, so a rule such as `.*CN=([a-z]*).*` would
+ * map `CN=bob,OU=CN=admin` to admin.
+ */
+function maskValues(subject: string): string {
+  return subject.replaceAll(
+    attribute,
+    (_, type: string, value: string) => type + value.replaceAll(attributeType, `$1${maskedEquals}`),
+  )
+}
+
+function mapped(
+  rule: Rule | undefined,
+  subject: string,
+  template: 'replacement' | 'unescaped',
+): string | undefined {
+  if (rule === undefined) return subject
+  const { pattern, letters } = rule
+  const matcher = pattern.matcher(subject)
+  if (!matcher.matches()) return undefined
+  const name = matcher.replaceFirst(rule[template])
+  if (letters === 'L') return name.toLowerCase()
+  return letters === 'U' ? name.toUpperCase() : name
+}

@@ -1,0 +1,99 @@
+// The SASL authentication state of a connection, and the requests allowed in each phase (KIP-43,
+// KIP-152, KIP-368). Independent of the mechanism: the driver reports each outcome.
+//
+//   greeting ──SaslHandshake──▶ exchange ──proven──▶ open ──SaslHandshake──▶ exchange …
+//       └───────────refused────────┴──refused──▶ over ◀───────refused───────────┘
+
+import { assert } from '@klamm/base'
+import { anonymous, type Principal } from '../principal.ts'
+
+export type SaslPhase = 'greeting' | 'exchange' | 'open' | 'over'
+
+const transitions: Readonly<Record<SaslPhase, readonly SaslPhase[]>> = {
+  greeting: ['exchange', 'over'],
+  exchange: ['open', 'over'],
+  open: ['exchange', 'over'],
+  over: [],
+}
+
+const saslHandshake = 17
+const apiVersions = 18
+const saslAuthenticate = 36
+
+export interface Proof {
+  readonly principal: Principal
+  /** How long the authentication is valid, in ms; Infinity for no expiry. */
+  readonly validMs: number
+}
+
+/**
+ * Invariant: the principal is anonymous until the phase is first `open`. After that, neither the
+ * principal nor the mechanism changes.
+ */
+export class SaslMachine {
+  #phase: SaslPhase = 'greeting'
+  #mechanism: string | undefined
+  #principal: Principal | undefined
+  #expiresMs = Number.POSITIVE_INFINITY
+
+  get phase(): SaslPhase {
+    return this.#phase
+  }
+
+  get principal(): Principal {
+    return this.#principal ?? anonymous
+  }
+
+  /** Whether the client has ever authenticated, even if the session has expired. */
+  get hasOpened(): boolean {
+    return this.#principal !== undefined
+  }
+
+  /** Whether the request is allowed now. A disallowed request closes the connection. */
+  allows(apiKey: number, nowMs: number): boolean {
+    switch (this.#phase) {
+      case 'greeting':
+        return apiKey === apiVersions || apiKey === saslHandshake
+      case 'exchange':
+        return apiKey === saslAuthenticate
+      case 'open':
+        if (apiKey === saslHandshake) return true
+        return apiKey !== saslAuthenticate && nowMs < this.#expiresMs
+      case 'over':
+        return false
+    }
+  }
+
+  /** The client chose a supported mechanism. Returns false if it differs from the first one. */
+  chose(mechanism: string): boolean {
+    this.#enter('exchange')
+    const isSame = this.#mechanism === undefined || this.#mechanism === mechanism
+    if (!isSame) this.#enter('over')
+    this.#mechanism ??= mechanism
+    return isSame
+  }
+
+  /** Returns false, and fails the session, if the principal differs from the previous one. */
+  proven({ principal, validMs }: Proof, nowMs: number): boolean {
+    const before = this.#principal ?? principal
+    if (before.type !== principal.type || before.name !== principal.name) {
+      this.#enter('over')
+      return false
+    }
+    this.#enter('open')
+    this.#principal = before
+    this.#expiresMs = nowMs + validMs
+    return true
+  }
+
+  refused(): void {
+    this.#enter('over')
+  }
+
+  #enter(phase: SaslPhase): void {
+    assert(transitions[this.#phase].includes(phase), 'invalid SASL state transition', () => {
+      return `${this.#phase} to ${phase}`
+    })
+    this.#phase = phase
+  }
+}

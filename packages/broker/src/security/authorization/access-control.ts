@@ -1,0 +1,89 @@
+// Authorization on this broker: derives the rules from the current metadata and caches decisions
+// per client.
+
+import { type BrokerLayers, brokerValue } from '../../config/effective.ts'
+import { isTrue } from '../../config/topic-config.ts'
+import { type AclPolicy, type MetadataImage, superUsersIn } from '../../metadata/index.ts'
+import type { Sender } from '../principal.ts'
+import { owner } from '../principal.ts'
+import { hostOf } from '../remote-host.ts'
+import { Access, type AccessRules, type AccessSource } from './access.ts'
+
+export interface AccessControlOptions {
+  readonly image: () => MetadataImage
+  /** Returns this broker's config layers for an image. */
+  readonly layersOf: (image: MetadataImage) => BrokerLayers
+}
+
+/** Maximum cached clients; each combination of user and address counts as one. */
+const maxAskers = 10_000
+/** Maximum cached decisions across all clients, which take some tens of MB. */
+const maxDecisions = 200_000
+
+export class AccessControl implements AccessSource {
+  readonly #options: AccessControlOptions
+  readonly #byAsker = new Map<string, Access>()
+  /** Decisions cached since the cache was last cleared. */
+  #decisionCount = 0
+  /** The image from which the rules were derived. */
+  #image: MetadataImage | undefined
+  #rules: AccessRules | undefined
+
+  constructor(options: AccessControlOptions) {
+    this.#options = options
+  }
+
+  of({ principal: { type, name, alias: otherName }, remoteAddress }: Sender): Access {
+    const host = hostOf(remoteAddress)
+    const principal = `${type}:${name}`
+    const alias = otherName === undefined ? undefined : `${type}:${otherName}`
+    // No host starts with a brace, so the two kinds of keys cannot be equal.
+    const key =
+      alias === undefined ? `${host} ${principal}` : JSON.stringify({ host, principal, alias })
+    let access = this.#byAsker.get(key)
+    if (access === undefined) {
+      if (this.#byAsker.size >= maxAskers) this.#forget()
+      access = new Access({ principal, alias, host }, this)
+      this.#byAsker.set(key, access)
+    }
+    return access
+  }
+
+  get rules(): AccessRules | undefined {
+    const image = this.#options.image()
+    const before = this.#image
+    if (image === before) return this.#rules
+    this.#image = image
+    const { acls, configs, users } = image
+    if (acls !== before?.acls || configs !== before.configs || users !== before.users) {
+      const policy = policyOf(image, this.#options.layersOf(image))
+      this.#rules = policy === undefined ? undefined : { acls, policy }
+    }
+    return this.#rules
+  }
+
+  topicName(topicId: string): string | undefined {
+    return this.#options.image().topics.byId(topicId)?.name
+  }
+
+  remembered(): void {
+    this.#decisionCount += 1
+    if (this.#decisionCount >= maxDecisions) this.#forget()
+  }
+
+  #forget(): void {
+    this.#byAsker.clear()
+    this.#decisionCount = 0
+  }
+}
+
+/**
+ * Undefined if authorization is disabled. Creating the first user enables it: an operator who sets
+ * up authentication does not intend all clients to have full access.
+ */
+function policyOf({ users }: MetadataImage, layers: BrokerLayers): AclPolicy | undefined {
+  if (!users.haveBeen && !brokerValue('authorizer.class.name', layers)) return undefined
+  const superUsers = new Set([`${owner.type}:${owner.name}`, ...superUsersIn(layers)])
+  const allowsWithoutAcl = isTrue(brokerValue('allow.everyone.if.no.acl.found', layers))
+  return { superUsers, allowsWithoutAcl }
+}

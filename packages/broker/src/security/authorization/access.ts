@@ -1,0 +1,91 @@
+// One client's permissions under the current metadata, even if an ACL changed after its request
+// arrived. Decisions are cached per version of the ACLs.
+
+import {
+  type AclOperation,
+  type AclPolicy,
+  type AclResourceType,
+  type AclsImage,
+  isAllowed,
+  isAnyAllowed,
+  type Requester,
+} from '../../metadata/index.ts'
+
+/** The inputs to authorization. Any change produces a new object. */
+export interface AccessRules {
+  readonly acls: AclsImage
+  readonly policy: AclPolicy
+}
+
+export interface AccessSource {
+  /** Undefined while authorization is disabled. */
+  readonly rules: AccessRules | undefined
+  topicName(topicId: string): string | undefined
+  /** Called when a decision is added to a cache. */
+  remembered(): void
+}
+
+/** Maximum cached decisions per client, which could otherwise invent unlimited resource names. */
+const maxDecisions = 10_000
+
+/** The maximum topic name length. Decisions for longer names are not cached. */
+const maxNameLength = 249
+
+export class Access {
+  readonly asker: Requester
+  readonly #source: AccessSource
+  readonly #decisions = new Map<string, boolean>()
+  #decidedBy: AccessRules | undefined
+
+  constructor(asker: Requester, source: AccessSource) {
+    this.asker = asker
+    this.#source = source
+  }
+
+  /** Whether authorization is enabled. */
+  get isEnforced(): boolean {
+    return this.#source.rules !== undefined
+  }
+
+  may(operation: AclOperation, type: AclResourceType, name: string): boolean {
+    const { rules } = this.#source
+    if (rules === undefined) return true
+    const decide = () => isAllowed(rules.acls, rules.policy, this.asker, operation, type, name)
+    if (name.length > maxNameLength) return decide()
+    return this.#decided(rules, `${operation} ${type} ${name}`, decide)
+  }
+
+  /** Whether the operation is allowed on at least one resource of this type. */
+  mayAny(operation: AclOperation, type: AclResourceType): boolean {
+    const { rules } = this.#source
+    if (rules === undefined) return true
+    return this.#decided(rules, `${operation} any ${type}`, () =>
+      isAnyAllowed(rules.acls, rules.policy, this.asker, operation, type),
+    )
+  }
+
+  /** Resolves a topic id; undefined if there is no such topic. */
+  topicName(topicId: string): string | undefined {
+    return this.#source.topicName(topicId)
+  }
+
+  #decided(rules: AccessRules, question: string, decide: () => boolean): boolean {
+    if (rules !== this.#decidedBy || this.#decisions.size >= maxDecisions) {
+      this.#decisions.clear()
+      this.#decidedBy = rules
+    }
+    let decision = this.#decisions.get(question)
+    if (decision === undefined) {
+      decision = decide()
+      this.#decisions.set(question, decision)
+      this.#source.remembered()
+    }
+    return decision
+  }
+}
+
+/** Full access, for inter-broker requests. */
+export const unrestricted = new Access(
+  { principal: 'User:ANONYMOUS', host: '' },
+  { rules: undefined, topicName: () => undefined, remembered: () => {} },
+)

@@ -1,0 +1,43 @@
+// The type of a row in the access table: the permissions that one API requires.
+
+import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
+import type { Need, Question } from './required-acls.ts'
+
+/** A request list whose items are authorized individually. */
+export interface Items {
+  readonly asked: string
+  /** The name of the corresponding list in the response. */
+  readonly answered: string
+  readonly need: Need<unknown>
+}
+
+export interface AccessRow<S extends ApiSchema = ApiSchema> {
+  /** The permission required for the request as a whole. */
+  readonly whole?: Need<RequestOf<S>>
+  /** The response may take minutes, so `whole` is checked again before it is sent. */
+  readonly waits?: boolean
+  readonly items?: readonly Items[]
+  /** Removes from the response any data that the client may not see. */
+  shown?(response: ResponseOf<S>, question: Question, request: RequestOf<S>): ResponseOf<S>
+  /** Describes further permissions that `shown` or the handler itself checks. */
+  readonly inside?: string
+}
+
+/** Ensures that `need` accepts the item type of the list. */
+type ItemsOf<S extends ApiSchema> = {
+  [Asked in keyof RequestOf<S>]: {
+    readonly asked: Asked
+    readonly answered: keyof ResponseOf<S>
+    readonly need: Need<ItemOf<RequestOf<S>[Asked]>, RequestOf<S>>
+  }
+}[keyof RequestOf<S>]
+
+interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
+  readonly items?: readonly ItemsOf<S>[]
+}
+
+/** The schema argument serves only for type inference. */
+export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
+  // `Definition` has type-checked each need against its list.
+  return definition as AccessRow
+}

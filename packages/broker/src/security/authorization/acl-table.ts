@@ -1,0 +1,168 @@
+// The operation and resource that each API requires, following Kafka's rules. guard.ts enforces the
+// table before a handler runs. An API without a row cannot have a handler.
+
+import {
+  AlterConfigs,
+  type ApiName,
+  CreatePartitions,
+  CreateTopics,
+  DeleteGroups,
+  DeleteRecords,
+  DeleteTopics,
+  DescribeConfigs,
+  DescribeGroups,
+  DescribeProducers,
+  FindCoordinator,
+  Heartbeat,
+  IncrementalAlterConfigs,
+  InitProducerId,
+  JoinGroup,
+  LeaveGroup,
+  ListGroups,
+  ListOffsets,
+  OffsetCommit,
+  OffsetDelete,
+  OffsetFetch,
+  OffsetForLeaderEpoch,
+  Produce,
+  SyncGroup,
+} from '@klamm/protocol'
+import { type AccessRow, row } from './acl-rule.ts'
+import {
+  alteredConfigs,
+  changed,
+  cluster,
+  configs,
+  coordinator,
+  either,
+  group,
+  need,
+  producerId,
+  topic,
+} from './required-acls.ts'
+import { shownCreated, shownGroups, shownOffsets } from './response-filters.ts'
+
+/** Open to all clients, even before authentication. */
+const unauthenticated: AccessRow = {}
+
+/** Inter-broker APIs, which clients cannot call regardless of their ACLs. */
+const brokers: AccessRow = { whole: cluster('clusterAction') }
+
+export const accessTable = {
+  Produce: row(Produce, {
+    whole: need('write', 'transactionalId', ({ transactionalId }) => transactionalId ?? undefined),
+    items: [{ asked: 'topicData', answered: 'responses', need: topic('write') }],
+  }),
+  Fetch: { inside: 'Read Topic' },
+  ListOffsets: row(ListOffsets, {
+    items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
+  }),
+  Metadata: { inside: 'Describe Topic; to create it, Create Cluster or Create Topic' },
+  OffsetCommit: row(OffsetCommit, {
+    whole: group('read'),
+    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+  }),
+  OffsetFetch: row(OffsetFetch, {
+    whole: need('describe', 'group', ({ groupId }, { apiVersion }) => {
+      return apiVersion < 8 ? groupId : undefined
+    }),
+    items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
+    inside: 'Describe Topic',
+    shown: shownOffsets,
+  }),
+  FindCoordinator: row(FindCoordinator, {
+    whole: coordinator(({ key }, { apiVersion }) => (apiVersion < 4 ? key : undefined)),
+    items: [{ asked: 'coordinatorKeys', answered: 'coordinators', need: coordinator(key => key) }],
+  }),
+  JoinGroup: row(JoinGroup, { whole: group('read'), waits: true }),
+  Heartbeat: row(Heartbeat, { whole: group('read') }),
+  LeaveGroup: row(LeaveGroup, { whole: group('read') }),
+  SyncGroup: row(SyncGroup, { whole: group('read'), waits: true }),
+  DescribeGroups: row(DescribeGroups, {
+    items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
+  }),
+  ListGroups: row(ListGroups, {
+    inside: 'Describe Cluster or Describe Group',
+    shown: shownGroups,
+  }),
+  SaslHandshake: unauthenticated,
+  ApiVersions: unauthenticated,
+  CreateTopics: row(CreateTopics, {
+    items: [
+      {
+        asked: 'topics',
+        answered: 'topics',
+        need: changed(either(cluster('create'), topic('create'))),
+      },
+    ],
+    inside: 'DescribeConfigs Topic',
+    shown: shownCreated,
+  }),
+  DeleteTopics: row(DeleteTopics, {
+    items: [
+      { asked: 'topicNames', answered: 'responses', need: changed(topic('delete')) },
+      { asked: 'topics', answered: 'responses', need: changed(topic('delete')) },
+    ],
+  }),
+  DeleteRecords: row(DeleteRecords, {
+    items: [{ asked: 'topics', answered: 'topics', need: topic('delete') }],
+  }),
+  InitProducerId: row(InitProducerId, { whole: producerId }),
+  OffsetForLeaderEpoch: row(OffsetForLeaderEpoch, {
+    items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
+  }),
+  DescribeAcls: { whole: cluster('describe') },
+  CreateAcls: { whole: cluster('alter') },
+  DeleteAcls: { whole: cluster('alter') },
+  DescribeConfigs: row(DescribeConfigs, {
+    items: [{ asked: 'resources', answered: 'results', need: configs('describeConfigs') }],
+  }),
+  AlterConfigs: row(AlterConfigs, {
+    items: [{ asked: 'resources', answered: 'responses', need: alteredConfigs('all') }],
+    inside: 'for brokers Alter Cluster',
+  }),
+  AlterReplicaLogDirs: { whole: cluster('alter') },
+  DescribeLogDirs: { whole: cluster('describe') },
+  SaslAuthenticate: unauthenticated,
+  CreatePartitions: row(CreatePartitions, {
+    items: [{ asked: 'topics', answered: 'results', need: changed(topic('alter')) }],
+  }),
+  DeleteGroups: row(DeleteGroups, {
+    items: [{ asked: 'groupsNames', answered: 'results', need: group('delete') }],
+  }),
+  ElectLeaders: { whole: cluster('alter') },
+  IncrementalAlterConfigs: row(IncrementalAlterConfigs, {
+    items: [{ asked: 'resources', answered: 'responses', need: alteredConfigs('some') }],
+    inside: 'for access control configs Alter Cluster',
+  }),
+  AlterPartitionReassignments: { whole: cluster('alter') },
+  ListPartitionReassignments: { whole: cluster('describe') },
+  OffsetDelete: row(OffsetDelete, {
+    whole: group('delete'),
+    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+  }),
+  DescribeClientQuotas: { whole: cluster('describeConfigs') },
+  AlterClientQuotas: { whole: cluster('alterConfigs') },
+  DescribeUserScramCredentials: { whole: cluster('describe') },
+  AlterUserScramCredentials: { whole: cluster('alter') },
+  DescribeQuorum: { whole: cluster('describe') },
+  AlterPartition: brokers,
+  UpdateFeatures: { whole: cluster('alter') },
+  Envelope: brokers,
+  DescribeCluster: { inside: 'Describe Cluster, for authorized operations' },
+  DescribeProducers: row(DescribeProducers, {
+    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+  }),
+  BrokerRegistration: brokers,
+  BrokerHeartbeat: brokers,
+  UnregisterBroker: { whole: cluster('alter') },
+  AllocateProducerIds: brokers,
+  AssignReplicasToDirs: brokers,
+  ListConfigResources: { whole: cluster('describeConfigs') },
+  DescribeTopicPartitions: { inside: 'Describe Topic' },
+  AddRaftVoter: { whole: cluster('alter') },
+  RemoveRaftVoter: { whole: cluster('alter') },
+} as const satisfies { readonly [N in ApiName]?: AccessRow }
+
+/** APIs that can have a handler. */
+export type GuardedApi = keyof typeof accessTable

@@ -1,0 +1,196 @@
+// The permissions that a request, or one of its items, requires.
+
+import { type ErrorName, zeroUuid } from '@klamm/protocol'
+import { configResourceTypes } from '../../metadata/config-codes.ts'
+import {
+  type AclOperation,
+  type AclResourceType,
+  auditTopic,
+  clusterResource,
+} from '../../metadata/index.ts'
+import type { Access } from './access.ts'
+
+/**
+ * The client's permissions and the API version, which determines the fields that name a resource.
+ */
+export interface Question {
+  readonly access: Access
+  readonly apiVersion: number
+}
+
+export interface Need<T, Request = unknown> {
+  /** A human-readable description in Kafka's terms, such as `Read Topic`. */
+  readonly text: string
+  /**
+   * Returns the authorization error for the request item `asked`, or undefined if it is allowed.
+   */
+  refusal(asked: T, question: Question, request: Request): ErrorName | undefined
+}
+
+const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
+  topic: 'TOPIC_AUTHORIZATION_FAILED',
+  group: 'GROUP_AUTHORIZATION_FAILED',
+  cluster: 'CLUSTER_AUTHORIZATION_FAILED',
+  transactionalId: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  delegationToken: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+  user: 'CLUSTER_AUTHORIZATION_FAILED',
+}
+
+/** Requires `operation` on the resource that `nameOf` returns; undefined skips the check. */
+export function need<T, Request = unknown>(
+  operation: AclOperation,
+  type: AclResourceType,
+  nameOf: (asked: T, question: Question, request: Request) => string | undefined,
+): Need<T, Request> {
+  return {
+    text: textOf(operation, type),
+    refusal(asked, question, request) {
+      const name = nameOf(asked, question, request)
+      if (name === undefined || question.access.may(operation, type, name)) return undefined
+      return refusals[type]
+    },
+  }
+}
+
+export function cluster(operation: AclOperation): Need<unknown> {
+  return need(operation, 'cluster', () => clusterResource)
+}
+
+/** The permission to manage ACLs. */
+const manageAcls = cluster('alter')
+
+interface AskedTopic {
+  readonly name?: string | null
+  /** The name field in some messages. */
+  readonly topic?: string
+  readonly topicId?: string
+}
+
+/** Checks a topic given by name or id. An unknown id passes, and the handler reports it. */
+export function topic(operation: AclOperation): Need<string | AskedTopic> {
+  return need(operation, 'topic', nameOf)
+}
+
+function nameOf(asked: string | AskedTopic, { access }: Question): string | undefined {
+  if (typeof asked === 'string') return asked
+  const { name, topic = '', topicId = zeroUuid } = asked
+  return topicId === zeroUuid ? (name ?? topic) : access.topicName(topicId)
+}
+
+/**
+ * Requires `changing`, plus Alter Cluster for the audit topic so that users cannot erase their
+ * trail.
+ */
+export function changed(changing: Need<string | AskedTopic>): Need<string | AskedTopic> {
+  return {
+    text: changing.text,
+    refusal(asked, question, request) {
+      const refusal = changing.refusal(asked, question, request)
+      if (refusal !== undefined || nameOf(asked, question) !== auditTopic) return refusal
+      return manageAcls.refusal(asked, question, request)
+    },
+  }
+}
+
+export function group(operation: AclOperation): Need<string | { readonly groupId: string }> {
+  return need(operation, 'group', asked => (typeof asked === 'string' ? asked : asked.groupId))
+}
+
+/** Topic and group configs are checked against that resource, all others against the cluster. */
+export function configs(
+  operation: AclOperation,
+): Need<{ readonly resourceType: number; readonly resourceName: string }> {
+  const ofTopic = topic(operation)
+  const ofGroup = group(operation)
+  const others = cluster(operation)
+  return {
+    text: `${ofTopic.text}, ${ofGroup.text} or ${others.text}`,
+    refusal({ resourceType, resourceName }, question, request) {
+      const type = configResourceTypes.get(resourceType)
+      const { refusal } = type === 'topic' ? ofTopic : type === 'group' ? ofGroup : others
+      return refusal(resourceName, question, request)
+    },
+  }
+}
+
+/** Configs that control access. A user who can change them can grant access to anyone. */
+const accessConfigs: ReadonlySet<string> = new Set([
+  'allow.everyone.if.no.acl.found',
+  'allowed.connections',
+  'authorizer.class.name',
+  'super.users',
+])
+
+interface AlteredResource {
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly configs: readonly { readonly name: string }[]
+}
+
+/**
+ * Requires AlterConfigs, plus Alter Cluster for access control configs. `some`: only the listed
+ * configs change. `all`: the others revert to their defaults.
+ */
+export function alteredConfigs(which: 'some' | 'all'): Need<AlteredResource> {
+  const altering = configs('alterConfigs')
+  const ofTopic = changed(topic('alterConfigs'))
+  return {
+    text: altering.text,
+    refusal(asked, question, request) {
+      const { resourceType, resourceName, configs } = asked
+      const type = configResourceTypes.get(resourceType)
+      if (type === 'topic') return ofTopic.refusal(resourceName, question, request)
+      const refusal = altering.refusal(asked, question, request)
+      if (refusal !== undefined || type !== 'broker') return refusal
+      const decides = which === 'all' || configs.some(({ name }) => accessConfigs.has(name))
+      return decides ? manageAcls.refusal(asked, question, request) : undefined
+    },
+  }
+}
+
+const transactionalKey = 1
+
+/** Requires Describe on the group or transactional id, depending on the key type. */
+export function coordinator<T>(
+  keyOf: (asked: T, question: Question) => string | undefined,
+): Need<T, { readonly keyType: number }> {
+  const ofGroup = need<T>('describe', 'group', keyOf)
+  const ofTransaction = need<T>('describe', 'transactionalId', keyOf)
+  return {
+    text: `${ofGroup.text} or ${ofTransaction.text}`,
+    refusal(asked, question, request) {
+      const { refusal } = request.keyType === transactionalKey ? ofTransaction : ofGroup
+      return refusal(asked, question, request)
+    },
+  }
+}
+
+/** Write access to any topic implies idempotent write (KIP-679). */
+export const producerId: Need<{ readonly transactionalId: string | null }> = {
+  text: 'Write TransactionalId; without one IdempotentWrite Cluster or Write to any Topic',
+  refusal({ transactionalId }, { access }) {
+    if (transactionalId !== null) {
+      const isAllowed = access.may('write', 'transactionalId', transactionalId)
+      return isAllowed ? undefined : refusals.transactionalId
+    }
+    const isAllowed =
+      access.may('idempotentWrite', 'cluster', clusterResource) || access.mayAny('write', 'topic')
+    return isAllowed ? undefined : refusals.cluster
+  },
+}
+
+/** Requires either permission; a denial reports the error of the second. */
+export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
+  return {
+    text: `${first.text} or ${second.text}`,
+    refusal(asked, question, request) {
+      if (first.refusal(asked, question, request) === undefined) return undefined
+      return second.refusal(asked, question, request)
+    },
+  }
+}
+
+/** `describeConfigs`, `transactionalId` → `DescribeConfigs TransactionalId`. */
+function textOf(operation: AclOperation, type: AclResourceType): string {
+  return [operation, type].map(word => word[0]?.toUpperCase() + word.slice(1)).join(' ')
+}

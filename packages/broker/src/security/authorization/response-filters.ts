@@ -1,0 +1,88 @@
+// Response filters for clients that may see only part of a response.
+
+import {
+  type CreateTopicsRequest,
+  type CreateTopicsResponse,
+  errorCodes,
+  type ListGroupsResponse,
+  type OffsetFetchRequest,
+  type OffsetFetchResponse,
+} from '@klamm/protocol'
+import { clusterResource } from '../../metadata/index.ts'
+import { type Question, topic } from './required-acls.ts'
+
+/** Omits groups that the client may not describe. */
+export function shownGroups(
+  response: ListGroupsResponse,
+  { access }: Question,
+): ListGroupsResponse {
+  if (access.may('describe', 'cluster', clusterResource)) return response
+  const groups = response.groups.filter(({ groupId }) => access.may('describe', 'group', groupId))
+  return { ...response, groups }
+}
+
+/** Hides a created topic's counts and configs from a client without DescribeConfigs (KIP-525). */
+export function shownCreated(
+  response: CreateTopicsResponse,
+  { access }: Question,
+  _request: CreateTopicsRequest,
+): CreateTopicsResponse {
+  const topics = response.topics.map(created => {
+    const isHidden =
+      created.errorCode === errorCodes.NONE && !access.may('describeConfigs', 'topic', created.name)
+    if (!isHidden) return created
+    const topicConfigErrorCode = errorCodes.TOPIC_AUTHORIZATION_FAILED
+    return {
+      ...created,
+      topicConfigErrorCode,
+      numPartitions: -1,
+      replicationFactor: -1,
+      configs: [],
+    }
+  })
+  return { ...response, topics }
+}
+
+/** Topics that the client may not describe get an error if requested, and are omitted otherwise. */
+export function shownOffsets(
+  response: OffsetFetchResponse,
+  question: Question,
+  request: OffsetFetchRequest,
+): OffsetFetchResponse {
+  return {
+    ...response,
+    topics: shownTopics(response.topics, request.topics === null, question),
+    groups: response.groups.map((group, i) => ({
+      ...group,
+      topics: shownTopics(group.topics, request.groups[i]?.topics === null, question),
+    })),
+  }
+}
+
+interface CommittedTopic {
+  readonly name: string
+  readonly topicId?: string
+  readonly partitions: OffsetFetchResponse['topics'][number]['partitions']
+}
+
+function shownTopics<T extends CommittedTopic>(
+  topics: readonly T[],
+  isAll: boolean,
+  question: Question,
+): readonly T[] {
+  const refused = (asked: T) => describing.refusal(asked, question, undefined) !== undefined
+  if (isAll) return topics.filter(asked => !refused(asked))
+  return topics.map(asked => (refused(asked) ? { ...asked, partitions: hidden(asked) } : asked))
+}
+
+const describing = topic('describe')
+
+function hidden({ partitions }: CommittedTopic): CommittedTopic['partitions'] {
+  return partitions.map(partition => ({
+    ...partition,
+    committedOffset: -1,
+    committedLeaderEpoch: -1,
+    metadata: '',
+    errorCode: errorCodes.TOPIC_AUTHORIZATION_FAILED,
+  }))
+}

@@ -1,0 +1,176 @@
+// A broker's client listeners and its inter-broker listener, with their limits and metrics.
+
+import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
+import type { BrokerLayers } from '../config/effective.ts'
+import { maxClientAnswerBytes, maxPeerFrameBytes } from '../limits.ts'
+import type { BrokerReport } from '../metrics/report.ts'
+import { bucketBoundsMs, RequestMeter } from '../metrics/request-meter.ts'
+import type { ConnectionOptions, Identity } from '../network/connection.ts'
+import { ConnectionCounts } from '../network/connection-counts.ts'
+import { connectionLimits } from '../network/connection-limits.ts'
+import { BrokerListener, type BrokerListenerOptions } from '../network/listener.ts'
+import type { ListenerKind } from '../network/listener-kind.ts'
+import { RequestMemory } from '../network/request-memory.ts'
+import { RequestTurns } from '../network/request-turns.ts'
+import { ResponseMemory } from '../network/response-memory.ts'
+import { ConnectionRates } from '../quota/connection-rates.ts'
+import type { Logins } from '../security/authentication/logins.ts'
+import { anonymous, brokerPrincipal, owner } from '../security/principal.ts'
+import type { ListenerOptions } from './broker-options.ts'
+import { QuotaPublisher } from './quota-publisher.ts'
+
+export interface BrokerListenersOptions {
+  readonly env: Env
+  readonly brokerId: number
+  readonly listeners: readonly ListenerOptions[]
+  /** The network for in-process clients, if any. */
+  readonly within: Network | undefined
+  readonly logins: Logins
+  /** Returns the current broker configs. */
+  readonly layers: () => BrokerLayers
+  /** Maximum request bytes buffered across all clients. */
+  readonly clientRequestBytes: number
+  /** Maximum size of one client request. */
+  readonly maxRequestBytes: number
+  /** Client requests that take longer than this are logged, in ms. */
+  readonly slowRequestMs: number
+  /** The quota window: this many seconds' worth of quota can be used in one burst. */
+  readonly quotaWindowSeconds: number
+  /** The quota window of controller_mutation_rate. */
+  readonly mutationWindowSeconds: number
+}
+
+/** The options that differ between a broker's listeners. */
+type ListenerSpec = Pick<BrokerListenerOptions, 'name' | 'network' | 'address' | 'identify'>
+
+export class BrokerListeners implements AsyncDisposable {
+  /** Shared by the responses to all clients. */
+  readonly responseMemory: ResponseMemory
+  readonly quotas: QuotaPublisher
+  readonly #options: BrokerListenersOptions
+  readonly #meters: Readonly<Record<ListenerKind, RequestMeter>>
+  readonly #census = { client: new ConnectionCounts(), peer: new ConnectionCounts() }
+  #connectionCount = 0
+  /** The configured listeners in order, followed by the in-process one, if any. */
+  readonly #clients: BrokerListener[] = []
+  #peers: BrokerListener | undefined
+
+  constructor(options: BrokerListenersOptions) {
+    const { clock, log } = options.env
+    this.#options = options
+    this.responseMemory = new ResponseMemory(maxClientAnswerBytes, clock)
+    this.quotas = new QuotaPublisher(
+      clock,
+      options.quotaWindowSeconds,
+      options.layers,
+      options.mutationWindowSeconds,
+    )
+    this.#meters = {
+      client: new RequestMeter({ clock, log, slowRequestMs: options.slowRequestMs }),
+      // Long waits are normal for inter-broker requests.
+      peer: new RequestMeter({ clock, log, slowRequestMs: Number.POSITIVE_INFINITY }),
+    }
+  }
+
+  /** The client listener addresses, with the bound ports once they are open. */
+  get addresses(): readonly Address[] {
+    return this.#options.listeners.map(({ listen }, index) => {
+      return this.#clients[index]?.address ?? listen
+    })
+  }
+
+  /** Fails with NetworkError `addressInUse`. Disposing closes any listeners already opened. */
+  async open(answer: ConnectionOptions['answer']): Promise<void> {
+    const { env, brokerId, layers, clientRequestBytes: limitBytes } = this.#options
+    const { clock, log } = env
+    const nextConnectionId = (): number => {
+      this.#connectionCount += 1
+      return this.#connectionCount
+    }
+    const common = { clock, log, answer, nextConnectionId }
+    this.#peers = await BrokerListener.open({
+      ...common,
+      kind: 'peer',
+      name: undefined,
+      network: env.peers,
+      address: { kind: 'peer', brokerId },
+      identify: () => ({ principal: brokerPrincipal }),
+      census: this.#census.peer,
+      maxFrameBytes: maxPeerFrameBytes,
+      // No shared limits here: each broker bounds its own outgoing requests.
+      limits: undefined,
+      admits: undefined,
+      requestMemory: undefined,
+      responseMemory: undefined,
+      requestTurns: undefined,
+      meter: this.#meters.peer,
+    })
+    const requestMemory = new RequestMemory({ limitBytes, clock })
+    const requestTurns = new RequestTurns(clock)
+    for (const spec of this.#specs()) {
+      const limits = () => connectionLimits(layers(), spec.name)
+      const ownRate = new ConnectionRates(this.#options.quotaWindowSeconds)
+      const opened = await BrokerListener.open({
+        ...common,
+        ...spec,
+        kind: 'client',
+        census: this.#census.client,
+        maxFrameBytes: this.#options.maxRequestBytes,
+        limits,
+        admits: (host, maxRate) =>
+          ownRate.admit(host, limits().maxListenerCreationRate, clock.monotonicMs()) &&
+          this.quotas.admits(host, maxRate),
+        requestMemory,
+        responseMemory: this.responseMemory,
+        requestTurns,
+        meter: this.#meters.client,
+      })
+      this.#clients.push(opened)
+    }
+  }
+
+  #specs(): readonly ListenerSpec[] {
+    const { env, brokerId, listeners, within, logins } = this.#options
+    const specs = listeners.map((options): ListenerSpec => {
+      const { name, protocol, listen, network = env.network } = options
+      const identify: ListenerSpec['identify'] = protocol.startsWith('SASL_')
+        ? ({ remoteAddress }) => logins.begin(name, remoteAddress)
+        : stream => certified(stream, options)
+      return { name, network, address: listen, identify }
+    })
+    if (within === undefined) return specs
+    const address = { kind: 'peer', brokerId } as const
+    const identify = () => ({ principal: owner })
+    return [...specs, { name: undefined, network: within, address, identify }]
+  }
+
+  report(): Pick<BrokerReport, 'requests' | 'connections'> {
+    return {
+      requests: {
+        client: this.#meters.client.counts(),
+        peer: this.#meters.peer.counts(),
+        boundsMs: bucketBoundsMs,
+      },
+      connections: {
+        client: this.#census.client.count,
+        peer: this.#census.peer.count,
+        throttledMs: this.#meters.client.throttledMs,
+      },
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const listener of this.#clients) await listener[Symbol.asyncDispose]()
+    await this.#peers?.[Symbol.asyncDispose]()
+  }
+}
+
+/** The mTLS principal from the client certificate; anonymous if there is none. */
+function certified(
+  { certificateName, certificateAlias }: ByteStream,
+  { userOf = own => own }: ListenerOptions,
+): Identity | undefined {
+  if (certificateName === undefined) return { principal: anonymous }
+  const user = userOf({ name: certificateName, alias: certificateAlias })
+  return user && { principal: { type: 'User', ...user } }
+}

@@ -1,0 +1,122 @@
+// The options for starting a broker.
+
+import type { Address, Network } from '@klamm/base/env'
+import type { Cleaner } from '../compaction/cleaner.ts'
+import { brokerValue, staticLayers } from '../config/effective.ts'
+import { type SecurityProtocol, securityProtocols } from '../config/listeners.ts'
+import { isTrue, numberOf } from '../config/topic-config.ts'
+import { maxClientRequestBytes } from '../limits.ts'
+import { peerListener, type UserCredential } from '../metadata/index.ts'
+import type { RecordWorker } from '../records/record-worker.ts'
+import type { Intercept } from '../request/interception.ts'
+import type { CheckToken } from '../security/authentication/exchanges.ts'
+import type { UserNames } from '../security/principal.ts'
+import type { StoresOptions } from '../storage/broker-stores.ts'
+
+/** One client listener. */
+export interface ListenerOptions {
+  readonly name: string
+  readonly protocol: SecurityProtocol
+  /** Port 0 selects a free port. */
+  readonly listen: Address
+  /** The address advertised to clients. The port defaults to the bound port. */
+  readonly advertised: { readonly host: string; readonly port?: number | undefined }
+  /** Must provide TLS if the protocol requires it. Default: the Env's network. */
+  readonly network?: Network
+  /** Maps the subject of a certificate to a user; undefined rejects it. By default the subject. */
+  readonly userOf?: (subject: UserNames) => UserNames | undefined
+  /** Validates OAUTHBEARER tokens. If omitted, all tokens are rejected. */
+  readonly checkToken?: CheckToken | undefined
+}
+
+export interface BrokerOptions extends StoresOptions {
+  /** Kafka's broker.rack. */
+  readonly zone: string
+  /** Brokers to ask for the quorum leader. Default: the initial voters. */
+  readonly contacts?: readonly number[]
+  /** The client listeners. The first is advertised to clients that used no advertised listener. */
+  readonly listeners: readonly ListenerOptions[]
+  /** The network for in-process clients, which connect by `peer` addresses and act as the owner. */
+  readonly within?: Network | undefined
+  /**
+   * The same for all brokers that one process starts, across their restarts. Group members that
+   * joined through `within` under another run id have ended with their process.
+   */
+  readonly runId?: string | undefined
+  /** The initial users of a new cluster. */
+  readonly firstUsers?: readonly UserCredential[]
+  /** The address for brokers on other hosts. Omitted if `peer` addresses are sufficient. */
+  readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
+  /** Client requests slower than this are logged, in ms. Default: none are logged. */
+  readonly slowRequestMs?: number | undefined
+  /** Fault injection, for testing how clients handle a misbehaving broker. */
+  readonly intercept?: Intercept | undefined
+  /** Kafka's broker configs by name. */
+  readonly config: ReadonlyMap<string, string>
+  /** Compacts batches, for example in a worker thread. Default: on the event loop. */
+  readonly cleaner?: Cleaner
+  /** Decompresses large batches for requests. Default: a simulated one, on the event loop. */
+  readonly recordWorker?: RecordWorker
+  /**
+   * Called once on a fatal error (a disk failure or a bug). The caller must then stop the broker.
+   */
+  readonly onFailure: (error: unknown) => void
+}
+
+/** The few configs that the wiring itself needs, with Kafka's names and defaults. */
+export interface BrokerTimes {
+  readonly heartbeatIntervalMs: number
+  readonly sessionTimeoutMs: number
+  readonly balanceIntervalMs: number
+  readonly isBalancing: boolean
+  /** Bytes of metadata changes after which a snapshot is taken and the metadata log is trimmed. */
+  readonly snapshotAfterBytes: number
+  /** The window for quota rates. It counts only complete samples, not the current one. */
+  readonly quotaWindowSeconds: number
+  readonly mutationWindowSeconds: number
+  readonly replicationWindowSeconds: number
+}
+
+export function brokerTimes(config: ReadonlyMap<string, string>): BrokerTimes {
+  const layers = staticLayers(config)
+  const number = (name: string): number => numberOf(brokerValue(name, layers) ?? '')
+  const windowSeconds = (samples: string, sampleSeconds: string): number =>
+    Math.max(1, number(samples) - 1) * number(sampleSeconds)
+  return {
+    heartbeatIntervalMs: number('broker.heartbeat.interval.ms'),
+    sessionTimeoutMs: number('broker.session.timeout.ms'),
+    balanceIntervalMs: number('leader.imbalance.check.interval.seconds') * 1_000,
+    isBalancing: isTrue(brokerValue('auto.leader.rebalance.enable', layers)),
+    snapshotAfterBytes: number('metadata.log.max.record.bytes.between.snapshots'),
+    quotaWindowSeconds: windowSeconds('quota.window.num', 'quota.window.size.seconds'),
+    mutationWindowSeconds: windowSeconds(
+      'controller.quota.window.num',
+      'controller.quota.window.size.seconds',
+    ),
+    replicationWindowSeconds: windowSeconds(
+      'replication.quota.window.num',
+      'replication.quota.window.size.seconds',
+    ),
+  }
+}
+
+/** The total size limit for all pending client requests on this broker. */
+export function clientRequestBytes(config: ReadonlyMap<string, string>): number {
+  const bytes = numberOf(brokerValue('queued.max.request.bytes', staticLayers(config)) ?? '')
+  return bytes > 0 ? bytes : maxClientRequestBytes
+}
+
+/** The endpoints that the broker advertises. `bound` has the bound addresses with actual ports. */
+export function advertisedEndpoints(
+  { listeners, peerEndpoint }: Pick<BrokerOptions, 'listeners' | 'peerEndpoint'>,
+  bound: readonly Address[],
+) {
+  const endpoints = listeners.map(({ name, protocol, advertised }, index) => {
+    const at = bound[index]
+    const port = advertised.port ?? (at?.kind === 'tcp' ? at.port : 0)
+    const securityProtocol = securityProtocols.indexOf(protocol)
+    return { name, host: advertised.host, port, securityProtocol }
+  })
+  if (peerEndpoint === undefined) return endpoints
+  return [...endpoints, { name: peerListener, ...peerEndpoint, securityProtocol: 0 }]
+}

@@ -1,0 +1,222 @@
+// The lifecycle of one broker: starts its components in order and stops them in reverse.
+
+import { type Address, type Env, once } from '@klamm/base/env'
+import { supportedFeatures } from '../metadata/index.ts'
+import type { BrokerReport } from '../metrics/report.ts'
+import type { PartitionManager } from '../partition/partition-manager.ts'
+import type { Quorum } from '../quorum/quorum.ts'
+import { Registration } from '../quorum/registration.ts'
+import { BrokerStores } from '../storage/broker-stores.ts'
+import { advertisedEndpoints, type BrokerOptions, brokerTimes } from './broker-options.ts'
+import { BrokerParts } from './broker-parts.ts'
+import { startLogTasks } from './log-tasks.ts'
+import { stateReport } from './reporter.ts'
+
+/**
+ * A graceful shutdown stops waiting after this long without a controller, in ms. When brokers stop
+ * one by one, the last ones have no quorum and no broker to transfer leadership to.
+ */
+const leaderlessMs = 3_000
+
+/** How often a graceful shutdown checks for a controller, in ms. */
+const controllerCheckMs = 200
+
+/**
+ * Starts a broker; it serves requests once `ready` resolves. Rejects with NetworkError
+ * `addressInUse`, or StorageError `foreign` or `corrupt`, after closing all that it opened.
+ */
+export async function openBroker(env: Env, options: BrokerOptions): Promise<Broker> {
+  let broker: Broker | undefined
+  const stores = await BrokerStores.open(env, options, error => broker?.failed(error))
+  try {
+    broker = new Broker(env, options, stores)
+  } catch (error) {
+    await stores[Symbol.asyncDispose]()
+    throw error
+  }
+  try {
+    await broker.start()
+    return broker
+  } catch (error) {
+    await broker[Symbol.asyncDispose]()
+    throw error
+  }
+}
+
+export class Broker implements AsyncDisposable {
+  readonly #env: Env
+  readonly #options: BrokerOptions
+  readonly #parts: BrokerParts
+  /** The running components. */
+  readonly #running = new AsyncDisposableStack()
+  /** Shared, so that every caller that stops the broker waits for the same shutdown. */
+  readonly #end = once(() => this.#running.disposeAsync())
+  #registration: Registration | undefined
+  #hasFailed = false
+
+  constructor(env: Env, options: BrokerOptions, stores: BrokerStores) {
+    this.#env = env
+    this.#options = options
+    const context = {
+      brokerEpoch: this.#brokerEpoch,
+      confirmNotFenced: async (signal: AbortSignal) =>
+        (await this.#registration?.confirmNotFenced(signal)) === true,
+      onFailure: this.#onFailure,
+    }
+    this.#parts = this.#running.use(new BrokerParts(env, options, stores, context))
+  }
+
+  get brokerId(): number {
+    return this.#options.brokerId
+  }
+
+  /** The bound listener addresses with their actual ports, in the order of the options. */
+  get addresses(): readonly Address[] {
+    return this.#parts.listeners.addresses
+  }
+
+  /** All local replicas. For tests and tools. */
+  get partitions(): PartitionManager {
+    return this.#parts.partitions
+  }
+
+  get quorum(): Quorum {
+    return this.#parts.quorum
+  }
+
+  async start(): Promise<void> {
+    const { cleaner } = this.#options
+    this.#parts.disk.start()
+    this.#running.use(this.#parts.listeners)
+    await this.#parts.listeners.open((connection, frame) =>
+      this.#parts.dispatch.answer(connection, frame),
+    )
+    this.#parts.quorum.start()
+    this.#registration = this.#running.use(this.#startRegistration(this.addresses))
+    const { clock, random, log } = this.#env
+    this.#running.use(
+      startLogTasks({
+        clock,
+        random: random.fork('log tasks'),
+        log,
+        partitions: this.#parts.partitions,
+        store: this.#parts.stores.segments,
+        disk: this.#parts.disk,
+        layers: () => this.#parts.layers(),
+        cleaner,
+        onFailure: this.#onFailure,
+      }),
+    )
+  }
+
+  /** Whether the broker is registered and not fenced. */
+  get isServing(): boolean {
+    return this.#registration?.isFenced === false
+  }
+
+  /** Checks the free disk space now, instead of at the next periodic check. */
+  checkDiskSpace(): void {
+    this.#parts.disk.look()
+  }
+
+  /** For metrics and health checks. Takes time linear in the number of partitions. */
+  report(): BrokerReport {
+    const { brokerId, clusterId, config } = this.#options
+    return {
+      brokerId,
+      clusterId,
+      isRegistered: this.#brokerEpoch() >= 0,
+      isServing: this.isServing,
+      ...this.#parts.listeners.report(),
+      disk: this.#parts.diskReport(),
+      uncleanElections: this.#parts.uncleanElections.count,
+      ...stateReport({
+        brokerId,
+        staticConfigs: config,
+        partitions: this.#parts.partitions,
+        groups: this.#parts.groups,
+        quorum: this.#parts.quorum,
+      }),
+    }
+  }
+
+  /** Resolves when the controller has unfenced this broker. */
+  async ready(): Promise<void> {
+    await this.#registration?.whenUnfenced()
+  }
+
+  /**
+   * Shuts down gracefully: transfers leadership, waiting at most `handOverMs` (0 if no other broker
+   * is left), flushes all data, and writes the clean shutdown marker.
+   */
+  async stop(handOverMs: number): Promise<void> {
+    // An unregistered broker leads nothing. The others detect a failed broker fastest if it exits.
+    const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
+    if (handOverMs > 0 && mayHandOver) await this.#handOver(handOverMs)
+    if (!this.#hasFailed) this.#parts.stores.closeCleanly(this.#brokerEpoch())
+    await this.#end()
+  }
+
+  /** Stops immediately, like a crash, but releases its resources. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#end()
+  }
+
+  /** Handles a disk failure or a bug, after which the broker's state cannot be trusted. */
+  failed(error: unknown): void {
+    if (this.#hasFailed) return
+    this.#hasFailed = true
+    this.#parts.stores.notClean()
+    this.#env.log.error('fatal error: the broker must stop', { error })
+    this.#options.onFailure(error)
+  }
+
+  async #handOver(timeoutMs: number): Promise<void> {
+    const { clock } = this.#env
+    const { quorum } = this.#parts
+    const endMs = clock.monotonicMs() + timeoutMs
+    let ledMs = clock.monotonicMs()
+    const { promise: inVain, resolve } = Promise.withResolvers<void>()
+    const look = (): void => {
+      const nowMs = clock.monotonicMs()
+      if (quorum.controllerId !== -1) ledMs = nowMs
+      if (this.#hasFailed || nowMs >= endMs || nowMs - ledMs >= leaderlessMs) resolve()
+      else timer = clock.setTimer(Math.min(controllerCheckMs, endMs - nowMs), look)
+    }
+    let timer = clock.setTimer(Math.min(controllerCheckMs, timeoutMs), look)
+    quorum.resign()
+    await Promise.race([this.#registration?.requestShutDown(), inVain])
+    timer.cancel()
+  }
+
+  readonly #onFailure = (error: unknown): void => this.failed(error)
+  readonly #brokerEpoch = (): number => this.#registration?.brokerEpoch ?? -1
+
+  #startRegistration(bound: readonly Address[]): Registration {
+    const { brokerId, clusterId, zone } = this.#options
+    return Registration.start({
+      clock: this.#env.clock,
+      log: this.#env.log,
+      controller: this.#parts.controllerChannel,
+      request: {
+        brokerId,
+        clusterId,
+        incarnationId: this.#parts.incarnationId,
+        listeners: advertisedEndpoints(this.#options, bound),
+        features: supportedFeatures.map(({ name, minLevel, maxLevel }) => {
+          return { name, minSupportedVersion: minLevel, maxSupportedVersion: maxLevel }
+        }),
+        rack: zone,
+        isMigratingZkBroker: false,
+        logDirs: [this.#parts.stores.directoryId],
+        previousBrokerEpoch: this.#parts.stores.cleanBrokerEpoch,
+      },
+      heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
+      mayServe: () => this.#parts.partitions.mayServe,
+      hasRoom: () => !this.#parts.disk.isFull,
+      publishedEpoch: () => this.#parts.partitions.brokerEpoch,
+      metadataOffset: () => this.#parts.quorum.image.position.offset,
+      onFailure: this.#onFailure,
+    })
+  }
+}

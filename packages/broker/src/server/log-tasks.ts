@@ -1,0 +1,58 @@
+// The broker's background log maintenance: scrubbing for corruption, retention, compaction, and
+// reclaiming disk space.
+
+import type { Random } from '@klamm/base'
+import type { Clock, Logger } from '@klamm/base/env'
+import { type Cleaner, inlineCleaner } from '../compaction/cleaner.ts'
+import { type CompactionSettings, CompactionTask } from '../compaction/compaction-task.ts'
+import { type BrokerLayers, brokerValue } from '../config/effective.ts'
+import { isTrue, numberOf } from '../config/topic-config.ts'
+import type { PartitionManager } from '../partition/partition-manager.ts'
+import { Scrub } from '../partition/scrub.ts'
+import { Retention } from '../retention/retention-task.ts'
+import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
+import { ReclaimTask } from '../storage/segments/reclaim-task.ts'
+import type { SegmentStore } from '../storage/segments/segment-store.ts'
+
+export interface LogTasksOptions {
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+  readonly partitions: PartitionManager
+  readonly store: SegmentStore
+  readonly disk: DiskMonitor
+  /** This broker's current configs. */
+  readonly layers: () => BrokerLayers
+  /** Decompresses and compresses records. Default: on the event loop. */
+  readonly cleaner: Cleaner | undefined
+  readonly onFailure: (error: unknown) => void
+}
+
+/** The retention check interval while the disk is full and producers are blocked, in ms. */
+const fullCheckIntervalMs = 10_000
+
+/** Starts all tasks. Disposing of the result stops them. */
+export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
+  const { layers, store, disk, random, cleaner = inlineCleaner, ...common } = options
+  const text = (name: string): string => brokerValue(name, layers()) ?? ''
+  const number = (name: string): number => numberOf(text(name))
+  const checkIntervalMs = (): number => {
+    const longestMs = disk.isFull ? fullCheckIntervalMs : Number.POSITIVE_INFINITY
+    return Math.min(number('log.retention.check.interval.ms'), longestMs)
+  }
+  const settings = (): CompactionSettings => ({
+    // Compaction writes the new batches before the space of the old ones is reclaimed.
+    isEnabled: isTrue(text('log.cleaner.enable')) && disk.refusal('follower') === undefined,
+    backoffMs: number('log.cleaner.backoff.ms'),
+    keyBytes: number('log.cleaner.dedupe.buffer.size'),
+    maxBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),
+  })
+  const availableBytes = (): number | undefined => (disk.isFull ? disk.freeBytes : undefined)
+  const tasks = new AsyncDisposableStack()
+  tasks.use(Scrub.start(common))
+  const producerExpirationMs = (): number => number('producer.id.expiration.ms')
+  tasks.use(Retention.start({ ...common, checkIntervalMs, producerExpirationMs }))
+  tasks.use(ReclaimTask.start({ ...common, random, store, availableBytes }))
+  tasks.use(CompactionTask.start({ ...common, cleaner, settings }))
+  return tasks
+}

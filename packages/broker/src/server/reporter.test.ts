@@ -1,0 +1,43 @@
+// What is told of partitions that have fewer replicas in sync than they should.
+
+import { TestClock } from '@klamm/base/testing'
+import { expect, test } from 'vitest'
+import { TestCluster } from '../metadata/testing/test-cluster.ts'
+import { RaftMeter } from '../metrics/raft-meter.ts'
+import { type StateReport, stateReport } from './reporter.ts'
+
+function reportOf({ image }: TestCluster, minInSync: number): StateReport {
+  const quorum = {
+    image,
+    controller: { isActive: false },
+    status: {
+      role: 'follower',
+      term: 1,
+      leader: undefined,
+      votedFor: undefined,
+      commitIndex: 0,
+      lastIndex: 0,
+    },
+    rates: new RaftMeter(new TestClock()).rates(),
+  } as const
+  return stateReport({
+    brokerId: 1,
+    staticConfigs: new Map([['min.insync.replicas', `${minInSync}`]]),
+    partitions: { get: () => undefined, traffic: () => [] },
+    groups: { report: () => [] },
+    quorum,
+  })
+}
+
+test('a partition is under its minimum only when replicas are missing that it has', () => {
+  const cluster = new TestCluster()
+  cluster.start([1, 2])
+  cluster.createPartition('single', [1])
+  cluster.createPartition('double', [1, 2])
+  expect(reportOf(cluster, 2).cluster.underMinIsr.count).toBe(0)
+  cluster.kill([2])
+  const { cluster: told, replicas } = reportOf(cluster, 2)
+  expect(told.underMinIsr).toEqual({ count: 1, examples: ['double-0'] })
+  const minima = Object.fromEntries(replicas.map(({ topic, leads }) => [topic, leads?.minInSync]))
+  expect(minima).toEqual({ single: 1, double: 2 })
+})

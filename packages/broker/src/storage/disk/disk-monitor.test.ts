@@ -1,0 +1,148 @@
+import type { Logger } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
+import { expect, test } from 'vitest'
+import { maxBytesWaitingForDisk } from '../../limits.ts'
+import { settled } from '../../testing/turns.ts'
+import { DiskMonitor } from './disk-monitor.ts'
+
+const mebibyte = 1024 * 1024
+
+function watching() {
+  const volume = { usedMiB: 0, volumeMiB: -1 }
+  const clock = new TestClock()
+  const said: string[] = []
+  const note = (level: string) => (message: string) => void said.push(`${level}: ${message}`)
+  const log: Logger = {
+    child: () => log,
+    debug: note('debug'),
+    info: note('info'),
+    warn: note('warn'),
+    error: note('error'),
+  }
+  const disk = {
+    freeMiB: 1_000,
+    queuedBytes: 0,
+    appendedBytes: 0,
+    reserveMiB: 500,
+    resumed: 0,
+    ...volume,
+  }
+  const watch = new DiskMonitor({
+    clock,
+    log,
+    engine: {
+      freeBytes: () => disk.freeMiB * mebibyte,
+      usage: () => ({ freeBytes: disk.freeMiB * mebibyte, usedBytes: disk.usedMiB * mebibyte }),
+    },
+    store: {
+      get queuedBytes() {
+        return disk.queuedBytes
+      },
+      get appendedBytes() {
+        return disk.appendedBytes
+      },
+      resume() {
+        disk.resumed += 1
+      },
+    },
+    reserveBytes: () => disk.reserveMiB * mebibyte,
+    volumeBytes: () => disk.volumeMiB * mebibyte,
+    onFailure(error) {
+      throw error
+    },
+  })
+  const wait = async (ms: number) => {
+    clock.advance(ms)
+    await settled()
+  }
+  return { clock, watch, disk, said, wait }
+}
+
+test('when the disk runs full clients read how much is missing, until there is room', async () => {
+  const { watch, disk, said, wait } = watching()
+  watch.start()
+  expect([watch.isFull, watch.refusal('client')]).toEqual([false, undefined])
+  disk.freeMiB = 300
+  await wait(250)
+  expect(watch.isFull).toBe(true)
+  expect(watch.refusal('client')).toBe(
+    'the disk of the broker is full: 300 MiB free, 500 MiB reserved',
+  )
+  expect([watch.refusal('follower'), watch.refusal('coordinator')]).toEqual([undefined, undefined])
+  // The reserve is a config that may change at any time.
+  disk.reserveMiB = 200
+  await wait(250)
+  expect(watch.refusal('client')).toBeUndefined()
+  expect(said).toEqual([
+    'warn: the disk is full: rejecting produce requests; fetches continue',
+    'info: disk space recovered: accepting produce requests again',
+  ])
+})
+
+test('it is full when it starts full, and what waits to be written counts as written', async () => {
+  const { watch, disk } = watching()
+  disk.queuedBytes = 501 * mebibyte
+  watch.start()
+  expect(watch.isFull).toBe(true)
+})
+
+test('a disk that is filled faster than the clock moves is noticed by the bytes', () => {
+  const { watch, disk } = watching()
+  watch.start()
+  disk.freeMiB = 300
+  disk.appendedBytes = 7 * mebibyte
+  expect(watch.refusal('client')).toBeUndefined()
+  disk.appendedBytes = 8 * mebibyte
+  expect(watch.refusal('client')).toMatch(/^the disk of the broker is full: 300 MiB free/)
+})
+
+test('clients are held back while the disk is slower than they are, others are not', () => {
+  const { watch, disk } = watching()
+  watch.start()
+  disk.queuedBytes = maxBytesWaitingForDisk
+  expect(watch.refusal('client')).toBe('the disk is slower than the producers')
+  expect(watch.refusal('coordinator')).toBeUndefined()
+})
+
+test('every look lets waiting commits go on, and none comes after the end', async () => {
+  const { clock, watch, disk, wait } = watching()
+  watch.start()
+  await wait(250)
+  expect(disk.resumed).toBe(1)
+  await watch[Symbol.asyncDispose]()
+  expect(clock.pendingTimers).toBe(0)
+})
+
+test('a volume that is smaller than its disk is full when the files of the broker fill it', async () => {
+  const { watch, disk, wait } = watching()
+  Object.assign(disk, { usedMiB: 350, volumeMiB: 400 })
+  watch.start()
+  expect(watch.isFull).toBe(false)
+  disk.usedMiB = 361
+  await wait(5_000)
+  expect(watch.refusal('client')).toBe(
+    'the disk of the broker is full: 39 MiB free, 40 MiB reserved',
+  )
+  expect(watch.usage()).toEqual({ freeBytes: 39 * mebibyte, usedBytes: 361 * mebibyte })
+  disk.volumeMiB = 500
+  await wait(250)
+  expect(watch.refusal('client')).toBeUndefined()
+  // What others have taken of the disk is not there either.
+  disk.freeMiB = 20
+  await wait(5_000)
+  expect(watch.usage().freeBytes).toBe(20 * mebibyte)
+  expect(watch.isFull).toBe(true)
+})
+
+test('it counts how often its volume became larger', async () => {
+  const { watch, disk, wait } = watching()
+  watch.start()
+  const counts = []
+  // Until the metadata say how large it is, it is the whole disk.
+  for (const volumeMiB of [600, 600, 800, 700, 900]) {
+    disk.volumeMiB = volumeMiB
+    await wait(1_000)
+    counts.push(watch.expansions)
+  }
+  expect(counts).toEqual([0, 0, 1, 1, 2])
+})

@@ -1,0 +1,135 @@
+// Monitors free disk space and reports which appends are accepted, by the policy in disk-room.ts.
+// All reasons for holding back appends are determined here.
+
+import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
+import { maxBytesWaitingForDisk } from '../../limits.ts'
+import type { SegmentStore } from '../segments/segment-store.ts'
+import { type Appender, DiskRoom, nextLookMs } from './disk-space.ts'
+
+/**
+ * Free space is also checked after this many appended bytes, because a fast disk fills up between
+ * timed checks. Brokers that share a disk can each write this much before noticing that it is full.
+ */
+const checkIntervalBytes = 8 * 1024 * 1024
+
+/** The largest fraction of a size-limited volume that is reserved. */
+const maxReserveShare = 0.1
+
+export interface DiskMonitorOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly engine: Pick<StorageEngine, 'freeBytes' | 'usage'>
+  readonly store: Pick<SegmentStore, 'queuedBytes' | 'appendedBytes' | 'resume'>
+  /** The current value of log.dir.min.free.bytes. */
+  readonly reserveBytes: () => number
+  /** The current value of log.dir.max.bytes; negative means the whole disk. */
+  readonly volumeBytes: () => number
+  readonly onFailure: (error: unknown) => void
+}
+
+export class DiskMonitor implements AsyncDisposable {
+  readonly #options: DiskMonitorOptions
+  readonly #scope: TaskScope
+  readonly #room = new DiskRoom()
+  #freeBytes = Number.POSITIVE_INFINITY
+  /** The store's `appendedBytes` at the last check. */
+  #appendedBytes = 0
+  #volumeBytes = -1
+  #expansions = 0
+
+  constructor(options: DiskMonitorOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+  }
+
+  /** Runs the first check synchronously, then checks periodically. */
+  start(): void {
+    this.look()
+    this.#scope.spawn('watching the disk', signal => this.#run(signal))
+  }
+
+  /** Whether client appends are rejected for lack of disk space. */
+  get isFull(): boolean {
+    return this.#room.isRefused('client')
+  }
+
+  /** Whether the write backlog is so large that produce and replication must pause. */
+  get isBehind(): boolean {
+    return this.#options.store.queuedBytes >= maxBytesWaitingForDisk
+  }
+
+  /** Bytes that may still be written, as of the last check. */
+  get freeBytes(): number {
+    return this.#freeBytes
+  }
+
+  /** The number of times the volume was enlarged since the broker started. */
+  get expansions(): number {
+    return this.#expansions
+  }
+
+  /** Free and used bytes of the volume, limited by log.dir.max.bytes. */
+  usage(): { readonly freeBytes: number; readonly usedBytes: number } {
+    const { engine, volumeBytes } = this.#options
+    const { freeBytes, usedBytes } = engine.usage()
+    const most = volumeBytes() < 0 ? freeBytes : Math.max(0, volumeBytes() - usedBytes)
+    return { freeBytes: Math.min(freeBytes, most), usedBytes }
+  }
+
+  /** The error message for an append that must be rejected; undefined if it is accepted. */
+  refusal(appender: Appender): string | undefined {
+    const { store } = this.#options
+    if (appender === 'client' && this.isBehind) {
+      return 'the disk is slower than the producers'
+    }
+    if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.look()
+    if (!this.#room.isRefused(appender)) return undefined
+    const free = `the disk of the broker is full: ${mebibytes(this.#freeBytes)} free`
+    return `${free}, ${mebibytes(this.#reserveBytes)} reserved`
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.#options.clock.sleep(nextLookMs(this.#freeBytes, this.#reserveBytes), signal)
+      this.#options.store.resume()
+      this.look()
+    }
+  }
+
+  /** Capped, since the configured reserve could otherwise take up all of a small volume. */
+  get #reserveBytes(): number {
+    const { reserveBytes, volumeBytes } = this.#options
+    const volume = volumeBytes()
+    return volume < 0 ? reserveBytes() : Math.min(reserveBytes(), volume * maxReserveShare)
+  }
+
+  /** Measures free space and updates which appends are rejected. */
+  look(): void {
+    const { engine, store, log, volumeBytes } = this.#options
+    this.#appendedBytes = store.appendedBytes
+    const before = this.#volumeBytes
+    this.#volumeBytes = volumeBytes()
+    if (before >= 0 && this.#volumeBytes > before) this.#expansions += 1
+    // Only call `usage` for a size-limited volume: it has to stat every file.
+    const diskFreeBytes = engine.freeBytes()
+    const freeBytes = this.#volumeBytes < 0 ? diskFreeBytes : this.usage().freeBytes
+    // Count queued bytes as already written.
+    const unwritten = store.queuedBytes
+    this.#freeBytes = Math.max(0, freeBytes - unwritten)
+    const reserveBytes = this.#reserveBytes
+    if (!this.#room.look(this.#freeBytes, reserveBytes, diskFreeBytes - unwritten)) return
+    const { refused } = this.#room
+    const room = { freeBytes: this.#freeBytes, reserveBytes, refused }
+    if (refused.length === 0)
+      log.info('disk space recovered: accepting produce requests again', room)
+    else log.warn('the disk is full: rejecting produce requests; fetches continue', room)
+  }
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.floor(bytes / 1024 / 1024)} MiB`
+}

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { DiskRoom, nextLookMs } from './disk-space.ts'
+
+const mebibyte = 1024 * 1024
+
+test('clients are refused first and let in last, and not at the same point', () => {
+  const room = new DiskRoom()
+  const refusedAt = (freeMiB: number) => {
+    room.look(freeMiB * mebibyte, 400 * mebibyte)
+    return room.refused
+  }
+  expect(refusedAt(400)).toEqual([])
+  expect(refusedAt(399)).toEqual(['client'])
+  expect(refusedAt(200)).toEqual(['client'])
+  expect(refusedAt(199)).toEqual(['client', 'follower'])
+  expect(refusedAt(99)).toEqual(['client', 'follower', 'coordinator'])
+  expect(refusedAt(124)).toEqual(['client', 'follower', 'coordinator'])
+  expect(refusedAt(125)).toEqual(['client', 'follower'])
+  expect(refusedAt(250)).toEqual(['client'])
+  expect(refusedAt(499)).toEqual(['client'])
+  expect(refusedAt(500)).toEqual([])
+  expect(refusedAt(400)).toEqual([])
+})
+
+test('it is told whether a look has changed anything', () => {
+  const room = new DiskRoom()
+  const looks = [600, 300, 300, 700].map(free => room.look(free * mebibyte, 500 * mebibyte))
+  expect(looks).toEqual([false, true, false, true])
+})
+
+test('without a reserve the last mebibytes are kept all the same', () => {
+  const room = new DiskRoom()
+  room.look(17 * mebibyte, 0)
+  expect(room.refused).toEqual([])
+  room.look(15 * mebibyte, 0)
+  expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
+})
+
+test('of a small volume on a large disk coordinators have some when clients have none', () => {
+  const room = new DiskRoom()
+  const refusedAt = (freeMiB: number) => {
+    room.look(freeMiB * mebibyte, 8 * mebibyte, 1_000 * mebibyte)
+    return room.refused
+  }
+  expect(refusedAt(8)).toEqual([])
+  expect(refusedAt(7)).toEqual(['client'])
+  expect(refusedAt(1)).toEqual(['client', 'follower', 'coordinator'])
+  room.look(1_000 * mebibyte, 8 * mebibyte, 15 * mebibyte)
+  expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
+})
+
+test('the less room there is, the sooner it looks again', () => {
+  const reserve = 500 * mebibyte
+  const waits = [Infinity, 100_000, 3_000, 400].map(free => nextLookMs(free * mebibyte, reserve))
+  expect(waits).toEqual([5_000, 5_000, 1_250, 250])
+})

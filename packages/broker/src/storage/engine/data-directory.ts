@@ -1,0 +1,266 @@
+// Manages the files around the LMDB environments of one data directory: the directory lock, the
+// list of environments, and the flush point.
+//
+//   <directory>/.klamm.lock        locked while the directory is open
+//   <directory>/.lock              names the process that has it open
+//   <directory>/.unsynced          there may be unflushed writes; see unsynced-marker.ts
+//   <directory>/<name>/data.mdb    one environment
+//   <directory>/<name>/born        marks the environment as durably created; see `syncNew`
+//   <directory>/.dropped-<name>-1  an environment that is being removed
+//   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
+
+import { existsSync, mkdirSync, promises, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Durability, type Logger, StorageError, silentLogger } from '@klamm/base/env'
+import { freeBytes, sync, syncFile } from '../disk/disk-files.ts'
+import { segmentIdOf } from '../segments/segments.ts'
+import { currentBootId, lock } from './directory-lock.ts'
+import { damageOf, usedBytesOf } from './lmdb-file.ts'
+import { LmdbPages } from './lmdb-pages.ts'
+import { salvage, unflushedAmong } from './salvage.ts'
+import { bornFile, SpareFiles, spareFile } from './spare-files.ts'
+import {
+  type FlushPoint,
+  readMarker,
+  removeMarker,
+  writeMarker,
+  writeMarkerSync,
+} from './unsynced-marker.ts'
+
+/**
+ * An exclusively locked data directory. Once it is open, its contents are intact and flushed:
+ * writes that a killed process left in the page cache are flushed, and files torn by a power cut
+ * are salvaged.
+ */
+export class DataDirectory {
+  readonly path: string
+  readonly #bootId: string
+  readonly #lock: Disposable
+  readonly #spares: SpareFiles
+  readonly #use: UsageCache = new Map()
+  /** The segment of the newest flush point. */
+  #flushedSegment = ''
+  #marking: Promise<void> = Promise.resolve()
+  #dropCount = 0
+  /** Environments being removed on the thread pool; their files may disappear at any time. */
+  readonly #removing = new Set<string>()
+  #dropping: Promise<void> = Promise.resolve()
+
+  /** Creates the directory if needed. Throws StorageError `inUse` if it is already open. */
+  constructor(path: string, durability: Durability, bootId = currentBootId(), log = silentLogger) {
+    this.path = path
+    this.#bootId = bootId
+    mkdirSync(path, { recursive: true })
+    this.#lock = lock(path, bootId)
+    try {
+      this.#removeLeftovers()
+      this.#recover(log)
+      this.#spares = new SpareFiles(path)
+      if (durability === 'fsync') removeMarker(path)
+      else writeMarkerSync(path, { bootId, flushed: durability === 'os' ? this.#end() : undefined })
+    } catch (error) {
+      this.#lock[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  /** Removes partly created and partly removed environments left by a crash. */
+  #removeLeftovers(): void {
+    for (const entry of readdirSync(this.path)) {
+      if (entry.startsWith('.') || !isIncomplete(join(this.path, entry))) continue
+      // Rename first: a partly removed environment could look complete.
+      renameSync(join(this.path, entry), join(this.path, `.dropped-${entry}-0`))
+    }
+    for (const entry of readdirSync(this.path)) {
+      if (entry.startsWith('.dropped-')) rmSync(join(this.path, entry), { recursive: true })
+    }
+  }
+
+  #recover(log: Logger): void {
+    const marker = readMarker(this.path)
+    if (marker === undefined) return
+    if (marker.bootId === this.#bootId) {
+      // No reboot since the writes, so the page cache still holds them.
+      for (const name of unflushedAmong(this.names(), marker.flushed)) this.syncData(name)
+      return
+    }
+    try {
+      salvage(this.path, this.names(), marker.flushed, log)
+    } catch (error) {
+      throw new StorageError(
+        'io',
+        `recovering ${this.path} after the machine stopped failed (${String(error)}); it needs ` +
+          `space for a copy of one segment and has ${freeBytes(this.path)} bytes free. Start ` +
+          'again when the cause is fixed: the recovery continues',
+        { cause: error },
+      )
+    }
+  }
+
+  /** The end of the newest non-empty segment. */
+  #end(): FlushPoint {
+    const segments = this.names().filter(name => segmentIdOf(name) !== undefined)
+    for (const name of segments.reverse()) {
+      const point = this.endOf(name)
+      if (point.edge.length > 0) return point
+    }
+    return { segment: '', edge: [] }
+  }
+
+  /** The current end of a segment. No commit to it may be in flight. */
+  endOf(segment: string): FlushPoint {
+    using pages = new LmdbPages(this.#dataFile(segment))
+    return { segment, edge: pages.rightEdge() }
+  }
+
+  /** Records the flush point. Resolves when it is durable. */
+  flushedTo(flushed: FlushPoint): Promise<void> {
+    if (flushed.segment < this.#flushedSegment) return Promise.resolve()
+    this.#flushedSegment = flushed.segment
+    const marker = { bootId: this.#bootId, flushed }
+    const written = this.#marking.then(() => writeMarker(this.path, marker))
+    this.#marking = written.catch(() => {})
+    return written
+  }
+
+  /** Names of the environments, sorted. */
+  names(): string[] {
+    return environmentNames(this.path, this.#removing)
+  }
+
+  environmentPath(name: string): string {
+    return join(this.path, name)
+  }
+
+  exists(name: string): boolean {
+    return existsSync(this.#dataFile(name))
+  }
+
+  /** Whether `syncNew` has ever completed for this environment. */
+  isBorn(name: string): boolean {
+    return existsSync(join(this.path, name, bornFile))
+  }
+
+  /**
+   * Makes a new environment durable; no commit to it may be acknowledged earlier. Flushes its
+   * directory entries, without which a power cut can lose a flushed file. Also writes the `born`
+   * marker, which distinguishes a corrupt file from one that was never fully created.
+   */
+  async syncNew(name: string): Promise<void> {
+    await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
+    const directory = join(this.path, name)
+    const [born, spare] = [join(directory, bornFile), join(directory, spareFile)]
+    if (existsSync(spare)) await promises.rename(spare, born)
+    else await promises.writeFile(born, '')
+    await sync(directory)
+  }
+
+  /** Creates a new environment from the files of a dropped one. False if none is available. */
+  makeOfSpare(name: string): boolean {
+    return this.#spares.take(this.environmentPath(name))
+  }
+
+  /** Call after a new environment is opened for the first time. */
+  opened(name: string): void {
+    this.#spares.opened(this.environmentPath(name))
+  }
+
+  /** Why LMDB must not open an environment, or undefined: see `damageOf`. */
+  damage(name: string, isAppendOnly: boolean): string | undefined {
+    return damageOf(this.#dataFile(name), isAppendOnly)
+  }
+
+  /** Flushes the data file and the `born` marker of an environment that is not open. */
+  syncData(name: string): void {
+    syncFile(this.#dataFile(name))
+    syncFile(join(this.path, name))
+  }
+
+  /**
+   * Removes a closed environment. `names` and `usage` omit it immediately, and the removal is
+   * durable once this resolves. Removals run one at a time, because deleting a large file occupies
+   * a pool thread for up to a second. With `isReusable`, a new environment may reuse the files.
+   */
+  drop(name: string, isReusable: boolean): Promise<void> {
+    this.#removing.add(name)
+    const dropped = this.#dropping
+      .then(() => this.#drop(name, isReusable))
+      .finally(() => this.#removing.delete(name))
+    this.#dropping = dropped.catch(() => {})
+    return dropped
+  }
+
+  usage(): { readonly freeBytes: number; readonly usedBytes: number } {
+    if (this.#spares.areTooMuch) {
+      this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
+    }
+    return usageOf(this.path, this.names(), this.#use)
+  }
+
+  /** Releases the lock. `isClean` (all is flushed and closed) also removes the unsynced marker. */
+  async close(isClean: boolean): Promise<void> {
+    await this.#dropping
+    using _lock = this.#lock
+    if (isClean) removeMarker(this.path)
+  }
+
+  async #drop(name: string, isReusable: boolean): Promise<void> {
+    this.#use.delete(name)
+    if (existsSync(join(this.path, name))) {
+      this.#dropCount += 1
+      const renamed = join(this.path, `.dropped-${name}-${this.#dropCount}`)
+      await promises.rename(join(this.path, name), renamed)
+      await sync(this.path)
+      // If keeping the files as a spare fails for any reason, delete them.
+      const isKept = isReusable && (await this.#spares.keep(renamed).catch(() => false))
+      if (!isKept) await promises.rm(renamed, { recursive: true })
+    }
+  }
+
+  #dataFile(name: string): string {
+    return join(this.path, name, 'data.mdb')
+  }
+}
+
+/** Sorted names of the environments in a directory, except those in `without`. */
+export function environmentNames(path: string, without?: ReadonlySet<string>): string[] {
+  const names: string[] = []
+  for (const entry of readdirSync(path)) {
+    const directory = join(path, entry)
+    if (entry.startsWith('.') || without?.has(entry) === true) continue
+    if (!existsSync(join(directory, 'data.mdb'))) continue
+    if (!isIncomplete(directory)) names.push(entry)
+  }
+  return names.sort()
+}
+
+/** Whether creating an environment was interrupted before any commit to it was acknowledged. */
+function isIncomplete(directory: string): boolean {
+  const file = join(directory, 'data.mdb')
+  if (existsSync(join(directory, spareFile))) return true
+  if (!existsSync(file) || existsSync(join(directory, bornFile))) return false
+  return damageOf(file, true) !== undefined
+}
+
+/** Cached used bytes per environment, valid while the file's mtime is unchanged. */
+type UsageCache = Map<string, { readonly mtimeMs: number; readonly bytes: number }>
+
+/** Bytes free on the device, and bytes in these environments of a directory. */
+export function usageOf(
+  path: string,
+  names: readonly string[],
+  known: UsageCache = new Map(),
+): { readonly freeBytes: number; readonly usedBytes: number } {
+  let usedBytes = 0
+  for (const name of names) {
+    const file = join(path, name, 'data.mdb')
+    const { mtimeMs } = statSync(file)
+    let use = known.get(name)
+    if (use?.mtimeMs !== mtimeMs) {
+      use = { mtimeMs, bytes: usedBytesOf(file) }
+      known.set(name, use)
+    }
+    usedBytes += use.bytes
+  }
+  return { freeBytes: freeBytes(path), usedBytes }
+}

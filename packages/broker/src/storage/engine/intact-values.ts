@@ -1,0 +1,187 @@
+// Finds the intact values in an LMDB file that had unflushed writes when the machine stopped. Any
+// unflushed sector may be old or new, so the B-trees are only hints to where values are: a value is
+// accepted only if its own checksum matches.
+
+import { StorageError } from '@klamm/base/env'
+import { unseal } from '../sealed-value.ts'
+import { verifyBatch } from '../segments/batch-row.ts'
+import { IndexRecord } from '../segments/index-record.ts'
+import { sequenceKey, sequenceOfKey } from '../segments/segments.ts'
+import { isReserveKey } from './lmdb-environment.ts'
+import type { Entry, Leaf, LmdbPages } from './lmdb-pages.ts'
+
+export interface IntactValue {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
+}
+
+/**
+ * The longest run of complete commits from the start of a segment, each as its index record and its
+ * values. `flushedEdge`: the `rightEdge` of the file when it was last flushed, if that is known.
+ */
+export function* intactCommits(
+  pages: LmdbPages,
+  segmentId: number,
+  flushedEdge: readonly Buffer[],
+): Generator<IntactValue[]> {
+  const candidates = new Candidates(pages, flushedEdge)
+  const recordAt = (sequence: number): Found<IndexRecord> | undefined =>
+    candidates.find(sequence, value => {
+      const record = new IndexRecord(new Uint8Array(value), 'a segment')
+      const { header } = record
+      return header.segmentId === segmentId && header.sequence === sequence ? record : undefined
+    })
+  let found: Found<IndexRecord> | undefined
+  for (const sequence of candidates.firstKeys) {
+    found = recordAt(sequence)
+    if (found !== undefined) break
+  }
+  if (found?.checked.header.isCheckpoint !== true) return
+  while (found !== undefined) {
+    const { sequence, valueCount }: IndexRecord['header'] = found.checked.header
+    const values = valuesOf(found.checked, candidates)
+    if (values === undefined) return
+    yield [found.value, ...values].map((value, i) => ({ key: sequenceKey(sequence + i), value }))
+    found = recordAt(sequence + 1 + valueCount)
+  }
+}
+
+/** The values of a commit; undefined unless every batch matches its index row. */
+function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
+  const values: Uint8Array[] = []
+  for (const batches of record.batchesByValue()) {
+    const found = candidates.find(record.header.sequence + 1 + values.length, value => {
+      let bytes = 0
+      for (const batch of batches) {
+        const { offsetInValue, size } = batch
+        verifyBatch(value.subarray(offsetInValue, offsetInValue + size), batch, 'a segment')
+        bytes += size
+      }
+      return bytes === value.length ? value : undefined
+    })
+    if (found === undefined) return undefined
+    values.push(found.value)
+  }
+  return values
+}
+
+/**
+ * All values of an environment of sealed values (sealed-value.ts), from the newest of its two trees
+ * that is complete. Undefined when neither is.
+ */
+export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
+  for (const { root, entryCount } of pages.metas) {
+    const entries = [...pages.leavesBelow(root)].flatMap(leaf => leaf.entries)
+    const isAscending = entries.every(
+      ({ key }, i) => i === 0 || key.compare((entries[i - 1] as Entry).key) > 0,
+    )
+    if (entries.length !== entryCount || !isAscending) continue
+    const values = unlessCorrupt(() =>
+      entries
+        .filter(({ key }) => !isReserveKey(key))
+        .map(entry => {
+          const value = pages.valueOf(entry) ?? new Uint8Array(0)
+          unseal(entry.key, value, 'a value')
+          return { key: entry.key, value }
+        }),
+    )
+    if (values !== undefined) return values
+  }
+  return undefined
+}
+
+interface Found<T> {
+  readonly value: Uint8Array
+  readonly checked: T
+}
+
+/** A leaf and its range of keys. Its entries are read again on demand. */
+interface Span {
+  readonly page: number
+  readonly first: number
+  readonly last: number
+  /** How the leaf was found; a lower rank is more trustworthy. */
+  readonly rank: number
+  entries?: ReadonlyMap<number, Entry>
+}
+
+/** Looks up a key in all leaves that may hold it. Keys must be requested in ascending order. */
+class Candidates {
+  /** The first key of every leaf, ascending. */
+  readonly firstKeys: readonly number[]
+  readonly #pages: LmdbPages
+  /** Leaves not yet reached, by descending first key. */
+  readonly #ahead: Span[] = []
+  #current: Span[] = []
+  /**
+   * Overflow pages of values. A producer controls their bytes and can make them look like leaves.
+   */
+  readonly #valuePages = new Set<number>()
+
+  constructor(pages: LmdbPages, flushedEdge: readonly Buffer[]) {
+    this.#pages = pages
+    let lastFlushed: Leaf | undefined
+    const seen = new Set<number>()
+    const add = (leaf: Leaf, rank: number): void => {
+      if (!seen.has(leaf.page)) this.#ahead.push(spanOf(leaf, rank))
+      seen.add(leaf.page)
+    }
+    for (const leaf of pages.leavesBehind(flushedEdge)) {
+      if (lastFlushed !== undefined) add(lastFlushed, 0)
+      lastFlushed = leaf
+    }
+    // The last flushed leaf comes from the saved edge: its page in the file may have been reused.
+    if (lastFlushed !== undefined) {
+      this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
+    }
+    for (const { root } of pages.metas) for (const leaf of pages.leavesBelow(root)) add(leaf, 1)
+    for (const leaf of pages.allLeaves()) add(leaf, 2)
+    this.#ahead.sort((a, b) => b.first - a.first)
+    this.firstKeys = [...new Set(this.#ahead.map(({ first }) => first))].reverse()
+  }
+
+  /** The first value for which `check` neither returns undefined nor throws `corrupt`. */
+  find<T>(sequence: number, check: (value: Uint8Array) => T | undefined): Found<T> | undefined {
+    this.#advanceTo(sequence)
+    for (const span of this.#current) {
+      if (span.rank > 0 && this.#valuePages.has(span.page)) continue
+      span.entries ??= bySequence(this.#pages.leaf(span.page))
+      const entry = span.entries.get(sequence)
+      const value = entry && this.#pages.valueOf(entry)
+      if (entry === undefined || value === undefined) continue
+      const checked = unlessCorrupt(() => check(value))
+      if (checked === undefined) continue
+      for (const page of this.#pages.overflowPagesOf(entry)) this.#valuePages.add(page)
+      return { value, checked }
+    }
+    return undefined
+  }
+
+  #advanceTo(sequence: number): void {
+    while ((this.#ahead.at(-1)?.first ?? Number.POSITIVE_INFINITY) <= sequence) {
+      this.#current.push(this.#ahead.pop() as Span)
+    }
+    this.#current = this.#current.filter(({ last }) => last >= sequence)
+    this.#current.sort((a, b) => a.rank - b.rank)
+  }
+}
+
+function spanOf(leaf: Leaf, rank: number): Span {
+  const sequences = [...bySequence(leaf).keys()]
+  const first = Math.min(Number.MAX_SAFE_INTEGER, ...sequences)
+  return { page: leaf.page, first, last: Math.max(-1, ...sequences), rank }
+}
+
+function bySequence(leaf: Leaf | undefined): Map<number, Entry> {
+  const entries = (leaf?.entries ?? []).filter(({ key }) => key.length === 8)
+  return new Map(entries.map(entry => [sequenceOfKey(entry.key), entry]))
+}
+
+function unlessCorrupt<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'corrupt') return undefined
+    throw error
+  }
+}

@@ -1,0 +1,157 @@
+// The on-disk storage engine: one LMDB environment per name.
+
+import { assert } from '@klamm/base'
+import {
+  type Clock,
+  type Durability,
+  type Environment,
+  type EnvironmentOptions,
+  flushesEachCommit,
+  type Logger,
+  type StorageEngine,
+  StorageError,
+  silentLogger,
+} from '@klamm/base/env'
+import { nodeClock, systemCode } from '@klamm/base/node'
+import { freeBytes } from '../disk/disk-files.ts'
+import { DataDirectory } from './data-directory.ts'
+import { DirectCommits } from './direct-commits.ts'
+import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
+import type { FlushPoint } from './unsynced-marker.ts'
+
+export interface LmdbEngineOptions {
+  readonly directory: string
+  /** 'memory': a temporary directory, which need only survive the kill of a process. */
+  readonly durability: Durability
+  readonly log?: Logger
+  /** Overrides the boot id of the operating system; for tests. */
+  readonly bootId?: string
+  /** The clock that times commits; for tests. */
+  readonly clock?: Pick<Clock, 'monotonicMs'>
+}
+
+/** Opens a data directory, which only one engine can have open. */
+export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
+  return new Engine(options)
+}
+
+class Engine implements StorageEngine {
+  readonly durability: Durability
+  readonly #directory: DataDirectory
+  readonly #log: Logger
+  readonly #direct: DirectCommits | undefined
+  readonly #open = new Map<string, LmdbEnvironment>()
+  /** Closed environments whose files may be reused once they are dropped. */
+  readonly #reusable = new Set<string>()
+  /** An environment was closed after a failure, and so without its last flush. */
+  #hasFailed = false
+  #isClosed = false
+
+  constructor(options: LmdbEngineOptions) {
+    const { directory, durability, log = silentLogger, bootId, clock = nodeClock } = options
+    this.durability = durability
+    this.#log = log
+    this.#direct = durability === 'fsync' ? undefined : new DirectCommits(clock)
+    this.#directory = new DataDirectory(directory, durability, bootId, log)
+  }
+
+  list(): readonly string[] {
+    this.#ensureOpen()
+    return this.#directory.names()
+  }
+
+  open(name: string, options: EnvironmentOptions = {}): Environment {
+    this.#ensureOpen()
+    assert(
+      /^[a-z0-9-]{1,64}$/.test(name),
+      'an environment name must match [a-z0-9-]{1,64}',
+      () => name,
+    )
+    assert(!this.#open.has(name), 'an environment must not be opened twice', () => name)
+    const isAppendOnly = options.appendOnly === true
+    const isFlushing = flushesEachCommit(this.durability, options)
+    const isNew = !this.#directory.exists(name)
+    if (!isNew) {
+      const damage = this.#directory.damage(name, isAppendOnly)
+      if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
+    }
+    // A process that died during a flush may leave data that is readable but not durable.
+    // Everything read from here on is treated as durable, so flush it first.
+    if (!isNew && isFlushing) this.#directory.syncData(name)
+    const path = this.#directory.environmentPath(name)
+    const isReused = isNew && isAppendOnly && this.#directory.makeOfSpare(name)
+    const database = openDatabase(path, options, isFlushing ? 'flushed' : 'unflushed')
+    if (isNew && isAppendOnly && !isReused) this.#directory.opened(name)
+    const environment = new LmdbEnvironment({
+      name,
+      path,
+      database,
+      isFlushing,
+      beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
+      // Commits to other environments may block on reading pages that are no longer cached.
+      direct: isAppendOnly ? this.#direct : undefined,
+      log: this.#log,
+      onClosed: () => {
+        this.#open.delete(name)
+        if (environment.hasFailed) this.#hasFailed = true
+        else if (isAppendOnly) this.#reusable.add(name)
+      },
+      ...(this.#directory.isBorn(name) ? {} : { born: this.#directory.syncNew(name) }),
+    })
+    this.#open.set(name, environment)
+    this.#reusable.delete(name)
+    return environment
+  }
+
+  async drop(name: string): Promise<void> {
+    this.#ensureOpen()
+    assert(!this.#open.has(name), 'an open environment must not be dropped', () => name)
+    try {
+      await this.#directory.drop(name, this.#reusable.delete(name))
+    } catch (error) {
+      throw new StorageError('io', `removing ${name} failed`, { cause: error })
+    }
+  }
+
+  freeBytes(): number {
+    return freeBytes(this.#directory.path)
+  }
+
+  usage(): { readonly freeBytes: number; readonly usedBytes: number } {
+    return this.#directory.usage()
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    await Promise.all([...this.#open.values()].map(environment => environment.close()))
+    await this.#directory.close(!this.#hasFailed)
+  }
+
+  /** Captures the end of a segment. The returned function records it as the flush point. */
+  #beforeFlush(name: string): () => Promise<void> {
+    let point: FlushPoint | undefined
+    try {
+      point = this.#directory.endOf(name)
+    } catch (error) {
+      this.#skipFlushPoint(error)
+    }
+    return async () => {
+      const earlier = [...this.#open.values()].filter(environment => environment.name < name)
+      if (point === undefined || earlier.some(each => each.hasUnflushedCommits)) return
+      await this.#directory.flushedTo(point).catch((error: unknown) => this.#skipFlushPoint(error))
+    }
+  }
+
+  /**
+   * Running out of space or descriptors is not fatal here: the previous flush point stays valid.
+   */
+  #skipFlushPoint(error: unknown): void {
+    if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
+    this.#log.warn('recording the flush point failed; the next flush tries again', { error })
+  }
+
+  #ensureOpen(): void {
+    if (this.#isClosed) throw new StorageError('closed', 'the engine is closed')
+  }
+}

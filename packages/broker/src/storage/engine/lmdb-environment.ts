@@ -1,0 +1,437 @@
+// One LMDB environment. The only file that imports lmdb.
+//
+// Rules for using lmdb-js, each from a measurement or from its source:
+// - Set `safeRestore`. Otherwise an unclean start trusts unflushed pages if the boot id is the
+//   same, and loses acknowledged keys if the device lost its cache meanwhile.
+// - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
+// - With `noSync`, a power cut may tear any page written since the last flush: see salvage.ts.
+// - LMDB does not detect corruption: the stores must check checksums and missing keys.
+//
+// Flushes and commits (except direct-commits.ts) share libuv's thread pool with file deletion and
+// DNS, one thread per environment: set UV_THREADPOOL_SIZE to 8 or more before starting.
+
+import { assert, concatBytes, fillFrom } from '@klamm/base'
+import {
+  type Environment,
+  type EnvironmentOptions,
+  type Logger,
+  type Put,
+  StorageError,
+} from '@klamm/base/env'
+import * as lmdb from 'lmdb'
+import { freeBytes } from '../disk/disk-files.ts'
+import type { DirectCommits } from './direct-commits.ts'
+
+type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
+
+const defaultMapBytes = 16 * 1024 * 1024
+
+export function openDatabase(
+  path: string,
+  { expectedBytes }: EnvironmentOptions,
+  use: 'flushed' | 'unflushed' | 'readOnly',
+): Database {
+  const options: lmdb.RootDatabaseOptions & { readonly safeRestore: boolean } = {
+    encoding: 'binary',
+    keyEncoding: 'binary',
+    maxDbs: 1,
+    safeRestore: true,
+    // A commit then resolves only after fdatasync, and the meta page is written after that.
+    overlappingSync: false,
+    noSync: use === 'unflushed',
+    readOnly: use === 'readOnly',
+    // Otherwise lmdb-js wraps all writes of an event loop iteration in another batch and discards
+    // its promise, so a failed commit causes an unhandled rejection.
+    eventTurnBatching: false,
+    // Not a limit: LMDB grows the map automatically, at the cost of remapping.
+    mapSize: Math.ceil((expectedBytes ?? defaultMapBytes) * 1.6),
+  }
+  try {
+    return lmdb.open<Uint8Array, Uint8Array>(path, options)
+  } catch (error) {
+    throw readError(`opening ${path} failed`, error)
+  }
+}
+
+/** Bounds the pages that LMDB holds in memory while it fills a new environment. */
+const transactionBytes = 8 * 1024 * 1024
+
+/** Creates an environment with these values, and closes it. Nothing is flushed. */
+export function writeDatabase(
+  path: string,
+  groups: Iterable<readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>,
+): void {
+  const database = openDatabase(path, {}, 'unflushed')
+  const iterator = groups[Symbol.iterator]()
+  let next = iterator.next()
+  try {
+    while (next.done !== true) {
+      database.transactionSync(() => {
+        for (
+          let bytes = 0;
+          next.done !== true && bytes < transactionBytes;
+          next = iterator.next()
+        ) {
+          for (const { key, value } of next.value) {
+            database.putSync(key, value)
+            bytes += value.length
+          }
+        }
+      })
+    }
+  } finally {
+    // There are no asynchronous writes, so this closes synchronously.
+    void database.close()
+    forget(database)
+  }
+}
+
+/** Whether this is one of the temporary keys that `reserve` writes. */
+export function isReserveKey(key: Uint8Array): boolean {
+  return key.length === 4 && key[0] === 0xff && key[1] === 0xff
+}
+
+/** A value that fills a page of its own. */
+const pageValue = new Uint8Array(4_000)
+
+function readError(what: string, cause: unknown): StorageError {
+  const isDamaged = /MDB_(INVALID|CORRUPTED|PAGE_NOTFOUND|VERSION_MISMATCH)/.test(String(cause))
+  return new StorageError(isDamaged ? 'corrupt' : 'io', `${what}: ${String(cause)}`, { cause })
+}
+
+export interface LmdbEnvironmentOptions {
+  readonly name: string
+  readonly path: string
+  readonly database: Database
+  /** Whether every commit is flushed. */
+  readonly isFlushing: boolean
+  /** If undefined, all commits run on the thread pool. */
+  readonly direct?: DirectCommits | undefined
+  readonly log: Logger
+  readonly onClosed: () => void
+  /** For a new environment: resolves when its creation is durable. Commits wait for it. */
+  readonly born?: Promise<void>
+  /**
+   * Called before `sync` flushes, while no commit is in flight. The returned function is called
+   * after the flush, and `sync` waits for it.
+   */
+  readonly beforeFlush?: (() => () => Promise<void>) | undefined
+}
+
+export class LmdbEnvironment implements Environment {
+  readonly name: string
+  readonly #options: LmdbEnvironmentOptions
+  readonly #database: Database
+  /** Resolves when all commits so far have settled. Never rejects. */
+  #settled: Promise<void> = Promise.resolve()
+  /** Resolves when all calls of `sync` so far have settled. Never rejects. */
+  #synced: Promise<void> = Promise.resolve()
+  /** Commits waiting for `beforeFlush`; undefined while commits are not paused. */
+  #paused: (() => void)[] | undefined
+  #commitCount = 0
+  #flushedCount = 0
+  #failure: StorageError | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(options: LmdbEnvironmentOptions) {
+    this.name = options.name
+    this.#options = options
+    this.#database = options.database
+    if (options.born === undefined) return
+    options.direct?.notBefore(options.born)
+    // A failure is reported by the commits, which all wait for it.
+    this.#settled = options.born.catch(() => {})
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined
+  }
+
+  get hasUnflushedCommits(): boolean {
+    return !this.#options.isFlushing && this.#flushedCount < this.#commitCount
+  }
+
+  commit(puts: readonly Put[]): Promise<void> {
+    this.#commitCount += 1
+    const outcome = this.#commit(puts)
+    this.#options.direct?.notBefore(outcome)
+    this.#settled = outcome.catch(() => {})
+    return outcome
+  }
+
+  async #commit(puts: readonly Put[]): Promise<void> {
+    this.#ensureOpen()
+    if (puts.length === 0) return this.#settled
+    for (const { key } of puts) {
+      assert(key.length >= 1 && key.length <= 64, 'a key must be 1 to 64 bytes')
+    }
+    const database = this.#database
+    const write = (): void => {
+      for (const { key, value } of puts) {
+        if (value === null) void database.remove(key)
+        else void database.put(key, value instanceof Uint8Array ? value : concatBytes(value))
+      }
+    }
+    const paused = this.#paused
+    if (paused !== undefined) {
+      await this.#outcome(
+        new Promise(resolve =>
+          paused.push(() => resolve(Promise.try(() => database.batch(write)))),
+        ),
+      )
+      return
+    }
+    if (this.#tryDirectCommit(puts, write)) return
+    // A batch is atomic; LMDB's writer may combine several batches into one transaction.
+    await this.#outcome(database.batch(write))
+  }
+
+  #tryDirectCommit(puts: readonly Put[], write: () => void): boolean {
+    const { direct } = this.#options
+    if (direct === undefined) return false
+    try {
+      return direct.attempt(puts, () => this.#database.transactionSync(write))
+    } catch (error) {
+      throw this.#fail(error)
+    }
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#peek(key)?.slice()
+  }
+
+  copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
+    this.#ensureOpen()
+    // Fast path: most reads cover a whole value.
+    if (from === 0 && this.#read(() => copyWhole(this.#database, key, target))) return true
+    return fillFrom(this.#peek(key), from, target)
+  }
+
+  #peek(key: Uint8Array): Uint8Array | undefined {
+    this.#ensureOpen()
+    const found = this.#read(() => this.#database.getBinaryFast(key))
+    // `found` is a buffer shared by all environments of the thread. Its `length` is that of the
+    // value, but its `byteLength` is not.
+    return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
+  }
+
+  visit(
+    from: Uint8Array | undefined,
+    to: Uint8Array | undefined,
+    visit: (key: Uint8Array, value: Uint8Array) => boolean,
+  ): void {
+    this.#ensureOpen()
+    const range = this.#database.getRange({
+      ...(from === undefined ? {} : { start: from }),
+      ...(to === undefined ? {} : { end: to }),
+    })
+    const entries = this.#read(() => range[Symbol.iterator]())
+    try {
+      for (;;) {
+        const next = this.#read(() => entries.next())
+        if (next.done === true || !visit(next.value.key, next.value.value)) return
+      }
+    } finally {
+      // An iterator that is left open keeps its cursor, and that pins pages.
+      entries.return?.()
+    }
+  }
+
+  /**
+   * Preallocates pages by writing and deleting values. LMDB reuses freed pages, so the file stays
+   * writable when the disk is full. Each value takes one page, so already free pages are used
+   * first.
+   */
+  reserve(bytes: number): void {
+    this.#ensureOpen()
+    const database = this.#database
+    if (freeBytes(this.#options.path) < 2 * bytes) return
+    // No store uses keys of this form.
+    const keys = Array.from({ length: Math.ceil(bytes / 4_096) }, (_, i) => {
+      return Uint8Array.of(0xff, 0xff, i >>> 8, i)
+    })
+    try {
+      database.transactionSync(() => {
+        for (const key of keys) database.putSync(key, pageValue)
+      })
+      database.transactionSync(() => {
+        for (const key of keys) database.removeSync(key)
+      })
+    } catch (error) {
+      throw this.#fail(error)
+    }
+  }
+
+  async sync(): Promise<void> {
+    this.#ensureOpen()
+    if (this.#options.isFlushing) await this.#whenSettled()
+    else {
+      // Serialize syncs: each pauses commits, and the recorded flush point must not move back.
+      const synced = this.#synced.then(() => this.#sync())
+      this.#synced = synced.catch(() => {})
+      await synced
+    }
+  }
+
+  async #sync(): Promise<void> {
+    const count = this.#commitCount
+    const { beforeFlush } = this.#options
+    const paused: (() => void)[] = []
+    if (beforeFlush !== undefined) this.#paused = paused
+    let afterFlush: (() => Promise<void>) | undefined
+    try {
+      await this.#whenSettled()
+      afterFlush = beforeFlush?.()
+    } finally {
+      this.#paused = undefined
+      for (const resume of paused) resume()
+    }
+    await this.#flush()
+    this.#flushedCount = count
+    const recorded = afterFlush?.().catch((error: unknown) => Promise.reject(this.#fail(error)))
+    if (recorded !== undefined) this.#options.direct?.notBefore(recorded)
+    await recorded
+  }
+
+  async #whenSettled(): Promise<void> {
+    await this.#settled
+    if (this.#failure !== undefined) throw this.#failure
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    await this.#settled
+    // The environment must not be closed while a pool thread is flushing it.
+    await this.#synced
+    // After a failure LMDB may never release its writer lock, so leak the handle: the process is
+    // about to exit.
+    if (this.#failure === undefined) {
+      try {
+        if (!this.#options.isFlushing) await this.#flush()
+        await this.#database.close()
+      } finally {
+        forget(this.#database)
+      }
+    }
+    this.#options.onClosed()
+  }
+
+  async #outcome(written: Promise<unknown>): Promise<void> {
+    try {
+      await written
+      await this.#options.born
+    } catch (error) {
+      throw this.#fail(error)
+    }
+    // An earlier commit failed, and this one depends on it.
+    if (this.#failure !== undefined) throw this.#failure
+  }
+
+  /** Fails permanently: after a failed write or flush the disk's contents are unknown. */
+  #fail(error: unknown): StorageError {
+    const { path, name, log } = this.#options
+    // lmdb-js rejects a second promise with LMDB's own error. Left unhandled, that rejection would
+    // end the process before the broker could log the cause.
+    if (error instanceof Error && 'commitError' in error) {
+      Promise.resolve(error.commitError).catch((cause: unknown) =>
+        log.error('a commit failed', { environment: name, cause: String(cause) }),
+      )
+    }
+    // LMDB reports a full disk as an I/O error: a short write.
+    const isFull = freeBytes(path) < fullBelowBytes
+    this.#failure ??= new StorageError(
+      isFull ? 'full' : 'io',
+      isFull ? `the disk of ${path} is full` : `writing to ${path} failed`,
+      { cause: error },
+    )
+    return this.#failure
+  }
+
+  async #flush(): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    nativeOf(this.#database).sync(error => (error ? reject(error) : resolve()))
+    this.#options.direct?.notBefore(promise)
+    try {
+      await promise
+    } catch (error) {
+      throw this.#fail(error)
+    }
+  }
+
+  #read<T>(read: () => T): T {
+    try {
+      return read()
+    } catch (error) {
+      throw readError(`reading ${this.#options.path} failed`, error)
+    }
+  }
+
+  #ensureOpen(): void {
+    if (this.#failure !== undefined) throw this.#failure
+    if (this.#closing !== undefined) throw new StorageError('closed', `${this.name} is closed`)
+  }
+}
+
+/** With less free space than the largest commit, a failure is attributed to a full disk. */
+const fullBelowBytes = 16 * 1024 * 1024
+
+interface NativeEnvironment {
+  sync(done: (error: Error | undefined) => void): void
+}
+
+/** lmdb-js has no public way to force a flush, and only the native `sync` reports errors. */
+function nativeOf(database: Database): NativeEnvironment {
+  const native: unknown = Reflect.get(database, 'env')
+  assert(isNative(native), 'lmdb-js must expose the native environment as `env`')
+  return native
+}
+
+function isNative(value: unknown): value is NativeEnvironment {
+  return typeof value === 'object' && value !== null && 'sync' in value
+}
+
+/** Untyped lmdb-js internals that set the buffer into which values are read. */
+interface Addon {
+  setGlobalBuffer(target: Uint8Array): void
+}
+interface Growing {
+  _allocateGetBuffer(bytes: number): void
+}
+
+const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
+/** Keeps the native code's target buffer alive, even if allocating its replacement fails. */
+const lent: Uint8Array[] = []
+
+/**
+ * Reads a value into `target`; returns true if its length matches exactly. For this one call
+ * `target` replaces lmdb-js's global read buffer, which saves a copy (decision 20); the native code
+ * never writes past its end. If lmdb-js does not return its own buffer, a new one is allocated.
+ */
+function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
+  if (target.length > maxDirectBytes) return false
+  let own: Uint8Array | undefined
+  lent.push(target)
+  addon.setGlobalBuffer(target)
+  try {
+    own = database.getBinaryFast(key)
+    return own?.length === target.length
+  } finally {
+    if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
+    else (database as Database & Growing)._allocateGetBuffer(maxDirectBytes)
+    lent.pop()
+  }
+}
+
+/** Smaller than the global read buffer: a larger value makes lmdb-js reallocate and read again. */
+const maxDirectBytes = 8 * 1024 * 1024
+
+/** lmdb-js keeps every database it ever opened in a map, 64 KiB of buffers each. */
+function forget(database: Database): void {
+  const all: unknown = Reflect.get(lmdb, 'allDbs')
+  assert(all instanceof Map, 'lmdb-js must list its databases in `allDbs`')
+  for (const [key, value] of all) if (value === database) all.delete(key)
+}

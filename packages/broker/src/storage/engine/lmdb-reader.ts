@@ -1,0 +1,95 @@
+// A read-only engine for inspecting the data directory of a stopped broker. It repairs and removes
+// nothing, and writes only to LMDB's lock tables. Environments that a power cut may have torn are
+// read from a temporary copy, which holds the state that the next start would recover.
+
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import {
+  type Environment,
+  type EnvironmentOptions,
+  type StorageEngine,
+  StorageError,
+  silentLogger,
+} from '@klamm/base/env'
+import { freeBytes } from '../disk/disk-files.ts'
+import { environmentNames, usageOf } from './data-directory.ts'
+import { currentBootId, lockForReading } from './directory-lock.ts'
+import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
+import { damageOf } from './lmdb-file.ts'
+import { copyIntact, type Salvaged } from './salvage.ts'
+import { readMarker } from './unsynced-marker.ts'
+
+/** Throws StorageError `inUse` if a broker has the directory open, `foreign` if it is missing. */
+export function openLmdbReader(directory: string): StorageEngine {
+  if (!existsSync(directory)) throw new StorageError('foreign', `${directory} does not exist`)
+  return new LmdbReader(directory)
+}
+
+class LmdbReader implements StorageEngine {
+  readonly durability = 'fsync'
+  readonly #directory: string
+  readonly #held: DisposableStack
+  readonly #open = new Set<LmdbEnvironment>()
+  readonly #salvaged = new Map<string, Salvaged['outcome']>()
+  /** The temporary directory that holds the salvaged copies. */
+  readonly #copies: string = ''
+
+  constructor(directory: string) {
+    this.#directory = directory
+    using stack = new DisposableStack()
+    stack.use(lockForReading(directory))
+    const marker = readMarker(directory)
+    if (marker !== undefined && marker.bootId !== currentBootId()) {
+      const copies = mkdtempSync(join(tmpdir(), 'klamm-read-'))
+      this.#copies = stack.adopt(copies, path => rmSync(path, { recursive: true }))
+      for (const { name, outcome } of copyIntact(directory, this.list(), marker.flushed, copies)) {
+        this.#salvaged.set(name, outcome)
+      }
+    }
+    this.#held = stack.move()
+  }
+
+  list(): readonly string[] {
+    return environmentNames(this.#directory).filter(name => this.#salvaged.get(name) !== 'dropped')
+  }
+
+  /** Also throws StorageError `corrupt` for a missing environment, as a reader cannot create it. */
+  open(name: string, options: EnvironmentOptions = {}): Environment {
+    const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
+    const file = join(path, 'data.mdb')
+    if (this.#salvaged.get(name) === 'torn') {
+      throw new StorageError('corrupt', `${name} was torn by a power cut`)
+    }
+    if (!existsSync(file)) throw new StorageError('corrupt', `${name} is missing`)
+    const damage = damageOf(file, options.appendOnly === true)
+    if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
+    const environment = new LmdbEnvironment({
+      name,
+      path,
+      database: openDatabase(path, options, 'readOnly'),
+      isFlushing: true,
+      log: silentLogger,
+      onClosed: () => this.#open.delete(environment),
+    })
+    this.#open.add(environment)
+    return environment
+  }
+
+  async drop(name: string): Promise<void> {
+    throw new StorageError('io', `cannot drop ${name}: the data directory is open read-only`)
+  }
+
+  freeBytes(): number {
+    return freeBytes(this.#directory)
+  }
+
+  usage(): { readonly freeBytes: number; readonly usedBytes: number } {
+    return usageOf(this.#directory, this.list())
+  }
+
+  async close(): Promise<void> {
+    using _held = this.#held
+    await Promise.all([...this.#open].map(environment => environment.close()))
+  }
+}

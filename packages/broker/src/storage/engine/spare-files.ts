@@ -1,0 +1,125 @@
+// Recycles the files of dropped environments for new ones. Their pages are already cached and their
+// disk blocks allocated, and allocating those costs more than the write itself.
+//
+//   <directory>/.spare-1/data.mdb    stale contents
+//   <directory>/.spare-1/spare       marker in place of `born`: the contents are invalid
+//
+// An environment created from a spare keeps the marker until its creation is durable. Until then a
+// power cut may bring back the stale contents, so startup removes any environment with the marker.
+
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  promises,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { freeBytes, sync } from '../disk/disk-files.ts'
+
+/** Marks an environment whose creation is durable. */
+export const bornFile = 'born'
+/** Marks an environment whose file may hold stale contents. */
+export const spareFile = 'spare'
+const dataFile = 'data.mdb'
+
+/** The number of segments that deleting one topic may free together. */
+const maxSpares = 4
+/** A spare file is kept only while the free disk space is at least this multiple of its size. */
+const leastFreeFiles = 20
+/** An empty LMDB file consists of two meta pages. */
+const maxEmptyBytes = 2 * 65_536
+
+export class SpareFiles {
+  readonly #path: string
+  readonly #freeBytes: () => number
+  readonly #names: string[] = []
+  #count = 0
+  /** The contents of a newly created LMDB file. */
+  #empty: Uint8Array | undefined
+
+  /** Adopts the spare files left by the previous run. */
+  constructor(path: string, freeBytesNow = (): number => freeBytes(path)) {
+    this.#path = path
+    this.#freeBytes = freeBytesNow
+    for (const name of readdirSync(path)) {
+      if (!name.startsWith('.spare-')) continue
+      this.#count = Math.max(this.#count, Number(name.slice('.spare-'.length)))
+      const isWhole = [dataFile, spareFile].every(file => existsSync(join(path, name, file)))
+      if (isWhole) this.#names.push(name)
+      else rmSync(join(path, name), { recursive: true })
+    }
+  }
+
+  /** Whether free disk space is too low to keep the spare files. */
+  get areTooMuch(): boolean {
+    const [name] = this.#names
+    return name !== undefined && !this.#hasSpaceToKeep(join(this.#path, name))
+  }
+
+  /** Removes all spare files. */
+  async giveUp(): Promise<void> {
+    const names = this.#names.splice(0)
+    // Ignore failures: the next startup finds any leftovers.
+    await Promise.allSettled(
+      names.map(name => promises.rm(join(this.#path, name), { recursive: true })),
+    )
+  }
+
+  /** Keeps the files of a dropped environment as a spare. Returns false if they are not kept. */
+  async keep(dropped: string): Promise<boolean> {
+    const isKnown = existsSync(join(dropped, bornFile))
+    const isEnough = this.#names.length >= maxSpares
+    if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
+    await promises.rename(join(dropped, bornFile), join(dropped, spareFile))
+    await promises.rm(join(dropped, 'lock.mdb'), { force: true })
+    // Make the marker durable before the directory is renamed.
+    await sync(dropped)
+    this.#count += 1
+    const name = `.spare-${this.#count}`
+    await promises.rename(dropped, join(this.#path, name))
+    this.#names.push(name)
+    return true
+  }
+
+  /** Creates an empty environment from a spare file. Returns false if none is available. */
+  take(environment: string): boolean {
+    if (this.#empty === undefined || existsSync(environment)) return false
+    const name = this.#names.pop()
+    if (name === undefined) return false
+    try {
+      overwriteStart(join(this.#path, name, dataFile), this.#empty)
+      renameSync(join(this.#path, name), environment)
+      return true
+    } catch {
+      // The caller falls back to creating a new file.
+      return false
+    }
+  }
+
+  /** Call when a new environment is still empty: its file is the template for resetting spares. */
+  opened(environment: string): void {
+    if (this.#empty !== undefined) return
+    const file = join(environment, dataFile)
+    if (statSync(file).size <= maxEmptyBytes) this.#empty = readFileSync(file)
+  }
+
+  #hasSpaceToKeep(directory: string): boolean {
+    const { size } = statSync(join(directory, dataFile))
+    return this.#freeBytes() >= leastFreeFiles * size
+  }
+}
+
+function overwriteStart(path: string, bytes: Uint8Array): void {
+  const file = openSync(path, 'r+')
+  try {
+    writeSync(file, bytes, 0, bytes.length, 0)
+  } finally {
+    closeSync(file)
+  }
+}

@@ -1,0 +1,68 @@
+// The `.unsynced` file of a data directory. It exists while segments are written without a flush
+// per commit, and records the boot id of the operating system and the latest flush point.
+
+import { existsSync, promises, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { sync, syncFile } from '../disk/disk-files.ts'
+import { isObject, parse } from './directory-lock.ts'
+
+/** The meta and Raft stores and all earlier segments are flushed; `segment` is, up to `edge`. */
+export interface FlushPoint {
+  /** Empty if there is no segment yet. */
+  readonly segment: string
+  /** See `LmdbPages.rightEdge`. Empty if no part of the segment is known to be flushed. */
+  readonly edge: readonly Buffer[]
+}
+
+export interface UnsyncedMarker {
+  /** Undefined stands for some earlier boot. */
+  readonly bootId: string | undefined
+  /** If undefined, as written by Klamm 0.1.0, any environment may have unflushed writes. */
+  readonly flushed: FlushPoint | undefined
+}
+
+const fileName = '.unsynced'
+
+export function readMarker(directory: string): UnsyncedMarker | undefined {
+  const path = join(directory, fileName)
+  if (!existsSync(path)) return undefined
+  const value = parse(readFileSync(path, 'utf8'))
+  const { bootId, suspects, flushed } = isObject(value) ? value : {}
+  // Klamm 0.1.0 lists the environments that it refused to open after a reboot.
+  const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
+  return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
+}
+
+/** Writes the marker atomically and durably. */
+export function writeMarkerSync(directory: string, marker: UnsyncedMarker): void {
+  const path = join(directory, fileName)
+  writeFileSync(`${path}.new`, textOf(marker), { flush: true })
+  renameSync(`${path}.new`, path)
+  syncFile(directory)
+}
+
+/** Like `writeMarkerSync`, but on the thread pool. Calls must not overlap. */
+export async function writeMarker(directory: string, marker: UnsyncedMarker): Promise<void> {
+  const path = join(directory, fileName)
+  await promises.writeFile(`${path}.new`, textOf(marker), { flush: true })
+  await promises.rename(`${path}.new`, path)
+  await sync(directory)
+}
+
+export function removeMarker(directory: string): void {
+  const path = join(directory, fileName)
+  if (!existsSync(path)) return
+  rmSync(path)
+  syncFile(directory)
+}
+
+function textOf({ bootId, flushed }: UnsyncedMarker): string {
+  const edge = flushed?.edge.map(page => page.toString('base64'))
+  return JSON.stringify({ bootId, flushed: flushed && { segment: flushed.segment, edge } })
+}
+
+function flushPointOf(value: unknown): FlushPoint | undefined {
+  if (!isObject(value) || typeof value.segment !== 'string') return undefined
+  const edge = Array.isArray(value.edge) ? value.edge : []
+  return { segment: value.segment, edge: edge.map(page => Buffer.from(String(page), 'base64')) }
+}

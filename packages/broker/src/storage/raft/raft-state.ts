@@ -1,0 +1,126 @@
+// Opens this node's Raft state and determines its replica identity in the metadata quorum. A
+// replica whose state is missing or corrupt has lost its votes and acknowledged entries, so it must
+// not return as the same voter (RAFT-16). The node then starts empty under a new identity
+// (KIP-853), replicates the metadata, and votes again once it is added as a voter. The corrupt
+// state stays on disk.
+
+import { type Random, uuidFrom } from '@klamm/base'
+import { type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
+import { bootstrapState, type PersistedState, type VoterId } from '@klamm/raft'
+import type { MetaStore } from '../meta-store.ts'
+import { openRaftStore, type RaftStore } from './raft-store.ts'
+
+export interface RaftStateOptions {
+  readonly storage: StorageEngine
+  readonly meta: MetaStore
+  readonly brokerId: number
+  /** The directory id of this broker in the initial voter set. */
+  readonly directoryId: string
+  readonly voters: readonly VoterId[]
+  readonly random: Random
+  readonly log: Logger
+}
+
+export interface RaftState {
+  readonly id: VoterId
+  readonly store: RaftStore
+  readonly state: PersistedState
+}
+
+/** Meta store keys: how often the Raft state was lost, and the current replica's directory id. */
+const lossCount = 'raftLossCount'
+const replicaDirectoryId = 'raftDirectoryId'
+
+/** Rejects with StorageError `corrupt` if the state is lost and no other voter can supply it. */
+export async function openRaftState(options: RaftStateOptions): Promise<RaftState> {
+  try {
+    return await open(options)
+  } catch (error) {
+    if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
+    return await rejoinWithNewIdentity(options, error)
+  }
+}
+
+async function rejoinWithNewIdentity(
+  options: RaftStateOptions,
+  error: StorageError,
+): Promise<RaftState> {
+  const { meta, log, random } = options
+  throwIfOnlyVoter(options, error)
+  log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
+    error,
+  })
+  // Identity first: a crash in between at worst leaves an observer that has the old state.
+  await meta.set(replicaDirectoryId, uuidFrom(random))
+  await meta.set(lossCount, lossesOf(meta) + 1)
+  return await open(options)
+}
+
+async function open(options: RaftStateOptions): Promise<RaftState> {
+  const { storage, meta, brokerId } = options
+  const losses = lossesOf(meta)
+  const store = openRaftStore(storage, raftEnvironment(meta))
+  try {
+    const state = store.load() ?? (await formatted(options, store, losses))
+    // Also set after a crash right after formatting; otherwise a later loss would go undetected.
+    const isFormatted = formattedFact(losses)
+    if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
+    store.reserve()
+    const stored = meta.get(replicaDirectoryId)
+    const directoryId = typeof stored === 'string' ? stored : meta.directoryId
+    return { id: { nodeId: brokerId, directoryId }, store, state }
+  } catch (error) {
+    await store.close()
+    throw error
+  }
+}
+
+async function formatted(
+  options: RaftStateOptions,
+  store: RaftStore,
+  losses: number,
+): Promise<PersistedState> {
+  const { meta, voters, directoryId, brokerId, log } = options
+  if (meta.get(formattedFact(losses)) === true) {
+    throw new StorageError('corrupt', 'the Raft state is missing')
+  }
+  const isReplaced = meta.directoryId !== directoryId
+  if (isReplaced) {
+    const error = new StorageError('corrupt', 'the data directory was wiped or replaced')
+    throwIfOnlyVoter(options, error)
+    const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
+    const fields = { directoryId: meta.directoryId }
+    // A broker that is not an initial voter may join at any time, so it has lost nothing.
+    if (!isVoter) log.info('new data directory: replicating all data from other brokers', fields)
+    else log.error('the data directory was empty: restoring all data from other brokers', fields)
+  }
+  const fresh = bootstrapState({ voters: isReplaced || losses > 0 ? [] : voters })
+  await store.format(fresh)
+  return fresh
+}
+
+/** The meta store key that records that the Raft state was formatted. */
+function formattedFact(losses: number): string {
+  return losses === 0 ? 'raftFormatted' : `raftFormatted-${losses}`
+}
+
+/** The name of the environment with the current Raft state, given the meta store's `facts`. */
+export function raftEnvironment(facts: Facts): string {
+  const losses = lossesOf(facts)
+  return losses === 0 ? 'raft' : `raft-${losses}`
+}
+
+interface Facts {
+  get(name: string): unknown
+}
+
+function lossesOf(meta: Facts): number {
+  const count = meta.get(lossCount)
+  return typeof count === 'number' ? count : 0
+}
+
+function throwIfOnlyVoter({ voters, brokerId }: RaftStateOptions, cause: StorageError): void {
+  if (voters.some(({ nodeId }) => nodeId !== brokerId)) return
+  const message = `${cause.message}, and no other broker has the metadata of the cluster`
+  throw new StorageError('corrupt', message, { cause })
+}

@@ -1,0 +1,207 @@
+// Builds one commit from queued entries: packs batches into values, encodes the index record, and
+// sets each batch's disk location in its index. No I/O.
+
+import { assert } from '@klamm/base'
+import type { Put } from '@klamm/base/env'
+import { addFingerprints, subtractFingerprints } from './batch-row.ts'
+import { IndexRecordWriter } from './index-record.ts'
+import type { LogTable, RecordedLog } from './log-table.ts'
+import type { Appended, Change, Queued, Replacement } from './queue-entries.ts'
+import { type Segment, type Segments, sequenceKey } from './segments.ts'
+import { layOut } from './value-layout.ts'
+
+export interface Commit {
+  readonly puts: readonly Put[]
+  /** The entries that this commit makes durable, in queue order. */
+  readonly queued: readonly Queued[]
+  /** Bytes of batches that this commit removes from the queue. */
+  readonly queuedBytes: number
+  readonly isCheckpoint: boolean
+}
+
+export class CommitBuilder {
+  readonly #table: LogTable
+  readonly #segments: Segments
+  /** The key of the next commit's index record. */
+  #sequence: number
+  #commitNumber: number
+
+  constructor(table: LogTable, segments: Segments, sequence: number, commitNumber: number) {
+    this.#table = table
+    this.#segments = segments
+    this.#sequence = sequence
+    this.#commitNumber = commitNumber
+  }
+
+  get sequence(): number {
+    return this.#sequence
+  }
+
+  /** Builds the commit of `queued` to `segment`. A segment's first commit is a checkpoint. */
+  make(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
+    const recordSequence = this.#sequence
+    const batches: Appended[] = []
+    let queuedBytes = 0
+    const take = (batch: Appended): void => {
+      queuedBytes += batch.bytes.length
+      if (!batch.isDead) batches.push(batch)
+    }
+    for (const item of queued) {
+      if (item.kind === 'batch') take(item)
+      else if (item.kind === 'replace') item.batches.forEach(take)
+    }
+    const values = layOut(batches)
+    let valueBytes = 0
+    for (const value of values) valueBytes += value.length
+
+    // Must precede encoding the record, whose rows contain the batch locations.
+    for (const item of batches) this.#place(item, segment.id, recordSequence)
+    const record = this.#record(queued, isCheckpoint, {
+      segmentId: segment.id,
+      sequence: recordSequence,
+      valueCount: values.length,
+      valueBytes,
+    })
+    const puts: Put[] = [{ key: sequenceKey(recordSequence), value: record }]
+    for (const value of values) {
+      puts.push({ key: sequenceKey(recordSequence + puts.length), value })
+    }
+    this.#sequence = recordSequence + puts.length
+    this.#commitNumber += 1
+    segment.bytes += valueBytes + record.length
+    return { puts, queued, queuedBytes, isCheckpoint }
+  }
+
+  #place(item: Appended, segmentId: number, recordSequence: number): void {
+    const sequence = recordSequence + 1 + item.valueIndex
+    item.chunk.place(item.row, segmentId, sequence, item.offsetInValue)
+    this.#segments.retain(segmentId, item.bytes.length)
+  }
+
+  #record(
+    queued: readonly Queued[],
+    isCheckpoint: boolean,
+    place: {
+      readonly segmentId: number
+      readonly sequence: number
+      readonly valueCount: number
+      readonly valueBytes: number
+    },
+  ): Uint8Array {
+    const checkpointRows = isCheckpoint ? this.#table.checkpointRows : 0
+    let rowCount = checkpointRows
+    for (const item of queued) rowCount += rowsOf(item)
+    const writer = new IndexRecordWriter(rowCount)
+    if (isCheckpoint) this.#table.writeCheckpoint(writer)
+    for (const item of queued) {
+      if (item.kind === 'batch') this.#writeBatch(writer, item)
+      else if (item.kind === 'replace') this.#writeReplacement(writer, item)
+      else this.#writeChange(writer, item)
+    }
+    return writer.finish({
+      ...place,
+      isCheckpoint,
+      checkpointRows,
+      commitNumber: this.#commitNumber,
+    })
+  }
+
+  #writeBatch(writer: IndexRecordWriter, item: Appended): void {
+    // A batch that was truncated or deleted while queued is not recorded.
+    if (item.isDead) return
+    const { state, chunk, row, endOffset } = item
+    const recorded = this.#recorded(state.number)
+    assert(chunk.baseOffset(row) >= recorded.endOffset, 'batches must be recorded in offset order')
+    recorded.endOffset = endOffset
+    recorded.fingerprint = addFingerprints(recorded.fingerprint, chunk.fingerprint(row))
+    writer.batch('batch', item)
+  }
+
+  #writeReplacement(writer: IndexRecordWriter, item: Replacement): void {
+    const { state, fromOffset, toOffset, removed } = item
+    const recorded = this.#recorded(state.number)
+    const batches = item.batches.filter(({ isDead }) => !isDead)
+    let fingerprint = subtractFingerprints(recorded.fingerprint, removed)
+    for (const { chunk, row } of batches) {
+      fingerprint = addFingerprints(fingerprint, chunk.fingerprint(row))
+    }
+    recorded.fingerprint = fingerprint
+    writer.replace(state.number, fromOffset, toOffset, fingerprint)
+    for (const batch of batches) writer.batch('replacement', batch)
+  }
+
+  #writeChange(writer: IndexRecordWriter, change: Change): void {
+    const { state, offset, kind, replaced } = change
+    const { number } = state
+    switch (kind) {
+      case 'create': {
+        if (replaced !== undefined) {
+          this.#table.delete(replaced.number)
+          writer.delete(replaced.number)
+        }
+        const { idBytes } = this.#table.create(number, state.id, offset)
+        writer.log(number, idBytes, offset)
+        break
+      }
+      case 'truncate': {
+        const recorded = this.#recorded(number)
+        recorded.endOffset = Math.min(recorded.endOffset, offset)
+        recorded.highWatermark = Math.min(recorded.highWatermark, offset)
+        recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
+        recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
+        // Use the recorded end, not `offset`: earlier queued batches may have been skipped as dead.
+        writer.truncate(number, recorded.endOffset, recorded.fingerprint)
+        break
+      }
+      case 'start':
+        this.#writeStart(writer, change)
+        break
+      case 'watermark': {
+        const recorded = this.#recorded(number)
+        recorded.highWatermark = offset
+        recorded.cleanEndOffset = change.cleanEndOffset
+        writer.watermark(number, offset, change.cleanEndOffset)
+        break
+      }
+      case 'damage':
+        this.#recorded(number).isDamaged = true
+        writer.damage(number)
+        break
+      case 'delete':
+        this.#table.delete(number)
+        writer.delete(number)
+        break
+    }
+  }
+
+  #writeStart(writer: IndexRecordWriter, change: Change): void {
+    const { state, offset, removed, remembered } = change
+    const recorded = this.#recorded(state.number)
+    recorded.startOffset = offset
+    recorded.fingerprint = subtractFingerprints(recorded.fingerprint, removed)
+    recorded.remembered = remembered
+    writer.start(state.number, offset, recorded.fingerprint)
+    writer.remembered(state.number, remembered)
+  }
+
+  #recorded(number: number): RecordedLog {
+    const recorded = this.#table.get(number)
+    assert(recorded !== undefined, 'a log must be recorded before its batches')
+    return recorded
+  }
+}
+
+function rowsOf(item: Queued): number {
+  switch (item.kind) {
+    case 'batch':
+      return item.isDead ? 0 : 1
+    case 'replace':
+      return 1 + item.batches.filter(({ isDead }) => !isDead).length
+    case 'create':
+      return item.replaced === undefined ? 1 : 2
+    case 'start':
+      return 1 + item.remembered.size
+    default:
+      return 1
+  }
+}

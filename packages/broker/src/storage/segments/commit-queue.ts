@@ -1,0 +1,423 @@
+// Group commit, with one queue for all logs. Entries that arrive while a commit is in flight wait
+// and go into the next commit together, so commits grow with the load.
+
+import { assert } from '@klamm/base'
+import type { Clock, Environment, Logger } from '@klamm/base/env'
+import { StorageError } from '@klamm/base/env'
+import type { DiskThrottle } from '../disk/disk-throttle.ts'
+import { BatchIndex } from './batch-index.ts'
+import type { Commit, CommitBuilder } from './commit-builder.ts'
+import { Fifo } from './fifo.ts'
+import type { LogState } from './log-state.ts'
+import type { Appended, Change, Queued, Replacement } from './queue-entries.ts'
+import { SegmentFlusher } from './segment-flusher.ts'
+import type { Segment, Segments } from './segments.ts'
+
+/** A second concurrent commit starts only if it is full: a small one should wait and grow. */
+const maxCommitsInFlight = 2
+
+/** Maximum queue entries per commit; bounds the size of the index record. */
+const maxCommitItems = 16_384
+
+/** The next segment is opened once the active one is this full, as opening takes a few ms. */
+const openAheadShare = 0.75
+
+/**
+ * Free disk space that a commit needs in addition to twice its size, which its pages may occupy.
+ * Running out of space would fail the commit and stop the broker, so the commit waits instead.
+ */
+const spareBytes = 1024 * 1024
+
+export interface CommitQueueOptions {
+  readonly maker: CommitBuilder
+  readonly segments: Segments
+  readonly log: Logger
+  readonly segmentBytes: number
+  readonly commitBytes: number
+  /** Asserted limit on queued bytes: the caller must apply backpressure well before it. */
+  readonly maxQueuedBytes: number
+  /** The recovered segment to continue writing to, if any. */
+  readonly active: Segment | undefined
+  /** An empty segment that was opened in advance before a crash. */
+  readonly ahead: { readonly id: number; readonly environment: Environment } | undefined
+  readonly nextSegmentId: number
+  /** Free disk space. */
+  readonly freeBytes: () => number
+  /** Called when batches have become durable and may be evicted from memory. */
+  readonly onCommitted: () => void
+  readonly onFailure: (error: unknown) => void
+  /** Throttles commits. By default they run at the speed of the disk. */
+  readonly pace?: DiskThrottle | undefined
+  /** Whether commits are acknowledged before they are flushed, and have to be flushed later. */
+  readonly flushesLater: boolean
+  readonly clock: Pick<Clock, 'setTimer'> | undefined
+}
+
+export class CommitQueue {
+  readonly #options: CommitQueueOptions
+  readonly #flusher: SegmentFlusher | undefined
+  readonly #queue = new Fifo<Queued>()
+  /** Bytes of batches in `#queue`. */
+  #waitingBytes = 0
+  /** Bytes of batches in `#queue` and in commits in flight. */
+  #queuedBytes = 0
+  /** Total bytes of batches queued since the store was opened. */
+  #appendedBytes = 0
+  #inFlight = 0
+  #isScheduled = false
+  /** Whether the next commit must roll to a new segment, even if the queue is empty. */
+  #isSealing = false
+  #lacksSpace = false
+  #failure: StorageError | undefined
+  #whenIdle: PromiseWithResolvers<void> | undefined
+  #active: Segment | undefined
+  #checkpointed = -1
+  #ahead: { readonly id: number; readonly environment: Environment } | undefined
+  #nextSegmentId: number
+  /** Numbers of the last item queued, of the last one in a commit, and of the last durable one. */
+  #lastItem = 0
+  #takenItem = 0
+  #durableItem = 0
+
+  constructor(options: CommitQueueOptions) {
+    this.#options = options
+    this.#active = options.active
+    this.#checkpointed = options.active?.id ?? -1
+    this.#ahead = options.ahead
+    this.#nextSegmentId = options.nextSegmentId
+    if (!options.flushesLater) return
+    this.#flusher = new SegmentFlusher({
+      clock: options.clock,
+      onFlushed: ({ segmentId, item }) => options.segments.dropReleased(segmentId, item),
+      onFailure: error => this.#fail(error),
+    })
+  }
+
+  get queuedBytes(): number {
+    return this.#queuedBytes
+  }
+
+  get appendedBytes(): number {
+    return this.#appendedBytes
+  }
+
+  /** The number of the last item queued. Batches it removes stay on disk until it is durable. */
+  get lastItem(): number {
+    return this.#lastItem
+  }
+
+  /** The newest segment whose checkpoint is durable. Earlier segments are no longer written to. */
+  get checkpointedSegment(): number {
+    return this.#checkpointed
+  }
+
+  get failure(): StorageError | undefined {
+    return this.#failure
+  }
+
+  append(item: Appended): void {
+    this.#waiting(item.bytes.length)
+    this.#push(item)
+  }
+
+  /** Resolves when the change is durable. The caller may safely ignore a rejection. */
+  change(
+    kind: Change['kind'],
+    state: LogState,
+    offset: number,
+    more: Partial<Change> = {},
+  ): Promise<void> {
+    const { removed = 0, remembered = nothing, replaced, cleanEndOffset = 0 } = more
+    const done = newDone()
+    this.#push({ kind, state, offset, removed, remembered, replaced, cleanEndOffset, done })
+    return done.promise
+  }
+
+  /** Queues a replacement; the promise behaves like that of `change`. */
+  replace(replacement: Omit<Replacement, 'kind' | 'done'>): Promise<void> {
+    const done = newDone()
+    this.#waiting(bytesOf(replacement.batches))
+    this.#push({ kind: 'replace', ...replacement, done })
+    return done.promise
+  }
+
+  /** Retries commits that are waiting for free disk space. */
+  resume(): void {
+    this.#pump()
+  }
+
+  /** Rolls the active segment if it matches the predicate. Returns whether a roll was started. */
+  sealIf(isSo: (active: Segment) => boolean): boolean {
+    if (this.#isSealing || this.#active === undefined || !isSo(this.#active)) return false
+    this.#isSealing = true
+    this.#pump()
+    return true
+  }
+
+  /**
+   * Resolves when the queue is drained or has failed. Does not wait for disk space to be freed: a
+   * full disk fails the queue.
+   */
+  async idle(): Promise<void> {
+    if (this.#isIdle) return
+    this.#whenIdle ??= Promise.withResolvers()
+    this.#pump()
+    await this.#whenIdle.promise
+  }
+
+  /** Waits for `idle`, then flushes all commits. */
+  async close(): Promise<void> {
+    await this.idle()
+    await this.#flusher?.flush()
+  }
+
+  #waiting(bytes: number): void {
+    this.#waitingBytes += bytes
+    this.#queuedBytes += bytes
+    this.#appendedBytes += bytes
+    const { maxQueuedBytes } = this.#options
+    assert(this.#queuedBytes <= maxQueuedBytes, 'queued bytes must not exceed maxQueuedBytes')
+  }
+
+  #push(item: Queued): void {
+    this.#queue.push(item)
+    this.#lastItem += 1
+    if (this.#isScheduled || this.#inFlight > 0) {
+      this.#pump()
+      return
+    }
+    // Defer to a microtask, so that entries queued synchronously share one commit.
+    this.#isScheduled = true
+    Promise.resolve().then(() => {
+      this.#isScheduled = false
+      this.#pump()
+    })
+  }
+
+  #pump(): void {
+    if (this.#isScheduled) return
+    try {
+      this.#commitWaiting()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #commitWaiting(): void {
+    const { segmentBytes, commitBytes } = this.#options
+    while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
+      const isFull = this.#waitingBytes >= commitBytes
+      if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
+      if (this.#mustWait()) return
+      const active = this.#active
+      if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
+        // Keep durability in order: drain this segment's commits before writing to the next one.
+        if (this.#inFlight > 0) return
+        this.#roll(active)
+        this.#isSealing = false
+      }
+      this.#commit()
+    }
+  }
+
+  /** Whether the disk lacks space for the next commit. */
+  #mustWait(): boolean {
+    const { commitBytes, freeBytes, log } = this.#options
+    const bytes = 2 * Math.min(this.#waitingBytes, commitBytes) + spareBytes
+    const lacksSpace = freeBytes() < bytes
+    if (lacksSpace && !this.#lacksSpace) log.error('disk is full: commits are paused', { bytes })
+    this.#lacksSpace = lacksSpace
+    if (lacksSpace && this.#whenIdle !== undefined && this.#inFlight === 0) {
+      this.#fail(new StorageError('full', 'the disk is full: queued writes are lost'))
+    }
+    return lacksSpace
+  }
+
+  #roll(sealed: Segment | undefined): void {
+    const { segments, maker, log } = this.#options
+    if (sealed !== undefined) {
+      segments.sealed(sealed)
+      // If commits are not flushed, this bounds the work of the final flush at a clean shutdown.
+      if (this.#flusher === undefined) {
+        sealed.environment.sync().catch((error: unknown) => this.#fail(error))
+      }
+    }
+    const { id, environment } = this.#ahead ?? this.#openNext()
+    this.#ahead = undefined
+    this.#active = segments.add(id, environment, maker.sequence)
+    log.debug('rolled a new segment', { segment: environment.name })
+  }
+
+  #openNext(): { readonly id: number; readonly environment: Environment } {
+    const id = this.#nextSegmentId
+    this.#nextSegmentId += 1
+    return { id, environment: this.#options.segments.openEnvironment(id) }
+  }
+
+  #commit(): void {
+    const segment = this.#active
+    assert(segment !== undefined, 'a commit requires an active segment')
+    const isCheckpoint = segment.bytes === 0
+    const commit = this.#options.maker.make(this.#take(), segment, isCheckpoint)
+    this.#inFlight += 1
+    const committed = segment.environment.commit(commit.puts)
+    const written = this.#options.pace?.written(committed, commit.queuedBytes) ?? committed
+    written.then(
+      () => this.#committed(commit, segment),
+      (error: unknown) => {
+        this.#fail(error)
+        rejectChanges(commit.queued, error)
+      },
+    )
+  }
+
+  /** Dequeues the items of the next commit, up to the commit size. */
+  #take(): Queued[] {
+    const taken: Queued[] = []
+    let bytes = 0
+    /** Items up to this number must go into the same commit. */
+    let upTo = 0
+    for (;;) {
+      const next = this.#queue.peek()
+      if (next === undefined) break
+      const length = bytesIn(next)
+      const isFull = bytes > 0 && length > 0 && bytes + length > this.#options.commitBytes
+      if ((isFull || taken.length >= maxCommitItems) && this.#takenItem >= upTo) break
+      bytes += length
+      taken.push(next)
+      this.#queue.shift()
+      this.#takenItem += 1
+      upTo = Math.max(upTo, undoneBy(next))
+    }
+    this.#waitingBytes -= bytes
+    return taken
+  }
+
+  #committed(commit: Commit, segment: Segment): void {
+    if (this.#failure !== undefined) {
+      // An earlier commit failed, and this one depends on it.
+      rejectChanges(commit.queued, this.#failure)
+      return
+    }
+    this.#inFlight -= 1
+    this.#queuedBytes -= commit.queuedBytes
+    this.#durableItem += commit.queued.length
+    if (commit.isCheckpoint) this.#checkpointed = segment.id
+    try {
+      notify(commit.queued)
+      this.#options.onCommitted()
+      this.#dropWhenFlushed(commit, segment)
+      this.#openAhead(segment)
+      this.#pump()
+    } catch (error) {
+      this.#fail(error)
+    }
+    this.#settleIfIdle()
+  }
+
+  /** A segment is removed only when the changes that replace it would survive a power cut. */
+  #dropWhenFlushed({ isCheckpoint }: Commit, { environment }: Segment): void {
+    const { segments } = this.#options
+    const [segmentId, item] = [this.#checkpointed, this.#durableItem]
+    if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
+    else {
+      // A checkpoint means that the previous segment was just sealed.
+      const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
+      this.#flusher.committed(environment, { segmentId, item }, isUrgent)
+    }
+  }
+
+  #openAhead({ bytes }: Segment): void {
+    if (this.#ahead !== undefined || bytes < this.#options.segmentBytes * openAheadShare) return
+    if (this.#options.freeBytes() < 2 * spareBytes) return
+    this.#ahead = this.#openNext()
+  }
+
+  #fail(error: unknown): void {
+    if (this.#failure !== undefined) return
+    const failure =
+      error instanceof StorageError
+        ? error
+        : new StorageError('io', 'the segment store stopped', { cause: error })
+    this.#failure = failure
+    const waiting: Queued[] = []
+    for (let item = this.#queue.shift(); item !== undefined; item = this.#queue.shift()) {
+      waiting.push(item)
+    }
+    rejectChanges(waiting, failure)
+    this.#whenIdle?.resolve()
+    this.#options.onFailure(error)
+  }
+
+  get #isIdle(): boolean {
+    return this.#failure !== undefined || (this.#queue.size === 0 && this.#inFlight === 0)
+  }
+
+  #settleIfIdle(): void {
+    if (!this.#isIdle) return
+    this.#whenIdle?.resolve()
+    this.#whenIdle = undefined
+  }
+}
+
+/** A shared empty index; never modified. */
+const nothing = new BatchIndex()
+
+function newDone(): PromiseWithResolvers<void> {
+  const done = Promise.withResolvers<void>()
+  // The failure is reported once, by `onFailure`.
+  done.promise.catch(() => {})
+  return done
+}
+
+/**
+ * A change may depend on queued batches that a later change removed, and that are therefore never
+ * recorded. It must then share a commit with that later change, whose number is returned; else 0.
+ */
+function undoneBy(item: Queued): number {
+  if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0
+  let number = item.state.deletedBy
+  if (item.kind === 'replace') for (const b of item.batches) number = Math.max(number, b.undoneBy)
+  return number
+}
+
+/** Total size of the batches in an item. */
+function bytesIn(item: Queued): number {
+  if (item.kind === 'batch') return item.bytes.length
+  return item.kind === 'replace' ? bytesOf(item.batches) : 0
+}
+
+function bytesOf(batches: readonly Appended[]): number {
+  let sum = 0
+  for (const { bytes } of batches) sum += bytes.length
+  return sum
+}
+
+function rejectChanges(queued: readonly Queued[], error: unknown): void {
+  for (const item of queued) if (item.kind !== 'batch') item.done.reject(error)
+}
+
+/** Updates all states before calling any listener, so that listeners see every log up to date. */
+function notify(queued: readonly Queued[]): void {
+  const grown = new Set<LogState>()
+  for (const item of queued) {
+    if (item.kind === 'batch') {
+      item.isDurable = true
+      if (item.state.becameDurable(item)) grown.add(item.state)
+    } else if (item.kind === 'replace') replaced(item)
+    else if (item.kind === 'start' && item.state.startBecameDurable(item.offset)) {
+      grown.add(item.state)
+    }
+  }
+  for (const item of queued) if (item.kind !== 'batch') item.done.resolve()
+  for (const state of grown) state.notifyDurable()
+}
+
+/** Replacement batches are unlikely to be read soon, so they are evicted immediately. */
+function replaced({ state, batches }: Replacement): void {
+  for (const batch of batches) {
+    batch.isDurable = true
+    batch.leaveMemory()
+  }
+  state.trim()
+}

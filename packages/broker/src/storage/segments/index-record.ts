@@ -1,0 +1,320 @@
+// The index record starts every commit and lists, in order, the commit's changes to each log. The
+// store's index is rebuilt from these records alone, never from the batches.
+//
+//   key s      index record: header, then rows of 72 bytes
+//   key s+1 …  the values of the commit: one batch each, or a block of several
+//   key s+1+n  the index record of the next commit
+//
+//   header  0 magic u32   4 crc u32 of all that follows   8 segment id u32   12 flags u32
+//          16 commit number f64   24 own key s f64   32 value count u32   36 row count u32
+//          40 bytes of the values u32   44 rows of the checkpoint u32
+//
+// Keys and commit numbers are consecutive across segments, so missing records are detected as well
+// as corrupt ones (STO-2).
+//
+// Batch rows are described in batch-row.ts. Other rows store their numbers in the row's doubles:
+//
+//   log         start           creates the log; its id is at byte 32
+//   truncate    to, sum         sets the log end offset
+//   start       start, sum      sets the log start offset; `remembered` rows follow
+//   replace     from, to, sum   the `replacement` rows that follow replace all batches in the range
+//   watermark   high watermark, clean end   the offsets up to which it is committed and compacted
+//   damage                      marks the log as corrupt: it must no longer be served
+//   delete                      permanently deletes the log with this number
+//
+// `sum` is the sum of the fingerprints of all batches in the log after the change. The first record
+// of a segment starts with a checkpoint: the `log`, `state` and `remembered` rows of every log.
+// Earlier segments can therefore be removed whole, in any order.
+
+import { constants } from '@klamm/base'
+import { StorageError } from '@klamm/base/env'
+import { crc32c } from '@klamm/protocol'
+import type { BatchIndex } from './batch-index.ts'
+import {
+  type ExpectedBatch,
+  fingerprintOf,
+  rowBytes,
+  rowDouble,
+  rowDoubles,
+  rowWord,
+  rowWords,
+} from './batch-row.ts'
+import type { Appended } from './queue-entries.ts'
+
+const magic = 0x324d4c4b
+const headerBytes = 48
+const headerDoubles = headerBytes / 8
+const headerWords = headerBytes / 4
+const checkedFrom = 8
+const checkpointFlag = 1
+
+export const rowKind = constants({
+  batch: 1,
+  replacement: 2,
+  /** The retained header of a deleted batch below the log start offset. */
+  remembered: 3,
+  log: 4,
+  state: 5,
+  truncate: 6,
+  start: 7,
+  replace: 8,
+  watermark: 9,
+  damage: 10,
+  delete: 11,
+})
+
+/** Rows of batches that the commit stores. */
+type BatchKind = 'batch' | 'replacement'
+
+/** The contents of a `state` row. */
+export interface RecordedState {
+  readonly startOffset: number
+  readonly endOffset: number
+  /** The last checkpointed value; may be outside [startOffset, endOffset]. */
+  readonly highWatermark: number
+  /** The log is compacted up to this offset; 0 if it never was. */
+  readonly cleanEndOffset: number
+  /** Sum of the fingerprints of the log's batches. */
+  readonly fingerprint: number
+  readonly isDamaged: boolean
+}
+
+/** The longest log id that fits in a row, after its length byte. */
+export const maxLogIdBytes = 39
+
+const idAt = 32
+
+/** The doubles of a row that may hold numbers. The fourth holds the log number and row kind. */
+const numberAt = [0, 1, 2, 4, 5, 6] as const
+
+type Numbers = readonly number[]
+
+export interface IndexRecordHeader {
+  readonly segmentId: number
+  readonly isCheckpoint: boolean
+  readonly commitNumber: number
+  /** The key of the record. */
+  readonly sequence: number
+  readonly valueCount: number
+  readonly valueBytes: number
+  /** The number of leading rows that form the checkpoint. */
+  readonly checkpointRows: number
+}
+
+export interface PlacedBatch extends ExpectedBatch {
+  readonly offsetInValue: number
+}
+
+/** Writes a record of a known number of rows. */
+export class IndexRecordWriter {
+  readonly #bytes: Uint8Array
+  readonly #doubles: Float64Array
+  readonly #words: Uint32Array
+  readonly #rowCount: number
+  #row = 0
+
+  constructor(rowCount: number) {
+    this.#doubles = new Float64Array(headerDoubles + rowCount * rowDoubles)
+    this.#words = new Uint32Array(this.#doubles.buffer)
+    this.#bytes = new Uint8Array(this.#doubles.buffer)
+    this.#rowCount = rowCount
+  }
+
+  batch(kind: BatchKind, { state, chunk, row, valueIndex }: Appended): void {
+    chunk.copyRow(row, this.#doubles, headerDoubles + this.#row * rowDoubles)
+    const w = headerWords + this.#row * rowWords
+    this.#words[w + rowWord.valueIndex] = valueIndex
+    this.#next(state.number, rowKind[kind])
+  }
+
+  remembered(logNumber: number, index: BatchIndex): void {
+    for (let n = index.first; n < index.end; n = index.next(n)) {
+      index.copyRow(n, this.#doubles, headerDoubles + this.#row * rowDoubles)
+      this.#next(logNumber, rowKind.remembered)
+    }
+  }
+
+  log(logNumber: number, idBytes: Uint8Array, startOffset: number): void {
+    const at = headerBytes + this.#row * rowBytes + idAt
+    this.#bytes[at] = idBytes.length
+    this.#bytes.set(idBytes, at + 1)
+    this.#numbers('log', logNumber, [startOffset])
+  }
+
+  state(logNumber: number, state: RecordedState): void {
+    const { startOffset, endOffset, highWatermark, fingerprint, isDamaged } = state
+    const bounds = [startOffset, endOffset, highWatermark]
+    const others = [fingerprint, Number(isDamaged), state.cleanEndOffset]
+    this.#numbers('state', logNumber, [...bounds, ...others])
+  }
+
+  truncate(logNumber: number, toOffset: number, fingerprint: number): void {
+    this.#numbers('truncate', logNumber, [toOffset, fingerprint])
+  }
+
+  start(logNumber: number, startOffset: number, fingerprint: number): void {
+    this.#numbers('start', logNumber, [startOffset, fingerprint])
+  }
+
+  replace(logNumber: number, fromOffset: number, toOffset: number, fingerprint: number): void {
+    this.#numbers('replace', logNumber, [fromOffset, toOffset, fingerprint])
+  }
+
+  watermark(logNumber: number, highWatermark: number, cleanEndOffset: number): void {
+    this.#numbers('watermark', logNumber, [highWatermark, cleanEndOffset])
+  }
+
+  damage(logNumber: number): void {
+    this.#numbers('damage', logNumber, [])
+  }
+
+  delete(logNumber: number): void {
+    this.#numbers('delete', logNumber, [])
+  }
+
+  /** Returns the encoded record. The writer must not be used afterwards. */
+  finish(header: IndexRecordHeader): Uint8Array {
+    if (this.#row !== this.#rowCount)
+      throw new RangeError(`index record must have ${this.#rowCount} rows, got ${this.#row}`)
+    this.#words[0] = magic
+    this.#words[2] = header.segmentId
+    this.#words[3] = header.isCheckpoint ? checkpointFlag : 0
+    this.#doubles[2] = header.commitNumber
+    this.#doubles[3] = header.sequence
+    this.#words[8] = header.valueCount
+    this.#words[9] = this.#rowCount
+    this.#words[10] = header.valueBytes
+    this.#words[11] = header.checkpointRows
+    this.#words[1] = crc32c(this.#bytes.subarray(checkedFrom))
+    return this.#bytes
+  }
+
+  #numbers(kind: keyof typeof rowKind, logNumber: number, numbers: Numbers): void {
+    const d = headerDoubles + this.#row * rowDoubles
+    for (const [i, number] of numbers.entries()) this.#doubles[d + (numberAt[i] ?? 0)] = number
+    this.#next(logNumber, rowKind[kind])
+  }
+
+  #next(logNumber: number, kind: number): void {
+    const w = headerWords + this.#row * rowWords
+    this.#words[w + rowWord.logNumber] = logNumber
+    this.#words[w + rowWord.kind] = kind
+    this.#row += 1
+  }
+}
+
+/** An index record that was read from disk and passed its checksum. */
+export class IndexRecord {
+  readonly header: IndexRecordHeader
+  readonly rowCount: number
+  readonly #bytes: Uint8Array
+  readonly #doubles: Float64Array
+  readonly #words: Uint32Array
+
+  /** Throws StorageError `corrupt`, naming `where`. */
+  constructor(stored: Uint8Array, where: string) {
+    if (stored.length < headerBytes || stored.length % 8 !== 0) throw damaged(where)
+    // Typed array views require 8-byte alignment.
+    this.#bytes = stored.byteOffset % 8 === 0 ? stored : stored.slice()
+    const { buffer, byteOffset, length } = this.#bytes
+    this.#doubles = new Float64Array(buffer, byteOffset, length / 8)
+    this.#words = new Uint32Array(buffer, byteOffset, length / 4)
+    const words = this.#words
+    if (words[0] !== magic || words[1] !== crc32c(this.#bytes.subarray(checkedFrom))) {
+      throw damaged(where)
+    }
+    this.rowCount = words[9] ?? 0
+    if (length !== headerBytes + this.rowCount * rowBytes) throw damaged(where)
+    this.header = {
+      segmentId: words[2] ?? 0,
+      isCheckpoint: words[3] === checkpointFlag,
+      commitNumber: this.#doubles[2] ?? 0,
+      sequence: this.#doubles[3] ?? 0,
+      valueCount: words[8] ?? 0,
+      valueBytes: words[10] ?? 0,
+      checkpointRows: words[11] ?? 0,
+    }
+  }
+
+  get bytes(): number {
+    return this.#bytes.length
+  }
+
+  kind(row: number): number {
+    return this.#word(row, rowWord.kind)
+  }
+
+  logNumber(row: number): number {
+    return this.#word(row, rowWord.logNumber)
+  }
+
+  /** One of the six numbers of a non-batch row. */
+  number(row: number, which: 0 | 1 | 2 | 3 | 4 | 5): number {
+    return this.#doubles[headerDoubles + row * rowDoubles + numberAt[which]] ?? Number.NaN
+  }
+
+  state(row: number): RecordedState {
+    return {
+      startOffset: this.number(row, 0),
+      endOffset: this.number(row, 1),
+      highWatermark: this.number(row, 2),
+      fingerprint: this.number(row, 3),
+      isDamaged: this.number(row, 4) === 1,
+      cleanEndOffset: this.number(row, 5),
+    }
+  }
+
+  id(row: number): string {
+    const at = headerBytes + row * rowBytes + idAt
+    const length = this.#bytes[at] ?? 0
+    return new TextDecoder().decode(this.#bytes.subarray(at + 1, at + 1 + length))
+  }
+
+  baseOffset(row: number): number {
+    return this.number(row, rowDouble.baseOffset)
+  }
+
+  /** Exclusive. */
+  endOffset(row: number): number {
+    return this.baseOffset(row) + (this.#word(row, rowWord.lastOffsetDelta) | 0) + 1
+  }
+
+  fingerprint(row: number): number {
+    return fingerprintOf(this.baseOffset(row), this.#word(row, rowWord.crc))
+  }
+
+  /** The key of the value that holds the batch of a row. */
+  valueSequence(row: number): number {
+    return this.header.sequence + 1 + this.#word(row, rowWord.valueIndex)
+  }
+
+  /** For each value of the commit, the batches that it consists of. */
+  batchesByValue(): PlacedBatch[][] {
+    const values = Array.from({ length: this.header.valueCount }, (): PlacedBatch[] => [])
+    for (let row = 0; row < this.rowCount; row++) {
+      if (this.kind(row) !== rowKind.batch && this.kind(row) !== rowKind.replacement) continue
+      values[this.#word(row, rowWord.valueIndex)]?.push({
+        baseOffset: this.baseOffset(row),
+        leaderEpoch: this.#word(row, rowWord.leaderEpoch) | 0,
+        size: this.#word(row, rowWord.size),
+        crc: this.#word(row, rowWord.crc),
+        offsetInValue: this.#word(row, rowWord.offsetInValue),
+      })
+    }
+    return values
+  }
+
+  /** The bytes of a batch row, for `BatchIndex.appendStored`. */
+  batchRow(row: number): Uint8Array {
+    const at = headerBytes + row * rowBytes
+    return this.#bytes.subarray(at, at + rowBytes)
+  }
+
+  #word(row: number, field: number): number {
+    return this.#words[headerWords + row * rowWords + field] ?? Number.NaN
+  }
+}
+
+function damaged(where: string): StorageError {
+  return new StorageError('corrupt', `an index record of ${where} is corrupt`)
+}

@@ -1,0 +1,302 @@
+// The in-memory state of one incarnation of a log: its offsets, index and durability waiters.
+// Deleting or restarting a log ends the incarnation. The next one gets a new log number, so records
+// about the old incarnation are never applied to it.
+
+import { assert } from '@klamm/base'
+import { BatchIndex } from './batch-index.ts'
+import { Appended } from './queue-entries.ts'
+import { type BatchInfo, LogTruncatedError, type StoredBatchHeader } from './store-api.ts'
+
+/** Called for each batch that is no longer live, with the segment that holds it. */
+export type Release = (segmentId: number, sizeInBytes: number) => void
+
+interface Waiter {
+  readonly offset: number
+  readonly resolve: () => void
+  readonly reject: (error: Error) => void
+}
+
+/** The state of a log recovered from index records, apart from its batches. */
+export interface RecoveredState {
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly highWatermark: number
+  readonly cleanEndOffset: number
+  readonly remembered: BatchIndex
+}
+
+/** A range of consecutive positions in an index. */
+export interface Range {
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+}
+
+/**
+ * Invariants: `startOffset <= endOffset`, and no batch ends after `endOffset`. Batches below the
+ * log start offset stay in the index until they are part of a commit.
+ */
+export class LogState {
+  readonly number: number
+  readonly id: string
+  readonly index = new BatchIndex()
+  onDurable: ((durableEndOffset: number) => void) | undefined
+  readonly #release: Release
+  #remembered = new BatchIndex()
+  #startOffset: number
+  #durableStartOffset: number
+  #endOffset: number
+  #durableEndOffset: number
+  #highWatermark: number
+  #cleanEndOffset = 0
+  #sizeBytes = 0
+  #deletedBy = 0
+  #waiters: Waiter[] = []
+
+  constructor(number: number, id: string, startOffset: number, release: Release) {
+    this.number = number
+    this.id = id
+    this.#release = release
+    this.#startOffset = startOffset
+    this.#durableStartOffset = startOffset
+    this.#endOffset = startOffset
+    this.#durableEndOffset = startOffset
+    this.#highWatermark = startOffset
+  }
+
+  get startOffset(): number {
+    return this.#startOffset
+  }
+
+  get durableStartOffset(): number {
+    return this.#durableStartOffset
+  }
+
+  get endOffset(): number {
+    return this.#endOffset
+  }
+
+  get durableEndOffset(): number {
+    return this.#durableEndOffset
+  }
+
+  /** The last checkpointed high watermark, which may be stale. Within the durable log. */
+  get highWatermark(): number {
+    return Math.max(this.#startOffset, this.#highWatermark)
+  }
+
+  /** The last recorded clean end offset; never beyond the log end offset. */
+  get cleanEndOffset(): number {
+    return this.#cleanEndOffset
+  }
+
+  /** Position of the first batch of the log. */
+  get first(): number {
+    return this.index.holding(this.#startOffset)
+  }
+
+  /** Retained headers of batches below the log start offset. */
+  get remembered(): BatchIndex {
+    return this.#remembered
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
+  /** Number of the change that deleted this incarnation; 0 while it exists. */
+  get deletedBy(): number {
+    return this.#deletedBy
+  }
+
+  /** Sets the recovered state, all of which is durable. The index must already be filled. */
+  recovered(found: RecoveredState): void {
+    const { startOffset, endOffset, highWatermark, cleanEndOffset, remembered } = found
+    this.#startOffset = startOffset
+    this.#durableStartOffset = startOffset
+    this.#endOffset = endOffset
+    this.#durableEndOffset = endOffset
+    this.#highWatermark = Math.min(highWatermark, endOffset)
+    this.#cleanEndOffset = cleanEndOffset
+    this.#remembered = remembered
+    const { index } = this
+    index.removeBefore(this.first)
+    this.#sizeBytes = this.#sizeOf({ from: index.first, to: index.end })
+  }
+
+  append(header: StoredBatchHeader, bytes: Uint8Array): Appended {
+    const appended = new Appended(this, this.index.append(header), bytes)
+    this.#endOffset = appended.endOffset
+    this.#sizeBytes += header.sizeInBytes
+    return appended
+  }
+
+  /** Removes the batches from `n` on and sets the log end offset. `change` numbers the change. */
+  truncate(n: number, endOffset: number, change: number): void {
+    assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
+    this.#sizeBytes -= this.#sizeOf({ from: n, to: this.index.end })
+    this.#cutOff(n, change)
+    this.#endOffset = endOffset
+    this.#durableEndOffset = Math.min(this.#durableEndOffset, endOffset)
+    this.#highWatermark = Math.min(this.#highWatermark, endOffset)
+    this.#cleanEndOffset = Math.min(this.#cleanEndOffset, endOffset)
+    this.#rejectWaiters(endOffset)
+  }
+
+  /** Advances the log start offset, retaining only the `remembered` headers below it. */
+  startAt(offset: number, remembered: BatchIndex): void {
+    assert(
+      offset >= this.#startOffset && offset <= this.#endOffset,
+      'the new start must be within the log',
+    )
+    this.#sizeBytes -= this.#sizeOf({ from: this.first, to: this.index.holding(offset) })
+    this.#startOffset = offset
+    this.#remembered = remembered
+    this.trim()
+  }
+
+  /** The range of these batches; undefined unless they are unchanged, consecutive and durable. */
+  find(batches: readonly BatchInfo[]): Range | undefined {
+    const { index } = this
+    const from = index.holding(batches[0]?.baseOffset ?? this.#endOffset)
+    let to = from
+    for (const { baseOffset, crc } of batches) {
+      if (to === index.end) return undefined
+      const found = index.expected(to)
+      if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
+      // The same batch may have been truncated and appended again.
+      if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
+      to = index.next(to)
+    }
+    return { from, to }
+  }
+
+  /** Replaces a range of durable batches. */
+  replace({ from, to }: Range, replacement: BatchIndex): void {
+    const { index } = this
+    this.#sizeBytes -= this.#sizeOf({ from, to })
+    for (let n = from; n < to; n = index.next(n)) {
+      assert(index.lastOffset(n) < this.#durableEndOffset, 'replaced batches must be durable')
+      assert(index.sequence(n) >= 0, 'the previous replacement must be committed first')
+      this.#release(index.segmentId(n), index.sizeOf(n))
+    }
+    for (let n = replacement.first; n < replacement.end; n = replacement.next(n)) {
+      this.#sizeBytes += replacement.sizeOf(n)
+    }
+    index.replace(from, to, replacement)
+  }
+
+  /** Sets the checkpointed high watermark. */
+  committedTo(highWatermark: number): void {
+    assert(
+      highWatermark <= this.#durableEndOffset,
+      'the high watermark must not exceed the durable end',
+    )
+    this.#highWatermark = highWatermark
+  }
+
+  /** Sets the offset up to which the log is compacted. */
+  compactedTo(cleanEndOffset: number): void {
+    assert(
+      cleanEndOffset <= this.#durableEndOffset,
+      'the clean end must not exceed the durable end',
+    )
+    this.#cleanEndOffset = cleanEndOffset
+  }
+
+  /** Evicts durable batches that end at or before `offset` from memory. */
+  uncache(offset: number): void {
+    const { index } = this
+    for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
+      const appended = index.appended(n)
+      // Batches are evicted in order. Any behind a compacted range are left to the tail cache.
+      if (appended === undefined) return
+      if (appended.isDurable) appended.leaveMemory()
+    }
+  }
+
+  /** Drops batches below the log start offset that are already part of a commit. */
+  trim(): void {
+    const { index, first } = this
+    let n = index.first
+    while (n < first && index.sequence(n) >= 0) {
+      this.#release(index.segmentId(n), index.sizeOf(n))
+      n = index.next(n)
+    }
+    index.removeBefore(n)
+  }
+
+  delete(change: number): void {
+    this.#deletedBy = change
+    // Commits still in flight must not notify the listener of the next incarnation.
+    this.onDurable = undefined
+    this.#cutOff(this.index.first, change)
+    this.#sizeBytes = 0
+    this.#rejectWaiters(-1)
+  }
+
+  /** Called when a batch is durable. Returns whether the durable end offset advanced. */
+  becameDurable({ endOffset, isDead }: Appended): boolean {
+    if (isDead || endOffset <= this.#durableEndOffset) return false
+    this.#durableEndOffset = endOffset
+    return true
+  }
+
+  /** Called when a new start is durable. Returns whether the durable start offset advanced. */
+  startBecameDurable(offset: number): boolean {
+    if (offset <= this.#durableStartOffset) return false
+    this.#durableStartOffset = offset
+    return true
+  }
+
+  whenDurable(offset: number): Promise<void> {
+    if (offset <= this.#durableEndOffset) return Promise.resolve()
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    this.#waiters.push({ offset, resolve, reject })
+    return promise
+  }
+
+  /** Notifies waiters and the listener after the durable end or start offset advanced. */
+  notifyDurable(): void {
+    this.trim()
+    this.#resolveWaiters()
+    this.onDurable?.(this.#durableEndOffset)
+  }
+
+  #resolveWaiters(): void {
+    if (this.#waiters.length === 0) return
+    const due = this.#waiters.filter(({ offset }) => offset <= this.#durableEndOffset)
+    this.#waiters = this.#waiters.filter(({ offset }) => offset > this.#durableEndOffset)
+    for (const { resolve } of due) resolve()
+  }
+
+  /** Rejects all waiters because the store has failed. */
+  fail(error: Error): void {
+    for (const { reject } of this.#waiters.splice(0)) reject(error)
+  }
+
+  #sizeOf({ from, to }: Range): number {
+    const { index } = this
+    let sizeBytes = 0
+    for (let n = from; n < to; n = index.next(n)) sizeBytes += index.sizeOf(n)
+    return sizeBytes
+  }
+
+  #cutOff(from: number, change: number): void {
+    const { index } = this
+    for (let n = from; n < index.end; n = index.next(n)) {
+      if (index.sequence(n) >= 0) this.#release(index.segmentId(n), index.sizeOf(n))
+      const appended = index.appended(n)
+      if (appended !== undefined) appended.undoneBy = change
+    }
+    index.removeFrom(from)
+  }
+
+  #rejectWaiters(endOffset: number): void {
+    const lost = this.#waiters.filter(({ offset }) => offset > endOffset)
+    if (lost.length === 0) return
+    this.#waiters = this.#waiters.filter(({ offset }) => offset <= endOffset)
+    const error = new LogTruncatedError(`${this.id} was truncated to offset ${endOffset}`)
+    for (const { reject } of lost) reject(error)
+  }
+}

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest'
+import { makeBatch } from '../testing/batches.ts'
+import { BatchIndex } from './batch-index.ts'
+import type { LogState } from './log-state.ts'
+import { Appended } from './queue-entries.ts'
+
+test('a batch that has left memory keeps none of it, and still knows its size', () => {
+  const { bytes, header } = makeBatch({ baseOffset: 0, sizeBytes: 1_000 })
+  const index = new BatchIndex()
+  const appended = new Appended({} as LogState, index.append(header), bytes)
+  appended.leaveMemory()
+  expect(index.appended(index.first)).toBeUndefined()
+  expect([appended.bytes.buffer.byteLength, appended.sizeInBytes]).toEqual([0, 1_000])
+})

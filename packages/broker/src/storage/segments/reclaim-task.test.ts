@@ -1,0 +1,81 @@
+import { seededRandom } from '@klamm/base'
+import { TestClock } from '@klamm/base/testing'
+import { expect, test } from 'vitest'
+import { settled } from '../../testing/turns.ts'
+import { CrashEngine } from '../testing/crash-engine.ts'
+import { fill, open } from '../testing/filled-store.ts'
+import { ReclaimTask } from './reclaim-task.ts'
+import type { SegmentStore } from './segment-store.ts'
+
+const mebibyte = 1024 * 1024
+
+test('room is made step by step, with pauses, as long as there is something to do', async () => {
+  const clock = new TestClock()
+  const failures: unknown[] = []
+  let steps = 0
+  let isUrgent = false
+  const store = { reclaim: async () => ++steps % 3 !== 0 }
+  const task = ReclaimTask.start({
+    clock,
+    random: seededRandom(1),
+    store,
+    availableBytes: () => (isUrgent ? 1 : undefined),
+    onFailure: error => failures.push(error),
+  })
+  const after = async (ms: number) => {
+    clock.advance(ms)
+    await settled()
+    return steps
+  }
+  expect([await after(9_999), await after(1)]).toEqual([0, 1])
+  expect([await after(10), await after(10), await after(10)]).toEqual([2, 3, 3])
+  expect(await after(10_000)).toBe(4)
+  isUrgent = true
+  expect([await after(10), await after(10), await after(999), await after(1)]).toEqual([5, 6, 6, 7])
+  await task[Symbol.asyncDispose]()
+  expect([clock.pendingTimers, failures]).toEqual([0, []])
+})
+
+/** What is wanted of it is spread over all of its segments. */
+async function half(engine: CrashEngine): Promise<SegmentStore> {
+  const store = await open(engine, { segmentBytes: 20 * mebibyte, commitBytes: 100_000 })
+  for (let round = 0; round < 20; round++) {
+    for (const id of ['kept-0', 'gone-0']) fill(store.log(id), 10, 100_000)
+    await store.log('gone-0').whenDurable(10 * (round + 1))
+  }
+  return store
+}
+
+test.each([1, 2, 3, 4, 5])(
+  'brokers that share a full disk do not fill it by making room (%i)',
+  async seed => {
+    const engines = [1, 2, 3].map(() => new CrashEngine())
+    const stores = await Promise.all(engines.map(half))
+    const used = () => engines.reduce((sum, engine) => sum + engine.usage().usedBytes, 0)
+    const diskBytes = used() + 22 * mebibyte
+    for (const engine of engines) engine.freeBytes = () => diskBytes - used()
+    const clock = new TestClock()
+    const tasks = stores.map((store, i) =>
+      ReclaimTask.start({
+        clock,
+        random: seededRandom(seed * 10 + i),
+        store,
+        availableBytes: () => diskBytes - used(),
+        onFailure(error) {
+          throw error
+        },
+      }),
+    )
+    let leastFree = diskBytes
+    for (const store of stores) await store.deleteLog('gone-0')
+    for (let ms = 0; ms < 20_000; ms += 10) {
+      clock.advance(10)
+      await settled()
+      for (const store of stores) store.resume()
+      leastFree = Math.min(leastFree, diskBytes - used())
+    }
+    expect(leastFree).toBeGreaterThan(3 * mebibyte)
+    for (const engine of engines) expect(engine.usage().usedBytes).toBeLessThan(25 * mebibyte)
+    for (const task of tasks) await task[Symbol.asyncDispose]()
+  },
+)

@@ -1,0 +1,266 @@
+// Stores a broker's logs in shared, append-only segment environments, with one group commit.
+//
+//   append → index row, tail cache, queue → commit (values + index record) → durable
+//   read   → index row → tail cache, or segment: verified on every read
+//
+// Data in a segment is never modified or deleted. Truncations, new start offsets and log deletions
+// are records, and a segment is removed whole once it has no live batch: see reclaimer.ts.
+
+import { assert } from '@klamm/base'
+import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
+import { CommitBuilder } from './commit-builder.ts'
+import { CommitQueue } from './commit-queue.ts'
+import { maxLogIdBytes } from './index-record.ts'
+import { LogState, type Release } from './log-state.ts'
+import { isWasteful, Reclaimer } from './reclaimer.ts'
+import { type Recovered, recover } from './recovery.ts'
+import { Segments, segmentIds, segmentName } from './segments.ts'
+import type { PartitionLog, SegmentStore, SegmentStoreOptions } from './store-api.ts'
+import { StoredLog, type StoredLogContext } from './stored-log.ts'
+import { TailCache } from './tail-cache.ts'
+
+export {
+  type BatchInfo,
+  LogTruncatedError,
+  type PartitionLog,
+  type ReadResult,
+  type SegmentStore,
+  type SegmentStoreOptions,
+  type StoredBatch,
+} from './store-api.ts'
+
+const mebibyte = 1024 * 1024
+const defaultSegmentBytes = 256 * mebibyte
+/** Exceeds normal follower lag. Uncollected garbage can add up to twice this much memory. */
+const defaultCacheBytes = 16 * mebibyte
+const defaultMaxQueuedBytes = 512 * mebibyte
+
+/**
+ * Opens the store on an engine and rebuilds its index. Corruption does not prevent opening: see
+ * `corruptLogs` and `lostTail`.
+ */
+export async function openSegmentStore(
+  engine: StorageEngine,
+  options: SegmentStoreOptions,
+): Promise<SegmentStore> {
+  const { log, segmentBytes = defaultSegmentBytes } = options
+  const segments = new Segments(engine, segmentBytes, log)
+  // Recovery changes nothing, so there is nothing to release before the queue exists.
+  let lastItem = (): number => 0
+  const release: Release = (segmentId, bytes) => segments.release(segmentId, bytes, lastItem())
+  let recovered: Recovered
+  try {
+    recovered = recover(segmentIds(engine), segments, release, options.minEndSequence ?? 0)
+  } catch (error) {
+    await segments.close()
+    throw error
+  }
+  logCorruption(recovered, log)
+  keepDamaged(recovered, segments)
+  const store = new Store(engine, segments, recovered, release, options)
+  lastItem = () => store.lastItem
+  return store
+}
+
+function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logger): void {
+  for (const { id, error } of damagedSegments) {
+    log.error('a segment is corrupt', { name: segmentName(id), error })
+  }
+  for (const { state, error } of logs) {
+    if (error !== undefined)
+      log.error('a partition log is corrupt and will not be served', { id: state.id, error })
+  }
+  if (lostTail === undefined) return
+  log.error('the newest commits are lost: any log may be missing its latest records', {
+    error: lostTail,
+  })
+}
+
+/**
+ * Keeps corrupt segments while they may hold the last copy of some data, that is, until a startup
+ * finds every log intact.
+ */
+function keepDamaged({ damagedSegments, logs, lostTail }: Recovered, segments: Segments): void {
+  const isNeeded = lostTail !== undefined || logs.some(({ error }) => error !== undefined)
+  for (const { id } of damagedSegments) {
+    if (isNeeded) segments.keep(id)
+    else segments.dropUnreadable(id)
+  }
+}
+
+class Store implements SegmentStore {
+  readonly #segments: Segments
+  readonly #maker: CommitBuilder
+  readonly #queue: CommitQueue
+  readonly #reclaimer: Reclaimer
+  readonly #release: Release
+  readonly #context: StoredLogContext
+  readonly #logs = new Map<string, StoredLog>()
+  readonly #corrupt = new Map<string, StorageError>()
+  readonly lostTail: StorageError | undefined
+  #nextLogNumber: number
+  #isClosed = false
+
+  constructor(
+    engine: StorageEngine,
+    segments: Segments,
+    recovered: Recovered,
+    release: Release,
+    options: SegmentStoreOptions,
+  ) {
+    const { active, ahead, nextSegmentId, table, nextSequence, nextCommitNumber } = recovered
+    const { segmentBytes = defaultSegmentBytes, cacheBytes = defaultCacheBytes } = options
+    const cache = new TailCache(cacheBytes)
+    this.#segments = segments
+    this.#release = release
+    this.#nextLogNumber = recovered.nextLogNumber
+    this.lostTail = recovered.lostTail
+    this.#maker = new CommitBuilder(table, segments, nextSequence, nextCommitNumber)
+    this.#queue = new CommitQueue({
+      maker: this.#maker,
+      segments,
+      log: options.log,
+      segmentBytes,
+      commitBytes: options.commitBytes ?? defaultCommitBytes(engine.durability),
+      maxQueuedBytes: options.maxQueuedBytes ?? defaultMaxQueuedBytes,
+      active,
+      ahead,
+      nextSegmentId,
+      freeBytes: () => engine.freeBytes(),
+      pace: options.pace,
+      flushesLater: engine.durability === 'os',
+      clock: options.clock,
+      onCommitted: () => cache.trim(),
+      onFailure: error => this.#failed(error, options),
+    })
+    this.#reclaimer = new Reclaimer(options.log, number =>
+      this.#intactLog(table.get(number)?.id, number),
+    )
+    this.#context = {
+      queue: this.#queue,
+      segments,
+      cache,
+      refuse: () => this.#ensureOpen(),
+      create: (id, startOffset) => this.#newState(id, startOffset),
+    }
+    for (const { state, error } of recovered.logs) {
+      this.#logs.set(state.id, new StoredLog(state, this.#context, Promise.resolve()))
+      if (error !== undefined) this.#corrupt.set(state.id, error)
+    }
+    if (active !== undefined) segments.dropDead(active.id)
+  }
+
+  get lastItem(): number {
+    return this.#queue.lastItem
+  }
+
+  get queuedBytes(): number {
+    return this.#queue.queuedBytes
+  }
+
+  get appendedBytes(): number {
+    return this.#queue.appendedBytes
+  }
+
+  get endSequence(): number {
+    return this.#maker.sequence
+  }
+
+  get corruptLogs(): ReadonlyMap<string, Error> {
+    return this.#corrupt
+  }
+
+  log(id: string): PartitionLog {
+    this.#ensureOpen()
+    const existing = this.find(id)
+    if (existing !== undefined) return existing
+    const idBytes = new TextEncoder().encode(id).length
+    assert(idBytes >= 1 && idBytes <= maxLogIdBytes, 'a log id must be 1 to 39 bytes', () => id)
+    const state = this.#newState(id, 0)
+    const created = this.#queue.change('create', state, 0)
+    const log = new StoredLog(state, this.#context, created)
+    this.#logs.set(id, log)
+    return log
+  }
+
+  find(id: string): PartitionLog | undefined {
+    this.#ensureOpen()
+    const error = this.#corrupt.get(id)
+    if (error !== undefined) throw error
+    return this.#logs.get(id)
+  }
+
+  logIds(): string[] {
+    return [...this.#logs.keys()]
+  }
+
+  markCorrupt(id: string, error: StorageError): void {
+    this.#ensureOpen()
+    const log = this.#logs.get(id)
+    if (log === undefined || this.#corrupt.has(id)) return
+    this.#corrupt.set(id, error)
+    log.damaged()
+  }
+
+  async deleteLog(id: string): Promise<void> {
+    this.#ensureOpen()
+    const log = this.#logs.get(id)
+    if (log === undefined) return
+    this.#logs.delete(id)
+    this.#corrupt.delete(id)
+    await log.delete()
+  }
+
+  async reclaim(availableBytes?: number): Promise<boolean> {
+    this.#ensureOpen()
+    // The active segment cannot be reclaimed, so roll it first.
+    if (availableBytes !== undefined && this.#queue.sealIf(isWasteful)) return true
+    const segments = this.#segments.liveBefore(this.#queue.checkpointedSegment)
+    return this.#reclaimer.step(segments, availableBytes)
+  }
+
+  resume(): void {
+    if (!this.#isClosed) this.#queue.resume()
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    await this.#queue.close()
+    await this.#segments.close()
+  }
+
+  /** The log, unless it is corrupt or was restarted or recreated (same id, different number). */
+  #intactLog(id: string | undefined, number: number): StoredLog | undefined {
+    const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)
+    return log?.number === number ? log : undefined
+  }
+
+  #newState(id: string, startOffset: number): LogState {
+    const state = new LogState(this.#nextLogNumber, id, startOffset, this.#release)
+    this.#nextLogNumber += 1
+    return state
+  }
+
+  #failed(error: unknown, { log, onFailure }: SegmentStoreOptions): void {
+    log.error('the segment store stopped: a commit failed', { error })
+    for (const stored of this.#logs.values()) stored.fail(this.#queue.failure ?? closedError())
+    onFailure(error)
+  }
+
+  #ensureOpen(): void {
+    if (this.#queue.failure !== undefined) throw this.#queue.failure
+    if (this.#isClosed) throw closedError()
+  }
+}
+
+/**
+ * A flush has a fixed cost, which favors large commits. Otherwise small ones have lower latency.
+ */
+function defaultCommitBytes(durability: Durability): number {
+  return durability === 'fsync' ? 4 * mebibyte : mebibyte
+}
+
+function closedError(): StorageError {
+  return new StorageError('closed', 'the segment store is closed')
+}

@@ -1,0 +1,218 @@
+// The storage interface for the rest of the broker: one store per broker, one log per replica.
+// Appends and reads are synchronous; durability is reported later, by promises and `onDurable`.
+
+import type { Clock, Logger, StorageError } from '@klamm/base/env'
+import type { DiskThrottle } from '../disk/disk-throttle.ts'
+
+/** The batch header fields that the store indexes: a subset of the protocol's decoded header. */
+export interface StoredBatchHeader {
+  readonly baseOffset: number
+  readonly partitionLeaderEpoch: number
+  /** See `attribute` in the replica folder. */
+  readonly attributes: number
+  readonly lastOffsetDelta: number
+  readonly maxTimestamp: number
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly baseSequence: number
+  readonly recordCount: number
+  /** The batch's own checksum, unsigned. */
+  readonly crc: number
+  /** Size of the whole batch, including the 12 bytes of base offset and length. */
+  readonly sizeInBytes: number
+}
+
+export interface StoredBatch {
+  readonly bytes: Uint8Array
+  readonly header: StoredBatchHeader
+}
+
+/** An index entry. */
+export interface BatchInfo extends StoredBatchHeader {
+  /** Inclusive. */
+  readonly lastOffset: number
+  /** Inclusive; -1 if the batch has no sequence numbers. */
+  readonly lastSequence: number
+}
+
+export interface ReadResult {
+  /** Whole batches in offset order, one or more per chunk, as appended. Must not be modified. */
+  readonly chunks: readonly Uint8Array[]
+  readonly sizeBytes: number
+  /** The offset after the last batch returned; `fromOffset` when there is none. */
+  readonly nextOffset: number
+}
+
+/** Rejects `whenDurable` when the offset waited for was truncated away or its log deleted. */
+export class LogTruncatedError extends Error {
+  override readonly name = 'LogTruncatedError'
+}
+
+export interface SegmentStoreOptions {
+  readonly log: Logger
+  /**
+   * Called once, when a commit fails. All later operations fail, and appends that were not yet
+   * durable may be lost: the broker must shut down.
+   */
+  readonly onFailure: (error: unknown) => void
+  /**
+   * With durability 'os', times the flush that follows a commit. Without it segments are flushed
+   * only when one is sealed or removed, and when the store is closed.
+   */
+  readonly clock?: Pick<Clock, 'setTimer'>
+  /** Throttles commits to emulate a slow disk. */
+  readonly pace?: DiskThrottle
+  /** The size at which the active segment is rolled. 256 MiB by default. */
+  readonly segmentBytes?: number
+  /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
+  readonly cacheBytes?: number
+  /** Approximate size limit of a commit. By default 4 MiB with durability 'fsync', else 1 MiB. */
+  readonly commitBytes?: number
+  /**
+   * Exceeding this many queued bytes fails an assertion: the caller must apply backpressure based
+   * on `queuedBytes` well before. 512 MiB by default.
+   */
+  readonly maxQueuedBytes?: number
+  /**
+   * The `endSequence` at the last clean shutdown. Recovering less than this sets `lostTail`; there
+   * is no other way to detect that the last commits are missing.
+   */
+  readonly minEndSequence?: number
+}
+
+export interface SegmentStore {
+  /**
+   * Returns the log with this id (1 to 39 bytes; `topicId-partition`), creating it if needed.
+   * Throws StorageError `corrupt` if it is missing batches: see `corruptLogs`.
+   */
+  log(id: string): PartitionLog
+  /** Returns the log if it exists. Throws like `log`. */
+  find(id: string): PartitionLog | undefined
+  /** Ids of all logs, the corrupt ones included. */
+  logIds(): string[]
+  /**
+   * Corrupt logs, with the cause. They cannot be read. After `deleteLog`, a new log with the same
+   * id can be created and replicated from another broker.
+   */
+  readonly corruptLogs: ReadonlyMap<string, Error>
+  /**
+   * Set if recovery found the newest acknowledged commits missing. The store is in a consistent
+   * earlier state: any log may lack its latest records, exist although deleted, or be missing. The
+   * loss can no longer be detected once the store has been written to.
+   */
+  readonly lostTail: Error | undefined
+  /** Marks a log as corrupt after a read failed verification. It can no longer be read. */
+  markCorrupt(id: string, error: StorageError): void
+  /** Deletes a log, immediately for readers; resolves when durable. Ignores an unknown id. */
+  deleteLog(id: string): Promise<void>
+  /**
+   * Reclaims disk space by moving a few live batches out of a mostly dead segment. Resolves to true
+   * if there may be more to do. Pass `availableBytes` when the disk is full: smaller gains are then
+   * worthwhile, provided that the batches to move fit into `availableBytes`.
+   */
+  reclaim(availableBytes?: number): Promise<boolean>
+  /**
+   * Retries commits that are waiting for disk space. They wait because a failed commit would lose
+   * its data. The caller must call this periodically.
+   */
+  resume(): void
+  /** Bytes appended and not yet durable. The caller uses this for backpressure. */
+  readonly queuedBytes: number
+  /** Bytes appended since the store was opened, durable or not. */
+  readonly appendedBytes: number
+  /** Grows with every commit. After `close` it marks the end of the store: see `minEndSequence`. */
+  readonly endSequence: number
+  /** Waits until everything appended is durable, then closes. */
+  close(): Promise<void>
+}
+
+/**
+ * The log of one replica.
+ *
+ * Invariants: logStartOffset <= logEndOffset, durableEndOffset <= logEndOffset, and batches are in
+ * offset order. Compaction may leave gaps between batches.
+ */
+export interface PartitionLog {
+  readonly id: string
+  readonly logStartOffset: number
+  /** Records deleted below this offset do not reappear after a power cut. */
+  readonly durableStartOffset: number
+  /** Exclusive. Records below it are readable, but not necessarily durable. */
+  readonly logEndOffset: number
+  /** Exclusive. The offset used for the high watermark, acknowledgements and fetch offsets. */
+  readonly durableEndOffset: number
+  /**
+   * The value of the last `checkpointHighWatermark`; after a restart, of the last durable one.
+   * Between the log start offset and the durable end offset.
+   */
+  readonly checkpointedHighWatermark: number
+  /** The offset up to which the log is compacted, as set by `compactedTo`; 0 if it never was. */
+  readonly cleanEndOffset: number
+  /** Bytes of all batches from the start to the end. */
+  readonly sizeBytes: number
+  /** Called after each commit that made `durableEndOffset` or `durableStartOffset` grow. */
+  onDurable: ((durableEndOffset: number) => void) | undefined
+  /**
+   * Appends one whole batch (format v2) that carries its base offset and leader epoch already and
+   * whose CRC was checked. `header.baseOffset` must be `logEndOffset`, or greater when the leader's
+   * log has a gap there. The order of calls is the order of the log. The bytes must not change
+   * afterwards.
+   */
+  append(batch: Uint8Array, header: StoredBatchHeader): void
+  /**
+   * Resolves when `durableEndOffset >= offset`. Rejects with LogTruncatedError if the log is
+   * truncated below `offset` first, and with StorageError if the store fails.
+   */
+  whenDurable(offset: number): Promise<void>
+  /**
+   * Reads whole batches, starting with the one that contains `fromOffset` and excluding any with a
+   * record at or after `upToOffset`. Returns at most `maxBytes`, except that `minOneBatch` allows
+   * an oversized first batch. `fromOffset` must be in [logStartOffset, logEndOffset]. Throws
+   * StorageError `corrupt` if the data fails verification, and `io` if the disk read fails.
+   */
+  read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult
+  /** Evicts durable batches below `offset` from the cache, as they are unlikely to be read soon. */
+  uncache(offset: number): void
+  /**
+   * Removes every batch with a record at or after `toOffset`. The log then ends at `toOffset`, or
+   * earlier if that was inside a batch or a gap. Takes effect immediately for readers; resolves
+   * when durable. Below `logStartOffset` it is the same as `restart(toOffset)`.
+   */
+  truncate(toOffset: number): Promise<void>
+  /** Truncates the log fully and starts it at `offset`. Resolves when that is durable. */
+  restart(offset: number): Promise<void>
+  /**
+   * Advances the log start offset; it never moves back. `offset` must not exceed `logEndOffset`.
+   * Takes effect immediately for readers; resolves when durable. Space is freed once a segment has
+   * no live batches. `remember` lists the base offsets of batches whose headers are retained; each
+   * must be below `offset` or already retained.
+   */
+  setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
+  /** The retained headers of batches below the log start offset, in order. */
+  remembered(): Iterable<BatchInfo>
+  /**
+   * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
+   * within the same offsets, and the last must end where the last replaced one did. Passing the
+   * same batches moves them to the newest segment. Resolves to true when durable, or to false if
+   * the log no longer contains `replaced`. Replacements on one log run one at a time.
+   */
+  replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
+  /**
+   * Records the high watermark (at most `durableEndOffset`) with the next commit. Call this
+   * periodically, not on every change.
+   */
+  checkpointHighWatermark(highWatermark: number): void
+  /** Records the clean end offset (at most `durableEndOffset`) with the next commit. */
+  compactedTo(cleanEndOffset: number): void
+  /** The batch that holds `offset`; undefined when that is in a gap. */
+  batchAt(offset: number): BatchInfo | undefined
+  /** Total size of the batches that end before `offset`. */
+  bytesBefore(offset: number): number
+  /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
+  batches(from: number, to: number): Iterable<BatchInfo>
+  lastBatch(): BatchInfo | undefined
+  /** The first batch whose greatest timestamp is at or after this one. */
+  firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined
+  /** The first of the batches with the greatest timestamp that begin before `endOffset`. */
+  batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined
+}

@@ -1,0 +1,78 @@
+// Reads batches from their segments and verifies them against the index.
+
+import { crcSeries } from '@klamm/protocol'
+import { uninitialized } from '../uninitialized.ts'
+import type { BatchIndex } from './batch-index.ts'
+import { checkedPart, verifyBatch } from './batch-row.ts'
+import type { Segments } from './segments.ts'
+
+/**
+ * Returns the batches at these rows, as chunks of whole batches. Each cached batch is its own
+ * chunk. Consecutive batches from disk share one chunk, so that even small ones can be written to a
+ * socket without another copy. Throws StorageError `corrupt`, naming `where`.
+ */
+export function storedBatches(
+  segments: Segments,
+  index: BatchIndex,
+  rows: readonly number[],
+  where: string,
+): Uint8Array[] {
+  const chunks: Uint8Array[] = []
+  let first = 0
+  for (let i = 0; i < rows.length; i++) {
+    const appended = index.appended(rows[i] as number)
+    if (appended === undefined) continue
+    if (first < i) chunks.push(fromSegments(segments, index, rows.slice(first, i), where))
+    chunks.push(appended.bytes)
+    first = i + 1
+  }
+  if (first < rows.length) chunks.push(fromSegments(segments, index, rows.slice(first), where))
+  return chunks
+}
+
+function fromSegments(
+  segments: Segments,
+  index: BatchIndex,
+  rows: readonly number[],
+  where: string,
+): Uint8Array {
+  let sizeBytes = 0
+  for (const n of rows) sizeBytes += index.sizeOf(n)
+  const chunk = uninitialized(sizeBytes)
+  const { buffer } = chunk
+  const series = crcSeries(sizeBytes)
+  for (let i = 0, at = 0, copiedBytes = 0; i < rows.length; i++) {
+    const n = rows[i] as number
+    if (at === copiedBytes) {
+      const from = index.offsetInValue(n)
+      const run = new Uint8Array(buffer, at, endOfRun(index, rows, i) - from)
+      segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
+      copiedBytes += run.length
+    }
+    // Verify the copy: it is what the caller receives, and it is still in the CPU cache.
+    const expected = index.expected(n)
+    series.add(checkedPart(chunk, at, expected, where), expected.crc)
+    at += expected.size
+  }
+  if (!series.end()) {
+    // Find the corrupt batch, for the error message.
+    let at = 0
+    for (const n of rows) {
+      verifyBatch(chunk.subarray(at, at + index.sizeOf(n)), index.expected(n), where)
+      at += index.sizeOf(n)
+    }
+  }
+  return chunk
+}
+
+/** The end position, within their value, of the contiguous batches starting at `rows[first]`. */
+function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
+  const sequence = index.sequence(rows[first] as number)
+  let end = index.offsetInValue(rows[first] as number)
+  for (let i = first; i < rows.length; i++) {
+    const n = rows[i] as number
+    if (index.sequence(n) !== sequence || index.offsetInValue(n) !== end) break
+    end += index.sizeOf(n)
+  }
+  return end
+}

@@ -1,0 +1,372 @@
+// A PartitionLog on the segment store. Holds the current incarnation of the log and forwards
+// changes to the commit queue. Batches that are not cached are read from the segments and verified.
+
+import { assert } from '@klamm/base'
+import { StorageError } from '@klamm/base/env'
+import { batchHeaderBytes, splitBatches } from '@klamm/protocol'
+import { BatchIndex } from './batch-index.ts'
+import { carries } from './batch-row.ts'
+import type { CommitQueue } from './commit-queue.ts'
+import type { LogState, Range } from './log-state.ts'
+import { Appended } from './queue-entries.ts'
+import type { Segments } from './segments.ts'
+import type {
+  BatchInfo,
+  PartitionLog,
+  ReadResult,
+  StoredBatch,
+  StoredBatchHeader,
+} from './store-api.ts'
+import { storedBatches } from './stored-batch.ts'
+import type { TailCache } from './tail-cache.ts'
+
+export interface StoredLogContext {
+  readonly queue: CommitQueue
+  readonly segments: Segments
+  readonly cache: TailCache
+  /** Throws when the store is closed or has failed. */
+  readonly refuse: () => void
+  /** Creates a new incarnation of a log. */
+  readonly create: (id: string, startOffset: number) => LogState
+}
+
+export class StoredLog implements PartitionLog {
+  readonly id: string
+  readonly #context: StoredLogContext
+  #state: LogState
+  /** Resolves when the last change is durable. Calls that change nothing return this promise. */
+  #changed: Promise<void>
+  #onDurable: ((durableEndOffset: number) => void) | undefined
+  /** Set while a replacement is not yet durable. */
+  #replacing: Promise<void> | undefined
+
+  /** `created` resolves when the creation of the log is durable. */
+  constructor(state: LogState, context: StoredLogContext, created: Promise<void>) {
+    this.id = state.id
+    this.#state = state
+    this.#context = context
+    this.#changed = created
+  }
+
+  /** The log number of the current incarnation. */
+  get number(): number {
+    return this.#state.number
+  }
+
+  get logStartOffset(): number {
+    return this.#state.startOffset
+  }
+
+  get durableStartOffset(): number {
+    return this.#state.durableStartOffset
+  }
+
+  get logEndOffset(): number {
+    return this.#state.endOffset
+  }
+
+  get durableEndOffset(): number {
+    return this.#state.durableEndOffset
+  }
+
+  get checkpointedHighWatermark(): number {
+    return this.#state.highWatermark
+  }
+
+  get cleanEndOffset(): number {
+    return this.#state.cleanEndOffset
+  }
+
+  get sizeBytes(): number {
+    return this.#state.sizeBytes
+  }
+
+  get onDurable(): ((durableEndOffset: number) => void) | undefined {
+    return this.#onDurable
+  }
+
+  set onDurable(listener: ((durableEndOffset: number) => void) | undefined) {
+    this.#onDurable = listener
+    this.#state.onDurable = listener
+  }
+
+  append(batch: Uint8Array, header: StoredBatchHeader): void {
+    this.#ensureOpen()
+    const { queue, cache } = this.#context
+    const state = this.#state
+    assert(header.baseOffset >= state.endOffset, 'a batch must not start before the log end offset')
+    checkBatch(batch, header)
+    const appended = state.append(header, batch)
+    cache.add(appended)
+    queue.append(appended)
+  }
+
+  whenDurable(offset: number): Promise<void> {
+    try {
+      this.#ensureOpen()
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    return this.#state.whenDurable(offset)
+  }
+
+  read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult {
+    this.#ensureOpen()
+    const { index, startOffset, endOffset } = this.#state
+    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'a read must start within the log')
+    const rows: number[] = []
+    let sizeBytes = 0
+    let nextOffset = fromOffset
+    for (let n = index.holding(fromOffset); n < index.end; n = index.next(n)) {
+      const lastOffset = index.lastOffset(n)
+      if (lastOffset >= upToOffset) break
+      const size = index.sizeOf(n)
+      if (sizeBytes + size > maxBytes && !(minOneBatch && rows.length === 0)) break
+      rows.push(n)
+      sizeBytes += size
+      nextOffset = lastOffset + 1
+    }
+    return { chunks: this.#batchesAt(rows), sizeBytes, nextOffset }
+  }
+
+  uncache(offset: number): void {
+    this.#state.uncache(offset)
+  }
+
+  truncate(toOffset: number): Promise<void> {
+    this.#ensureOpen()
+    const state = this.#state
+    if (toOffset >= state.endOffset) return this.#changed
+    if (toOffset < state.startOffset) return this.restart(toOffset)
+    const { index } = state
+    const n = index.holding(toOffset)
+    // The batch that contains the log start offset is removed whole: restart at its base offset.
+    const isHeld = n < index.end && index.baseOffset(n) < state.startOffset
+    if (isHeld) return this.restart(index.baseOffset(n))
+    const before = index.previous(n)
+    const endOffset = Math.max(
+      before === undefined ? 0 : index.lastOffset(before) + 1,
+      state.startOffset,
+    )
+    const removed = index.fingerprint(n, index.end, true)
+    this.#changed = this.#context.queue.change('truncate', state, endOffset, { removed })
+    state.truncate(n, endOffset, this.#context.queue.lastItem)
+    return this.#changed
+  }
+
+  restart(offset: number): Promise<void> {
+    this.#ensureOpen()
+    const { queue, create } = this.#context
+    const old = this.#state
+    const state = create(this.id, offset)
+    state.onDurable = this.#onDurable
+    this.#changed = queue.change('create', state, offset, { replaced: old })
+    old.delete(queue.lastItem)
+    this.#state = state
+    return this.#changed
+  }
+
+  setLogStartOffset(offset: number, remember: readonly number[] = []): Promise<void> {
+    this.#ensureOpen()
+    const state = this.#state
+    if (offset <= state.startOffset) return this.#changed
+    assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
+    const removed = state.index.fingerprint(state.first, state.index.holding(offset))
+    const remembered = headersOf(state, remember)
+    this.#changed = this.#context.queue.change('start', state, offset, { removed, remembered })
+    state.startAt(offset, remembered)
+    return this.#changed
+  }
+
+  async replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
+    while (this.#replacing !== undefined) await this.#replacing
+    // Check only the store: if the log was deleted meanwhile, `find` returns undefined.
+    this.#context.refuse()
+    const range = this.#state.find(replaced)
+    if (range === undefined || range.from === range.to) return false
+    this.#replacing = this.#replace(range, batches)
+    try {
+      await this.#replacing
+    } finally {
+      this.#replacing = undefined
+    }
+    return true
+  }
+
+  /** Whether the batch with this base offset is stored in this segment under this key. */
+  isAt(baseOffset: number, segmentId: number, sequence: number): boolean {
+    const { index, first } = this.#state
+    const n = index.holding(baseOffset)
+    if (n < first || n >= index.end || index.baseOffset(n) !== baseOffset) return false
+    return index.segmentId(n) === segmentId && index.sequence(n) === sequence
+  }
+
+  /** Consecutive batches in one segment, starting at `baseOffset`, until `maxBytes` is reached. */
+  runFrom(baseOffset: number, maxBytes: number): BatchInfo[] {
+    const { index } = this.#state
+    const run: BatchInfo[] = []
+    let n = index.holding(baseOffset)
+    const segmentId = index.segmentId(n)
+    for (let bytes = 0; n < index.end && bytes < maxBytes; n = index.next(n)) {
+      if (index.segmentId(n) !== segmentId || index.sequence(n) < 0) break
+      run.push(index.info(n))
+      bytes += index.sizeOf(n)
+    }
+    return run
+  }
+
+  /** Stores these batches again, in the newest segment. */
+  move(batches: readonly BatchInfo[]): Promise<boolean> {
+    const { index } = this.#state
+    const rows = batches.map(({ baseOffset }) => index.holding(baseOffset))
+    const read = this.#batchesAt(rows).flatMap(splitBatches)
+    const stored = batches.map((header, i) => ({ header, bytes: read[i] as Uint8Array }))
+    return this.replace(batches, stored)
+  }
+
+  checkpointHighWatermark(highWatermark: number): void {
+    this.#ensureOpen()
+    const state = this.#state
+    if (highWatermark === state.highWatermark) return
+    state.committedTo(highWatermark)
+    this.#noteMarks()
+  }
+
+  compactedTo(cleanEndOffset: number): void {
+    this.#ensureOpen()
+    this.#state.compactedTo(cleanEndOffset)
+    this.#noteMarks()
+  }
+
+  batchAt(offset: number): BatchInfo | undefined {
+    const { index, startOffset } = this.#state
+    const n = index.holding(offset)
+    const isThere = offset >= startOffset && n < index.end && index.baseOffset(n) <= offset
+    return isThere ? index.info(n) : undefined
+  }
+
+  bytesBefore(offset: number): number {
+    const { index, first } = this.#state
+    const end = index.holding(offset)
+    let bytes = 0
+    for (let n = first; n < end; n = index.next(n)) bytes += index.sizeOf(n)
+    return bytes
+  }
+
+  *batches(from: number, to: number): Generator<BatchInfo> {
+    const { index, startOffset } = this.#state
+    let n = index.holding(Math.max(from, startOffset))
+    for (; n < index.end && index.baseOffset(n) < to; n = index.next(n)) yield index.info(n)
+  }
+
+  *remembered(): Generator<BatchInfo> {
+    const { remembered } = this.#state
+    for (let n = remembered.first; n < remembered.end; n = remembered.next(n)) {
+      yield remembered.info(n)
+    }
+  }
+
+  lastBatch(): BatchInfo | undefined {
+    const { index, first } = this.#state
+    return index.last !== undefined && index.last >= first ? index.info(index.last) : undefined
+  }
+
+  firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined {
+    const { index, first } = this.#state
+    const n = index.firstAtOrAfterTimestamp(first, timestampMs)
+    return n < index.end ? index.info(n) : undefined
+  }
+
+  batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined {
+    const { index, first } = this.#state
+    const n = index.ofMaxTimestamp(first, endOffset)
+    return n === undefined ? undefined : index.info(n)
+  }
+
+  /** Deletes the log. It must not be used afterwards. */
+  delete(): Promise<void> {
+    const state = this.#state
+    const done = this.#context.queue.change('delete', state, state.endOffset)
+    state.delete(this.#context.queue.lastItem)
+    return done
+  }
+
+  /** Records that the log is corrupt. It must no longer be read. */
+  damaged(): void {
+    void this.#context.queue.change('damage', this.#state, 0)
+  }
+
+  /** Rejects all waiters because the store has failed. */
+  fail(error: Error): void {
+    this.#state.fail(error)
+  }
+
+  #noteMarks(): void {
+    const { highWatermark, cleanEndOffset } = this.#state
+    const { queue } = this.#context
+    void queue.change('watermark', this.#state, highWatermark, { cleanEndOffset })
+  }
+
+  #replace(range: Range, batches: readonly StoredBatch[]): Promise<void> {
+    const state = this.#state
+    const { index } = state
+    const before = index.previous(range.from)
+    const fromOffset =
+      before === undefined
+        ? Math.min(state.startOffset, index.baseOffset(range.from))
+        : index.lastOffset(before) + 1
+    const toOffset = index.lastOffset(index.previous(range.to) ?? range.from) + 1
+    const removed = index.fingerprint(range.from, range.to)
+    const replacement = new BatchIndex()
+    const appended = batches.map(({ bytes, header }) => {
+      checkBatch(bytes, header)
+      return new Appended(state, replacement.append(header), bytes)
+    })
+    checkWithin(appended, fromOffset, toOffset)
+    const { queue } = this.#context
+    const done = queue.replace({ state, fromOffset, toOffset, removed, batches: appended })
+    state.replace(range, replacement)
+    return done
+  }
+
+  #batchesAt(rows: readonly number[]): Uint8Array[] {
+    const { index, id } = this.#state
+    return storedBatches(this.#context.segments, index, rows, `log ${id}`)
+  }
+
+  #ensureOpen(): void {
+    this.#context.refuse()
+    if (this.#state.deletedBy > 0) throw new StorageError('closed', `log ${this.id} was deleted`)
+  }
+}
+
+function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
+  assert(batch.length >= batchHeaderBytes, 'a batch must have a complete header')
+  assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
+  assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
+  assert(carries(batch, header), 'a batch must contain its offset and its checksum')
+}
+
+function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset: number): void {
+  let offset = fromOffset
+  for (const { chunk, row, endOffset } of batches) {
+    assert(chunk.baseOffset(row) >= offset, 'replacement batches must be in offset order')
+    offset = endOffset
+  }
+  // Otherwise replaced batches could reappear in recovery: no later record covers that gap.
+  assert(offset === toOffset, 'a replacement must end where the replaced batches end')
+}
+
+/** Copies the headers with these base offsets, from the log or its already retained headers. */
+function headersOf({ index, remembered }: LogState, baseOffsets: readonly number[]): BatchIndex {
+  const headers = new BatchIndex()
+  for (const offset of [...new Set(baseOffsets)].sort((a, b) => a - b)) {
+    const source = [index, remembered].find(rows => {
+      const n = rows.holding(offset)
+      return n < rows.end && rows.baseOffset(n) === offset
+    })
+    assert(source !== undefined, 'a batch to remember must exist', () => `${offset}`)
+    headers.appendCopy(source, source.holding(offset))
+  }
+  return headers
+}

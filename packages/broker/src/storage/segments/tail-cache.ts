@@ -1,0 +1,37 @@
+// Caches the most recently appended batches of all logs, so that followers and caught-up consumers
+// do not read from disk. See also `PartitionLog.uncache`.
+
+import { Fifo } from './fifo.ts'
+import type { Appended } from './queue-entries.ts'
+
+/**
+ * Invariant: holds every batch that is not yet durable, regardless of size, and otherwise only
+ * batches among the last `maxBytes` appended. Batches evicted early still count toward that limit;
+ * otherwise the rest would live longer and reach V8's old generation, which is costly to collect.
+ */
+export class TailCache {
+  readonly #maxBytes: number
+  readonly #items = new Fifo<Appended>()
+  #bytes = 0
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  add(item: Appended): void {
+    this.#items.push(item)
+    this.#bytes += item.sizeInBytes
+  }
+
+  /** Evicts the oldest batches. Call when batches have become durable. */
+  trim(): void {
+    while (this.#bytes > this.#maxBytes) {
+      const oldest = this.#items.peek()
+      // Batches become durable in order, so no later batch is durable either.
+      if (oldest === undefined || !oldest.isDurable) return
+      this.#items.shift()
+      this.#bytes -= oldest.sizeInBytes
+      oldest.leaveMemory()
+    }
+  }
+}

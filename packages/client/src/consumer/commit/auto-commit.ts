@@ -1,0 +1,83 @@
+// Commits processed offsets automatically: periodically, and before partitions are revoked.
+
+import type { Clock, Logger, Timer } from '@klamm/base/env'
+import { KafkaError } from '../../errors.ts'
+import type { CommitOwner, Commits } from './commits.ts'
+
+/** A partition and its position. */
+export interface Progress extends CommitOwner {
+  readonly isCommitDue: boolean
+  readonly fetch: CommitOwner['fetch'] & {
+    readonly position: number
+    readonly positionEpoch: number
+  }
+}
+
+interface AutoCommitOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  /** Undefined if auto-commit is disabled. */
+  readonly intervalMs: number | undefined
+  readonly partitions: () => Iterable<Progress>
+}
+
+export class AutoCommit {
+  readonly #commits: Commits
+  readonly #options: AutoCommitOptions
+  #timer: Timer | undefined
+
+  constructor(commits: Commits, options: AutoCommitOptions) {
+    this.#commits = commits
+    this.#options = options
+  }
+
+  start(): void {
+    const { clock, intervalMs, partitions } = this.#options
+    if (intervalMs === undefined) return
+    this.#timer = clock.setTimer(intervalMs, () => {
+      // Failures are reported through the `commit` event.
+      this.commitDone(partitions()).catch(() => {})
+      this.start()
+    })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  /** Commits all positions that are not yet committed. Rejects like `Commits.commit`. */
+  async commitDone(partitions: Iterable<Progress>): Promise<void> {
+    const due = new Map(
+      [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
+    )
+    const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
+      const { topicId, position: offset, positionEpoch } = fetch
+      // An empty partition has no epoch yet; `NewPartitions.infer` recognizes consumers by one.
+      const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
+      return { topic, topicId, partition, offset, leaderEpoch }
+    })
+    await this.#commits.commit(offsets, ({ topic, partition }) => due.get(`${topic}-${partition}`))
+  }
+
+  /**
+   * Before partitions are revoked: commits processed offsets and waits for in-flight commits.
+   * Retries for as long as the error is retriable. Never rejects.
+   */
+  async flush(partitions: readonly Progress[]): Promise<void> {
+    for (;;) {
+      try {
+        if (this.#options.intervalMs !== undefined) await this.commitDone(partitions)
+        await this.#commits.whenIdle()
+        return
+      } catch (error) {
+        if (!KafkaError.is(error)) throw error
+        // `Commits` has already retried an unknown topic long enough to treat it as deleted.
+        if (error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') continue
+        const message = 'offset commit failed: uncommitted messages will be redelivered'
+        this.#options.log.warn(message, { error })
+        return
+      }
+    }
+  }
+}

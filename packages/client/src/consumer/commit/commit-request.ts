@@ -1,0 +1,106 @@
+// Sends OffsetCommit to the group coordinator and collects the result for each partition.
+
+import { type Uuid, zeroUuid } from '@klamm/base'
+import {
+  type ErrorName,
+  errorNameOf,
+  type ItemOf,
+  OffsetCommit,
+  type OffsetCommitRequest,
+} from '@klamm/protocol'
+import type { ClientCore } from '../../core.ts'
+import type { TopicPartition } from '../group/assignors/partitions.ts'
+import type { MemberIdentity } from '../group/membership/effects.ts'
+
+/** An offset to commit. `offset` is the next offset to read: the last processed offset plus one. */
+export interface OffsetToCommit extends TopicPartition {
+  readonly offset: number
+  readonly leaderEpoch?: number | undefined
+  /** A string stored with the offset, up to 4 KiB. */
+  readonly metadata?: string | undefined
+}
+
+/** An offset and the topic that it belongs to; `zeroUuid`: the current topic of that name. */
+export interface TopicOffset extends OffsetToCommit {
+  readonly topicId: Uuid
+}
+
+interface Committer {
+  readonly groupId: string
+  readonly groupInstanceId: string | undefined
+}
+
+/** Later versions of OffsetCommit identify topics by id. */
+const lastVersionByName = 9
+
+type CommittedTopic = ItemOf<OffsetCommitRequest['topics']>
+
+/**
+ * Resolves with the error names by `topic-partition`. A topic id that no longer exists is reported
+ * as UNKNOWN_TOPIC_OR_PARTITION. Rejects with a KafkaError if there is no response.
+ */
+export async function requestCommit(
+  core: ClientCore,
+  committer: Committer,
+  identity: MemberIdentity,
+  offsets: readonly TopicOffset[],
+): Promise<ReadonlyMap<string, ErrorName>> {
+  const answers = new Map<string, ErrorName>()
+  // A request identifies its topics either all by id or all by name.
+  for (const part of Map.groupBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
+    await send(core, committer, identity, part, answers)
+  }
+  return answers
+}
+
+async function send(
+  core: ClientCore,
+  { groupId, groupInstanceId }: Committer,
+  identity: MemberIdentity,
+  offsets: readonly TopicOffset[],
+  answers: Map<string, ErrorName>,
+): Promise<void> {
+  const { signal } = core.scope
+  const brokerId = await core.coordinators.find('group', groupId, { signal })
+  const names = new Map(offsets.map(({ topic, topicId }) => [topicId, topic]))
+  const body = (version: number) => {
+    // Given only names, the coordinator cannot detect a re-created topic, so check metadata here.
+    const sent = offsets.filter(({ topic, topicId, partition }) => {
+      const isChecked = version > lastVersionByName || topicId === zeroUuid
+      if (isChecked || core.metadata.nameOf(topicId) === topic) return true
+      answers.set(`${topic}-${partition}`, 'UNKNOWN_TOPIC_OR_PARTITION')
+      return false
+    })
+    return {
+      groupId,
+      generationIdOrMemberEpoch: identity.generationId,
+      memberId: identity.memberId,
+      groupInstanceId: groupInstanceId ?? null,
+      retentionTimeMs: -1,
+      topics: topicsOf(sent),
+    }
+  }
+  const options = { maxVersion: names.has(zeroUuid) ? lastVersionByName : undefined, signal }
+  const response = await core.brokers.request(brokerId, OffsetCommit, body, options)
+  for (const { name, topicId, partitions } of response.topics) {
+    for (const { partitionIndex, errorCode } of partitions) {
+      const error = errorNameOf(errorCode)
+      const key = `${name || names.get(topicId)}-${partitionIndex}`
+      answers.set(key, error === 'UNKNOWN_TOPIC_ID' ? 'UNKNOWN_TOPIC_OR_PARTITION' : error)
+    }
+  }
+}
+
+function topicsOf(offsets: readonly TopicOffset[]): CommittedTopic[] {
+  const byTopic = Map.groupBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
+  return [...byTopic.values()].map(ofTopic => ({
+    name: ofTopic[0]?.topic ?? '',
+    topicId: ofTopic[0]?.topicId ?? zeroUuid,
+    partitions: ofTopic.map(({ partition, offset, leaderEpoch, metadata }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch ?? -1,
+      committedMetadata: metadata ?? '',
+    })),
+  }))
+}

@@ -1,0 +1,339 @@
+// The queue of offset commits. One request is in flight at a time, so commits are not reordered.
+// Each is sent in the generation that owns its partitions, and never while that is about to change.
+
+import { backoffMs, type Uuid } from '@klamm/base'
+import type { Timer } from '@klamm/base/env'
+import type { ErrorName } from '@klamm/protocol'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import { unknownTopicMs } from '../../limits.ts'
+import { isOtherTopic } from '../../metadata/topic-info.ts'
+import type { EventHub } from '../events.ts'
+import type { TopicPartition } from '../group/assignors/partitions.ts'
+import { actionFor, type GroupAction, type GroupError } from '../group/membership/actions.ts'
+import type { MemberIdentity } from '../group/membership/effects.ts'
+import { requestCommit, type TopicOffset } from './commit-request.ts'
+
+/** How long a commit is retried, in ms: the coordinator may be moving or the group rebalancing. */
+const commitTimeoutMs = 60_000
+
+/** The assigned partition that a committed offset belongs to. */
+export interface CommitOwner extends TopicPartition {
+  /** `topic-partition`. */
+  readonly key: string
+  readonly state: 'active' | 'revoking' | 'gone'
+  readonly fetch: { readonly seekEpoch: number; readonly topicId: Uuid }
+  /** The offset committed at the coordinator; -1 if there is none. */
+  committed: number
+  /** The value of `fetch.seekEpoch` for that commit. */
+  committedSeekEpoch: number
+}
+
+/** A requested commit for one partition, and the promise that its callers await. */
+interface Pending {
+  /** The most recently requested offset. */
+  at: TopicOffset
+  readonly owner: CommitOwner | undefined
+  seekEpoch: number
+  readonly requestedAtMs: number
+  /** The error of the last attempt. */
+  error: unknown
+  readonly done: PromiseWithResolvers<void>
+}
+
+interface CommitsOptions {
+  readonly core: ClientCore
+  readonly events: EventHub
+  readonly groupId: string
+  readonly groupInstanceId: string | undefined
+  /** The member id and generation to commit with. If undefined, commits wait for `kick`. */
+  readonly identity: () => MemberIdentity | undefined
+  readonly onRefused: (identity: MemberIdentity, error: GroupError) => void
+}
+
+export class Commits {
+  readonly #options: CommitsOptions
+  #waiting = new Map<string, Pending>()
+  /** The commits in the in-flight request. */
+  #sending: ReadonlyMap<string, Pending> | undefined
+  #failures = 0
+  #retryAtMs = 0
+  #timer: Timer | undefined
+  #isClosed = false
+  #idle: PromiseWithResolvers<void> | undefined
+
+  constructor(options: CommitsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Resolves when all offsets are committed. Rejects with the first error that retries do not
+   * resolve within a minute, or with ILLEGAL_GENERATION if a partition is revoked meanwhile. An
+   * offset of a topic that has been re-created is discarded, and counts as committed.
+   */
+  async commit(
+    offsets: readonly TopicOffset[],
+    ownerOf: (offset: TopicOffset) => CommitOwner | undefined,
+  ): Promise<void> {
+    if (this.#isClosed) throw closedError()
+    const asked = offsets.map(offset => this.#enqueue(offset, ownerOf(offset)).done.promise)
+    const outcomes = await Promise.allSettled(asked)
+    const failed = outcomes.find(({ status }) => status === 'rejected')
+    if (failed?.status === 'rejected') throw failed.reason
+  }
+
+  /**
+   * Commits `offset`, unless an equal or higher offset was requested since the last seek. Calls
+   * covered by the same commit share one promise.
+   */
+  commitUpTo(owner: CommitOwner, offset: number, leaderEpoch: number): Promise<void> {
+    if (this.#isClosed) return Promise.reject(closedError())
+    const { key, topic, partition } = owner
+    const { seekEpoch, topicId } = owner.fetch
+    const covers = (pending: Pending | undefined): pending is Pending =>
+      pending?.owner === owner && pending.seekEpoch === seekEpoch && pending.at.offset >= offset
+    const waiting = this.#waiting.get(key)
+    if (covers(waiting)) return waiting.done.promise
+    if (waiting === undefined) {
+      const sending = this.#sending?.get(key)
+      if (covers(sending)) return sending.done.promise
+      if (owner.committedSeekEpoch === seekEpoch && owner.committed >= offset)
+        return Promise.resolve()
+    }
+    return this.#enqueue({ topic, topicId, partition, offset, leaderEpoch }, owner).done.promise
+  }
+
+  /** Sends the queued commits, if possible now. */
+  kick(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    if (this.#sending !== undefined || this.#isClosed) return
+    const nowMs = this.#nowMs
+    this.#expire(nowMs)
+    if (this.#waiting.size === 0) {
+      this.#checkIdle()
+      return
+    }
+    const identity = this.#options.identity()
+    if (identity !== undefined && nowMs >= this.#retryAtMs) {
+      this.#send(identity)
+      return
+    }
+    let atMs = identity === undefined ? Number.POSITIVE_INFINITY : this.#retryAtMs
+    for (const { requestedAtMs } of this.#waiting.values()) {
+      atMs = Math.min(atMs, requestedAtMs + commitTimeoutMs)
+    }
+    const { clock } = this.#options.core.env
+    this.#timer = clock.setTimer(atMs - nowMs, () => this.kick())
+  }
+
+  /** Resolves when no commit is queued or in flight. */
+  async whenIdle(): Promise<void> {
+    while (!this.#isClosed && (this.#sending !== undefined || this.#waiting.size > 0)) {
+      this.#idle ??= Promise.withResolvers()
+      await this.#idle.promise
+    }
+  }
+
+  /** Rejects the queued commits of partitions that are no longer assigned. */
+  drop(partitions: Iterable<CommitOwner>): void {
+    for (const { key } of partitions) {
+      const pending = this.#waiting.get(key)
+      if (pending === undefined) continue
+      this.#waiting.delete(key)
+      pending.done.reject(goneError(pending.at))
+    }
+    this.#checkIdle()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.#timer = undefined
+    for (const { done } of this.#waiting.values()) done.reject(closedError())
+    this.#waiting.clear()
+    this.#checkIdle()
+  }
+
+  get #nowMs(): number {
+    return this.#options.core.env.clock.monotonicMs()
+  }
+
+  #enqueue(at: TopicOffset, owner: CommitOwner | undefined): Pending {
+    const key = `${at.topic}-${at.partition}`
+    const seekEpoch = owner?.fetch.seekEpoch ?? -1
+    const known = this.#waiting.get(key)
+    if (known !== undefined) {
+      known.at = at
+      known.seekEpoch = seekEpoch
+      return known
+    }
+    const requestedAtMs = this.#nowMs
+    const done = Promise.withResolvers<void>()
+    // Awaiting the commit is optional, so avoid an unhandled rejection.
+    done.promise.catch(() => {})
+    const pending = { at, owner, seekEpoch, requestedAtMs, error: undefined, done }
+    this.#waiting.set(key, pending)
+    // Commits requested synchronously are sent in one request.
+    if (this.#waiting.size === 1) void Promise.resolve().then(() => this.kick())
+    return pending
+  }
+
+  #checkIdle(): void {
+    if (!this.#isClosed && (this.#sending !== undefined || this.#waiting.size > 0)) return
+    this.#idle?.resolve()
+    this.#idle = undefined
+  }
+
+  #expire(nowMs: number): void {
+    for (const [key, pending] of this.#waiting) {
+      const isObsolete = this.#isObsolete(pending)
+      if (!isObsolete && nowMs < pending.requestedAtMs + commitTimeoutMs) continue
+      this.#waiting.delete(key)
+      if (isObsolete) pending.done.resolve()
+      else pending.done.reject(pending.error ?? expiredError(pending.at))
+    }
+  }
+
+  /** Whether its topic has been deleted and re-created. */
+  #isObsolete({ at }: Pending): boolean {
+    return isOtherTopic(at.topicId, this.#options.core.metadata.cached(at.topic)?.topicId)
+  }
+
+  #send(identity: MemberIdentity): void {
+    const batch = this.#waiting
+    this.#waiting = new Map()
+    this.#sending = batch
+    const { core } = this.#options
+    core.scope.spawn('commit', async () => {
+      try {
+        const offsets = [...batch.values()].map(({ at }) => at)
+        this.#answered(batch, identity, await requestCommit(core, this.#options, identity, offsets))
+      } catch (error) {
+        if (!KafkaError.is(error)) throw error
+        this.#unanswered(batch, error)
+      }
+      this.#sending = undefined
+      this.kick()
+    })
+  }
+
+  #answered(
+    batch: ReadonlyMap<string, Pending>,
+    identity: MemberIdentity,
+    answers: ReadonlyMap<string, ErrorName>,
+  ): void {
+    const { core, groupId, onRefused } = this.#options
+    let firstError: ErrorName | undefined
+    for (const [key, pending] of batch) {
+      const error = answers.get(key) ?? 'UNKNOWN_SERVER_ERROR'
+      const action = actionFor('commit', error)
+      if (action === 'succeed') {
+        succeed(pending)
+        continue
+      }
+      if (this.#isObsolete(pending)) {
+        pending.done.resolve()
+        continue
+      }
+      firstError ??= error
+      if (error === 'UNKNOWN_TOPIC_OR_PARTITION') core.metadata.invalidate(pending.at.topic)
+      if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
+      pending.error = commitError(error, pending.at)
+      if (shouldResend(action, pending) && !this.#isGone(error, pending))
+        this.#requeue(key, pending)
+      else pending.done.reject(pending.error)
+    }
+    this.#report(batch, firstError === undefined ? undefined : commitError(firstError))
+    if (firstError === undefined) {
+      this.#failures = 0
+      return
+    }
+    this.#backOff()
+    onRefused(identity, firstError)
+  }
+
+  /** Whether the topic counts as deleted. A coordinator would learn of a new topic quickly. */
+  #isGone(error: ErrorName, { requestedAtMs }: Pending): boolean {
+    return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
+  }
+
+  #unanswered(batch: ReadonlyMap<string, Pending>, thrown: KafkaError): void {
+    const error = this.#isClosed ? closedError() : thrown
+    this.#report(batch, error)
+    const { core, groupId } = this.#options
+    if (error.retriable) core.coordinators.forget('group', groupId)
+    for (const [key, pending] of batch) {
+      pending.error = error
+      if (error.retriable) this.#requeue(key, pending)
+      else pending.done.reject(error)
+    }
+    this.#backOff()
+  }
+
+  /** Requeues a commit if it can still succeed. A newer commit for the partition supersedes it. */
+  #requeue(key: string, pending: Pending): void {
+    const newer = this.#waiting.get(key)
+    if (this.#isClosed) pending.done.reject(pending.error)
+    else if (pending.owner?.state === 'gone') pending.done.reject(goneError(pending.at))
+    else if (newer !== undefined) pending.done.resolve(newer.done.promise)
+    else this.#waiting.set(key, pending)
+  }
+
+  #backOff(): void {
+    const { env, options } = this.#options.core
+    this.#failures += 1
+    this.#retryAtMs = this.#nowMs + backoffMs(options.retry, this.#failures, env.random)
+  }
+
+  #report(batch: ReadonlyMap<string, Pending>, error: unknown): void {
+    const { core, events, groupId } = this.#options
+    const offsets = [...batch.values()]
+      .filter(pending => !this.#isObsolete(pending))
+      .map(({ at: { topic, partition, offset } }) => ({ topic, partition, offset }))
+    if (offsets.length === 0) return
+    events.emit('commit', { offsets, error })
+    const { consumerCommit } = core.diagnostics
+    if (!consumerCommit.hasSubscribers) return
+    consumerCommit.publish({ clientId: core.clientId, groupId, offsets, error })
+  }
+}
+
+/**
+ * Whether to retry a failed commit. If a new generation started while it was in flight, it is
+ * resent in that generation as long as the partition stays assigned. If the member was removed from
+ * the group instead, it loses the partition, and the queued commit is dropped.
+ */
+function shouldResend(action: GroupAction, { owner }: Pending): boolean {
+  if (action === 'resetGeneration') return owner !== undefined
+  return action === 'retry' || action === 'findCoordinator' || action === 'rejoin'
+}
+
+function succeed({ owner, at, seekEpoch, done }: Pending): void {
+  if (owner !== undefined && !isOtherTopic(at.topicId, owner.fetch.topicId)) {
+    owner.committed = at.offset
+    owner.committedSeekEpoch = seekEpoch
+  }
+  done.resolve()
+}
+
+function commitError(error: ErrorName, at?: TopicPartition): KafkaError {
+  const where = at === undefined ? '' : ` of ${at.topic}-${at.partition}`
+  return new KafkaError(error, `offset commit${where} failed: ${error}`, {
+    ...(at === undefined ? {} : { topic: at.topic, partition: at.partition }),
+  })
+}
+
+function goneError({ topic, partition }: TopicPartition): KafkaError {
+  const message = `${topic}-${partition} was revoked before its offset was committed`
+  return new KafkaError('ILLEGAL_GENERATION', message, { topic, partition })
+}
+
+function expiredError({ topic, partition }: TopicPartition): KafkaError {
+  const message = `offset commit of ${topic}-${partition} timed out: the group is rebalancing`
+  return new KafkaError('REBALANCE_IN_PROGRESS', message, { topic, partition, retriable: true })
+}
+
+function closedError(): KafkaError {
+  return new KafkaError('ERR_CLOSED', 'the consumer was closed')
+}

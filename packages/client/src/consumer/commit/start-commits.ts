@@ -1,0 +1,67 @@
+// Commits the start offsets of partitions that have no committed offset, as soon as they are known.
+// Otherwise the next owner would look up the end again, and skip the records written in between.
+
+import type { Clock } from '@klamm/base/env'
+import { KafkaError } from '../../errors.ts'
+import { within } from '../../network/with-timeout.ts'
+import type { Milestones } from '../milestones.ts'
+import type { AutoCommit, Progress } from './auto-commit.ts'
+
+/** How long a rebalance waits for start offsets, in ms: a partition may have no leader. */
+const revokeWaitMs = 1_000
+
+export class StartCommits {
+  readonly #autoCommit: AutoCommit
+  readonly #milestones: Milestones
+  readonly #clock: Clock
+  readonly #waiting = new Set<Progress>()
+  #inFlight = 0
+
+  constructor(autoCommit: AutoCommit, milestones: Milestones, clock: Clock) {
+    this.#autoCommit = autoCommit
+    this.#milestones = milestones
+    this.#clock = clock
+  }
+
+  /** Whether every start offset has been committed, or its commit has failed. */
+  get isSettled(): boolean {
+    return this.#waiting.size === 0 && this.#inFlight === 0
+  }
+
+  add(partition: Progress): void {
+    this.#waiting.add(partition)
+  }
+
+  /**
+   * Sends one commit once all start offsets are known. A topic with offsets for only its first
+   * partitions looks as if the others had been added later, see `NewPartitions.infer`.
+   */
+  check(): void {
+    if (this.#waiting.size === 0) return
+    for (const partition of this.#waiting) if (isUnpositioned(partition)) return
+    const partitions = [...this.#waiting].filter(({ state }) => state !== 'gone')
+    this.#waiting.clear()
+    this.#inFlight += 1
+    // The `commit` event reports a failure, and the periodic commit tries again.
+    void Promise.allSettled([this.#autoCommit.commitDone(partitions)]).then(() => {
+      this.#inFlight -= 1
+      this.#milestones.check()
+    })
+  }
+
+  /** Before partitions are revoked: waits briefly for their start offsets. Never rejects. */
+  async whenPositioned(partitions: readonly Progress[], signal: AbortSignal): Promise<void> {
+    const isDone = (): boolean => !partitions.some(isUnpositioned)
+    if (isDone()) return
+    try {
+      const done = this.#milestones.reached(isDone)
+      await within(done, this.#clock, revokeWaitMs, 'looking up start offsets', { signal })
+    } catch (error) {
+      if (!KafkaError.is(error)) throw error
+    }
+  }
+}
+
+function isUnpositioned({ state, fetch }: Progress): boolean {
+  return state !== 'gone' && fetch.position < 0
+}

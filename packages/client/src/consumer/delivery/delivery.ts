@@ -1,0 +1,99 @@
+// Round-robin scheduling of partitions for delivery. Each ready partition is queued at most once
+// and goes to the back after it is released. A partition has one reader at a time, to preserve its
+// order.
+
+import type { Clock } from '@klamm/base/env'
+import type { OwnedPartition } from '../owned-partition.ts'
+
+export class Delivery<K, V> {
+  readonly #clock: Clock
+  /** Ready partitions. Some may no longer be ready when they reach the front. */
+  #queue: OwnedPartition<K, V>[] = []
+  #head = 0
+  readonly #waiting: (() => void)[] = []
+  #isSuspended = false
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Whether delivery is suspended for all partitions. */
+  get isSuspended(): boolean {
+    return this.#isSuspended
+  }
+
+  /** Empties the queue until `resume`. Waiting readers keep waiting. */
+  suspend(): void {
+    this.#isSuspended = true
+    for (const partition of this.#queue.slice(this.#head)) partition.isQueued = false
+    this.#queue = []
+    this.#head = 0
+  }
+
+  resume(partitions: Iterable<OwnedPartition<K, V>>): void {
+    this.#isSuspended = false
+    for (const partition of partitions) this.ready(partition)
+  }
+
+  /** Queues the partition, or wakes its dedicated reader, if it has records to deliver. */
+  ready(partition: OwnedPartition<K, V>): void {
+    if (!partition.isReady || this.#isSuspended) return
+    if (partition.onReady !== undefined) {
+      partition.onReady()
+      return
+    }
+    if (partition.isQueued) return
+    partition.isQueued = true
+    this.#queue.push(partition)
+    this.#waiting.shift()?.()
+  }
+
+  /**
+   * Returns the next ready partition, which stays busy until it is passed to `release`, or
+   * undefined if there is none.
+   */
+  claim(): OwnedPartition<K, V> | undefined {
+    if (this.#isSuspended) return undefined
+    for (;;) {
+      const partition = this.#queue[this.#head]
+      if (partition === undefined) {
+        this.#queue.length = 0
+        this.#head = 0
+        return undefined
+      }
+      this.#head += 1
+      if (this.#head > 1_000) {
+        this.#queue = this.#queue.slice(this.#head)
+        this.#head = 0
+      }
+      partition.isQueued = false
+      if (!partition.isReady) continue
+      if (partition.blockedUntilMs > this.#clock.monotonicMs()) continue
+      partition.begin()
+      return partition
+    }
+  }
+
+  release(partition: OwnedPartition<K, V>): void {
+    partition.end()
+    this.ready(partition)
+  }
+
+  /** Resolves when `claim` may return a partition, or when the signal aborts. */
+  whenReady(signal: AbortSignal): Promise<void> {
+    if (this.#head < this.#queue.length || signal.aborted) return Promise.resolve()
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const wake = (): void => {
+      signal.removeEventListener('abort', onAbort)
+      resolve()
+    }
+    const onAbort = (): void => {
+      const index = this.#waiting.indexOf(wake)
+      if (index >= 0) this.#waiting.splice(index, 1)
+      resolve()
+    }
+    signal.addEventListener('abort', onAbort, { once: true })
+    this.#waiting.push(wake)
+    return promise
+  }
+}

@@ -1,0 +1,54 @@
+// Yields to the event loop periodically while records keep coming. Otherwise heartbeats, responses
+// and timers would be starved until the buffers are empty.
+
+import type { Clock } from '@klamm/base/env'
+
+/** How long to run without yielding, in ms. */
+const sliceMs = 15
+
+/** The maximum number of steps between clock reads. */
+const maxStride = 256
+
+export class EventLoopYielder {
+  readonly #clock: Clock
+  #startedAtMs: number
+  #clockReadAtMs: number
+  #stride = 1
+  #steps = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#startedAtMs = clock.monotonicMs()
+    this.#clockReadAtMs = this.#startedAtMs
+  }
+
+  /** Whether the last step read the clock: true after each slow step, and about once per ms. */
+  get hasReadClock(): boolean {
+    return this.#steps === 0
+  }
+
+  /** Counts a step and returns whether it is time to yield. */
+  isDue(): boolean {
+    this.#steps += 1
+    if (this.#steps < this.#stride) return false
+    this.#steps = 0
+    const nowMs = this.#clock.monotonicMs()
+    // Steps vary in length: adapt the stride to read the clock about once per millisecond.
+    const tookMs = nowMs - this.#clockReadAtMs
+    if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
+    else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)
+    this.#clockReadAtMs = nowMs
+    return nowMs - this.#startedAtMs >= sliceMs
+  }
+
+  async yieldNow(): Promise<void> {
+    await this.#clock.sleep(0)
+    this.startSlice()
+  }
+
+  /** Starts a new time slice after the event loop has run. */
+  startSlice(): void {
+    this.#startedAtMs = this.#clock.monotonicMs()
+    this.#clockReadAtMs = this.#startedAtMs
+  }
+}

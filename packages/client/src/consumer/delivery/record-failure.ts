@@ -1,0 +1,44 @@
+// A record or batch that cannot be delivered, because it is corrupt or its key or value cannot be
+// deserialized.
+
+import type { Buffer } from 'node:buffer'
+import type { RecordHeader } from '@klamm/protocol'
+import type { KafkaError } from '../../errors.ts'
+
+/** How to handle an unreadable record. `fail` stops the consumer with the error. */
+export type RecordErrorAction = 'fail' | 'skip' | 'deadLetter'
+
+const actions: ReadonlySet<unknown> = new Set<RecordErrorAction>(['fail', 'skip', 'deadLetter'])
+
+export function isRecordErrorAction(value: unknown): value is RecordErrorAction {
+  return actions.has(value)
+}
+
+export interface RecordFailure {
+  readonly topic: string
+  readonly partition: number
+  /** The record's offset; for a batch, the first offset that cannot be read. */
+  readonly offset: number
+  /** The offset at which consumption continues if the record or batch is skipped. */
+  readonly nextOffset: number
+  /** ERR_SERIALIZATION for a key or value; CORRUPT_MESSAGE or a similar code for a batch. */
+  readonly error: KafkaError
+  /** The record's raw key; null for a batch. */
+  readonly key: Buffer | null
+  /** The record's raw value; for a batch, the bytes of the whole batch. */
+  readonly value: Buffer | null
+  readonly headers: readonly RecordHeader[]
+  /** Milliseconds since the Unix epoch; -1 for a batch or a record without a timestamp. */
+  readonly timestamp: number
+}
+
+/** Thrown by `PartitionReader` to report a `RecordFailure` to its caller. */
+export class RecordFailed extends Error {
+  override readonly name = 'RecordFailed'
+  readonly failure: RecordFailure
+
+  constructor(failure: RecordFailure) {
+    super(failure.error.message, { cause: failure.error })
+    this.failure = failure
+  }
+}

@@ -1,0 +1,301 @@
+// Implements `run`: passes messages or batches to the application's handler, sequentially within a
+// partition and concurrently across partitions, until it is stopped or fails.
+
+import { backoffMs } from '@klamm/base'
+import type { ClientCore } from '../../core.ts'
+import type { TrackedTask } from '../../default-env.ts'
+import type { ProcessEvent } from '../../diagnostics.ts'
+import { KafkaError } from '../../errors.ts'
+import { invalid, type ResolvedConsumerOptions } from '../consumer-options.ts'
+import type { EventHub } from '../events.ts'
+import { Batch, type Message } from '../message.ts'
+import type { OwnedPartition } from '../owned-partition.ts'
+import type { Delivery } from './delivery.ts'
+import { EventLoopYielder } from './event-loop-yielder.ts'
+import type { RecordErrors } from './record-errors.ts'
+import { RecordFailed } from './record-failure.ts'
+import type { RunningHandlers } from './running-handlers.ts'
+
+/** The second argument of a handler. */
+export interface HandlerContext {
+  /** Aborts when the partition is revoked or lost, or the consumer stops. */
+  readonly signal: AbortSignal
+}
+
+export interface BatchContext extends HandlerContext {
+  /**
+   * Marks all messages up to and including `offset` as processed, even if the handler throws later.
+   */
+  resolveOffset(offset: number): void
+}
+
+export interface RunOptions<K, V> {
+  /** Called for each message, which counts as processed when the handler returns or resolves. */
+  readonly eachMessage?: ((message: Message<K, V>, context: HandlerContext) => unknown) | undefined
+  /** Called for each batch of messages fetched from one partition. */
+  readonly eachBatch?: ((batch: Batch<K, V>, context: BatchContext) => unknown) | undefined
+  /**
+   * Whether the whole batch counts as processed when its handler returns. If false, messages not
+   * marked with `resolveOffset` are redelivered. Default: `true`.
+   */
+  readonly eachBatchAutoResolve?: boolean | undefined
+  /** The number of partitions processed concurrently. Default: 1. */
+  readonly concurrency?: number | undefined
+  /** Stops the consumer when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The maximum number of consecutive messages from one partition before switching to another. */
+const maxConsecutive = 1_000
+
+interface RunLoopDependencies<K, V> {
+  readonly core: ClientCore
+  readonly options: ResolvedConsumerOptions<K, V>
+  readonly delivery: Delivery<K, V>
+  readonly handlers: RunningHandlers
+  readonly events: EventHub
+  readonly recordErrors: RecordErrors
+}
+
+/** One of the `concurrency` loops that call the handler. */
+interface Worker<K, V> {
+  readonly task: TrackedTask
+  partition: OwnedPartition<K, V> | undefined
+}
+
+export class RunLoop<K, V> {
+  readonly #deps: RunLoopDependencies<K, V>
+  readonly #run: RunOptions<K, V>
+  readonly #signal: AbortSignal
+  readonly #yielder: EventLoopYielder
+  /** The monotonic times of recent handler failures, in ms. */
+  #crashes: number[] = []
+
+  /** Throws ERR_INVALID_ARGUMENT. */
+  constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
+    const { eachMessage, eachBatch, concurrency = 1 } = run
+    if ((eachMessage === undefined) === (eachBatch === undefined)) {
+      throw invalid('exactly one of eachMessage and eachBatch must be set')
+    }
+    if (!Number.isSafeInteger(concurrency) || concurrency < 1) {
+      throw invalid(`concurrency must be a positive integer, got ${concurrency}`)
+    }
+    this.#deps = deps
+    this.#run = run
+    this.#signal = signal
+    this.#yielder = new EventLoopYielder(deps.core.env.clock)
+  }
+
+  /**
+   * Resolves when the signal has aborted and all handlers have returned. Rejects on a fatal error.
+   */
+  async go(): Promise<void> {
+    const { concurrency = 1 } = this.#run
+    await Promise.all(Array.from({ length: concurrency }, () => this.#work()))
+  }
+
+  async #work(): Promise<void> {
+    const { handlers } = this.#deps
+    const worker: Worker<K, V> = {
+      task: handlers.add({
+        partition: () => worker.partition,
+        willReturn: () => true,
+        isTraceable: true,
+      }),
+      partition: undefined,
+    }
+    try {
+      await worker.task.run(() => this.#takeTurns(worker))
+    } finally {
+      handlers.remove(worker.task)
+    }
+  }
+
+  async #takeTurns(worker: Worker<K, V>): Promise<void> {
+    const { delivery } = this.#deps
+    while (!this.#signal.aborted) {
+      const partition = delivery.claim()
+      worker.partition = partition
+      if (partition === undefined) {
+        await delivery.whenReady(this.#signal)
+        this.#yielder.startSlice()
+        continue
+      }
+      worker.task.enter()
+      try {
+        if (this.#run.eachMessage !== undefined) await this.#messages(partition, worker.task)
+        else await this.#batches(partition)
+      } finally {
+        delivery.release(partition)
+      }
+    }
+  }
+
+  /** The hot path: awaits only real promises and avoids allocations per message. */
+  async #messages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
+    const { reader, fetch } = partition
+    const yielder = this.#yielder
+    const context: HandlerContext = { signal: partition.abort.signal }
+    for (let count = 0; count < maxConsecutive && this.#canDeliver(partition); count++) {
+      let message: Message<K, V> | undefined
+      try {
+        message = reader.next()
+      } catch (error) {
+        await this.#unreadable(partition, error)
+        continue
+      }
+      if (message === undefined) return
+      const { version } = fetch
+      try {
+        const result = this.#handle(message, context)
+        if (isThenable(result)) await result
+      } catch (error) {
+        this.#crashed(partition, error)
+        return
+      }
+      if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
+      if (yielder.isDue()) await yielder.yieldNow()
+      // A timer left by a finished handler must not be mistaken for the next handler. Doing this
+      // for each message would cost throughput.
+      if (yielder.hasReadClock) task.enter()
+    }
+  }
+
+  #handle(message: Message<K, V>, context: HandlerContext): unknown {
+    const { consumerProcess } = this.#deps.core.diagnostics
+    const { eachMessage = () => {} } = this.#run
+    if (!consumerProcess.hasSubscribers) return eachMessage(message, context)
+    const event = this.#event(message, [message])
+    const handle = async (): Promise<unknown> => eachMessage(message, context)
+    return consumerProcess.tracePromise(() => event.around(handle), event)
+  }
+
+  async #batches(partition: OwnedPartition<K, V>): Promise<void> {
+    const { reader, fetch } = partition
+    const { options } = this.#deps
+    while (this.#canDeliver(partition)) {
+      let messages: Message<K, V>[] | undefined
+      try {
+        messages = reader.nextBatch(options.maxBytesPerPartition)
+      } catch (error) {
+        await this.#unreadable(partition, error)
+        continue
+      }
+      if (messages === undefined) return
+      const { version } = fetch
+      const batch = new Batch(partition, messages, fetch.highWatermark, reader.readOffset)
+      try {
+        const result = this.#handleBatch(batch, partition)
+        if (isThenable(result)) await result
+      } catch (error) {
+        this.#crashed(partition, error)
+        return
+      }
+      if (fetch.version === version) this.#batchHandled(partition, batch)
+      if (this.#yielder.isDue()) await this.#yielder.yieldNow()
+      // Switch to another partition, since this one may never run out of records.
+      return
+    }
+  }
+
+  #batchHandled(partition: OwnedPartition<K, V>, { nextOffset }: Batch<K, V>): void {
+    const { eachBatchAutoResolve = true } = this.#run
+    const isDone = eachBatchAutoResolve || partition.fetch.position >= nextOffset
+    if (isDone) partition.reader.batchDone()
+    else partition.rewind()
+  }
+
+  #handleBatch(batch: Batch<K, V>, owned: OwnedPartition<K, V>): unknown {
+    const { consumerProcess } = this.#deps.core.diagnostics
+    const { eachBatch = () => {} } = this.#run
+    const { fetch } = owned
+    const { version } = fetch
+    const context: BatchContext = {
+      signal: owned.abort.signal,
+      resolveOffset(offset) {
+        if (fetch.version !== version) return
+        // A batch may end with offsets that are not delivered, such as transaction markers.
+        const nextOffset = offset === batch.lastOffset ? batch.nextOffset : offset + 1
+        fetch.done(nextOffset, owned.reader.leaderEpoch)
+      },
+    }
+    if (!consumerProcess.hasSubscribers) return eachBatch(batch, context)
+    const event = this.#event(batch, batch.messages)
+    const handle = async (): Promise<unknown> => eachBatch(batch, context)
+    return consumerProcess.tracePromise(() => event.around(handle), event)
+  }
+
+  #event(
+    { topic, partition }: { readonly topic: string; readonly partition: number },
+    messages: readonly Message<K, V>[],
+  ): ProcessEvent {
+    const { clientId } = this.#deps.core
+    const { groupId } = this.#deps.options
+    const offset = messages[0]?.offset ?? -1
+    const around = <T>(handler: () => T): T => handler()
+    return { clientId, groupId, topic, partition, offset, messages, around }
+  }
+
+  #canDeliver(partition: OwnedPartition<K, V>): boolean {
+    if (this.#signal.aborted || this.#deps.delivery.isSuspended) return false
+    return partition.state === 'active' && !partition.fetch.isPaused
+  }
+
+  /** Skips an unreadable record, or rejects if the failure is fatal. */
+  async #unreadable(partition: OwnedPartition<K, V>, error: unknown): Promise<void> {
+    if (!(error instanceof RecordFailed)) throw error
+    const { fetch, reader } = partition
+    const { version } = fetch
+    try {
+      await this.#deps.recordErrors.handle(error.failure, this.#signal)
+    } catch (fatal) {
+      partition.rewind()
+      // Stopped while writing a dead letter: the record will be read again.
+      if (this.#signal.aborted) return
+      throw fatal
+    }
+    if (fetch.version === version) fetch.done(error.failure.nextOffset, reader.leaderEpoch)
+  }
+
+  /** Schedules redelivery after a backoff. Throws if the restart limit is exceeded. */
+  #crashed(partition: OwnedPartition<K, V>, error: unknown): void {
+    partition.rewind()
+    // A handler that throws after its signal aborted does not count as failed.
+    if (partition.abort.signal.aborted || this.#signal.aborted) return
+    const { core, options, events } = this.#deps
+    const { clock, random, log } = core.env
+    const nowMs = clock.monotonicMs()
+    this.#crashes = this.#crashes.filter(atMs => nowMs - atMs < options.restartWindowMs)
+    this.#crashes.push(nowMs)
+    const restarts = this.#crashes.length
+    const isFatalItself = KafkaError.is(error) && error.fatal
+    const isFatal = restarts > options.maxRestarts || isFatalItself
+    const where = { topic: partition.topic, partition: partition.partition }
+    events.emit('crash', { error, ...where, restarts, isFatal })
+    const { clientId, diagnostics } = core
+    diagnostics.crash.publish({ clientId, groupId: options.groupId, error, restarts })
+    if (isFatalItself) throw error
+    if (isFatal) {
+      const at = `${partition.key} at offset ${partition.fetch.position}`
+      const message = `the handler of ${at} threw ${restarts} times, exceeding restart.maxRestarts`
+      throw new KafkaError('ERR_HANDLER', message, { ...where, cause: error, fatal: true })
+    }
+    const waitMs = backoffMs(core.options.retry, restarts, random)
+    log.warn('a handler threw; retrying after a backoff', { ...where, restarts, waitMs, error })
+    partition.blockedUntilMs = nowMs + waitMs
+    core.scope.spawn('handler retry', async signal => {
+      await clock.sleep(waitMs, signal)
+      // Timers may fire slightly early, and nothing else would requeue the partition.
+      partition.blockedUntilMs = 0
+      this.#deps.delivery.ready(partition)
+    })
+  }
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    typeof (value as { readonly then?: unknown }).then === 'function'
+  )
+}

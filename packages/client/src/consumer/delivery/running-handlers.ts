@@ -1,0 +1,92 @@
+// Tracks the running handlers and loop bodies, so that `stop` can detect when one of them is its
+// caller: waiting for that handler would deadlock.
+
+import { type TrackedTask, trackedTask } from '../../default-env.ts'
+
+/** The part of a partition needed to wait for its handler. */
+export interface HandledPartition {
+  readonly key: string
+  readonly isBusy: boolean
+  whenIdle(): Promise<void>
+}
+
+/** A worker of `run`, or an iterator. */
+export interface Handler {
+  /** The partition whose message it is handling. */
+  partition(): HandledPartition | undefined
+  /** False for an iterator that is driven by hand: its last item may never be finished. */
+  willReturn(): boolean
+  /** False for a loop body, which runs in an application function that we cannot identify. */
+  readonly isTraceable: boolean
+}
+
+/** A handler that is calling into the consumer. */
+export interface Caller {
+  readonly partition: HandledPartition
+  readonly willReturn: boolean
+  /** Whether it is awaiting the running async function; assumed for a loop body. */
+  isAwaiting(): boolean
+}
+
+class Wait {
+  readonly calledStop = Promise.withResolvers<void>()
+  readonly abandoned = Promise.withResolvers<void>()
+}
+
+export class RunningHandlers {
+  readonly #handlers = new Map<TrackedTask, Handler>()
+  /** By key, because a handler also blocks its partition after that is lost and reassigned. */
+  readonly #waits = new Map<string, Wait>()
+  #hasCalledStop = false
+
+  /** Whether a handler has stopped the consumer, which then finishes stopping in the background. */
+  get hasCalledStop(): boolean {
+    return this.#hasCalledStop
+  }
+
+  add(handler: Handler): TrackedTask {
+    const task = trackedTask()
+    this.#handlers.set(task, handler)
+    return task
+  }
+
+  remove(task: TrackedTask): void {
+    task.end()
+    this.#handlers.delete(task)
+  }
+
+  /** Records and returns the handlers that the running code belongs to; loops can be nested. */
+  noteStopCallers(): Caller[] {
+    const callers: Caller[] = []
+    for (const [task, handler] of this.#handlers) {
+      const partition = handler.partition()
+      if (partition?.isBusy !== true || !task.isCurrent) continue
+      const isAwaiting = (): boolean => !handler.isTraceable || task.isAwaiting
+      callers.push({ partition, willReturn: handler.willReturn(), isAwaiting })
+      this.#waitFor(partition).calledStop.resolve()
+      this.#hasCalledStop = true
+    }
+    return callers
+  }
+
+  /** Lets the consumer stop without waiting for this handler. Its message is not committed. */
+  abandon(partition: HandledPartition): void {
+    this.#waitFor(partition).abandoned.resolve()
+  }
+
+  /** Resolves when the partition's handler has returned or was abandoned. */
+  whenDone(partition: HandledPartition): Promise<void> {
+    return Promise.race([partition.whenIdle(), this.#waitFor(partition).abandoned.promise])
+  }
+
+  /** Resolves when the partition's handler has returned or has called `stop` itself. */
+  whenDoneOrStopping(partition: HandledPartition): Promise<void> {
+    return Promise.race([partition.whenIdle(), this.#waitFor(partition).calledStop.promise])
+  }
+
+  #waitFor({ key }: HandledPartition): Wait {
+    const wait = this.#waits.get(key) ?? new Wait()
+    this.#waits.set(key, wait)
+    return wait
+  }
+}

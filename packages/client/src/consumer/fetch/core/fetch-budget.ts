@@ -1,0 +1,69 @@
+// The prefetch memory budget: a total limit, and a share of it for each partition, so that a
+// partition that is not being consumed does not starve the others.
+
+import type { FetchingOptions } from './effects.ts'
+import type { FetchPartition } from './fetch-partition.ts'
+
+/** The minimum share of a partition, however many partitions there are. */
+const minShareBytes = 16_384
+
+type Limits = Pick<FetchingOptions, 'maxBufferedBytes' | 'maxBytesPerPartition'>
+
+export class FetchBudget {
+  readonly #limits: Limits
+  readonly #partitions: () => Iterable<FetchPartition>
+  #shareBytes = 0
+  #requestedBytes = 0
+
+  constructor(limits: Limits, partitions: () => Iterable<FetchPartition>) {
+    this.#limits = limits
+    this.#partitions = partitions
+    this.recomputeShares()
+  }
+
+  /** Bytes reserved for in-flight requests. */
+  get requestedBytes(): number {
+    return this.#requestedBytes
+  }
+
+  get bufferedBytes(): number {
+    let sum = 0
+    for (const { bufferedBytes } of this.#partitions()) sum += bufferedBytes
+    return sum
+  }
+
+  /** Recomputes the share after partitions are added, removed, paused or resumed. */
+  recomputeShares(): void {
+    let active = 0
+    for (const { isPaused } of this.#partitions()) if (!isPaused) active += 1
+    const share = Math.floor(this.#limits.maxBufferedBytes / Math.max(1, active))
+    this.#shareBytes = Math.max(minShareBytes, share)
+  }
+
+  /** Returns the bytes to request for a partition; 0 if enough is buffered. */
+  of({ bufferedBytes, nextBatchBytes }: FetchPartition): number {
+    const { maxBytesPerPartition } = this.#limits
+    const limitBytes = Math.min(2 * maxBytesPerPartition, this.#shareBytes)
+    const roomBytes = Math.min(maxBytesPerPartition, limitBytes - bufferedBytes)
+    if (2 * roomBytes < limitBytes) return 0
+    return Math.max(roomBytes, nextBatchBytes)
+  }
+
+  /** Returns the total bytes available, evicting paused partitions' batches if that runs low. */
+  make(): number {
+    let roomBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#requestedBytes
+    for (const partition of this.#partitions()) {
+      if (roomBytes >= this.#shareBytes) break
+      if (partition.isPaused && partition.hasBatches) roomBytes += partition.evict()
+    }
+    return roomBytes
+  }
+
+  asked(bytes: number): void {
+    this.#requestedBytes += bytes
+  }
+
+  answered(bytes: number): void {
+    this.#requestedBytes -= bytes
+  }
+}

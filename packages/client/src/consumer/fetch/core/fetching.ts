@@ -1,0 +1,409 @@
+// The consumer's fetch state machine. Plans Fetch requests for all partitions and handles the
+// responses: buffering, fetch offsets and errors. `FetchDriver` does the I/O.
+
+import { assert, backoffMs, type Random, zeroUuid } from '@klamm/base'
+import { type ErrorName, errorNameOf } from '@klamm/protocol/errors'
+import { fetchActionFor, maxMalformedResponses } from './actions.ts'
+import type {
+  FetchedPartition,
+  FetchingEffect,
+  FetchingOptions,
+  FetchPlan,
+  PlannedPartition,
+  TopicLeaders,
+} from './effects.ts'
+import { FetchBudget } from './fetch-budget.ts'
+import { FetchPartition } from './fetch-partition.ts'
+import type { PartitionRequest } from './fetch-session.ts'
+import { fetchedRecords } from './fetched-batches.ts'
+import { Positions } from './positions.ts'
+import { Source } from './source.ts'
+
+/** Invariant: a partition is in at most one in-flight request. */
+export class Fetching {
+  readonly positions: Positions
+  readonly #options: FetchingOptions
+  readonly #random: Random
+  readonly #partitions = new Map<string, FetchPartition>()
+  readonly #topics = new Map<string, TopicLeaders>()
+  readonly #sources = new Map<number, Source>()
+  readonly #budget: FetchBudget
+  #planCount = 0
+  #effects: FetchingEffect[] = []
+
+  constructor(options: FetchingOptions, random: Random) {
+    this.#options = options
+    this.#random = random
+    this.#budget = new FetchBudget(options, () => this.#partitions.values())
+    this.positions = new Positions({
+      resetPolicy: options.resetPolicy,
+      partitions: () => this.#partitions.values(),
+      onEffect: effect => this.#effects.push(effect),
+      backOff: (partition, nowMs) => this.#backOff(partition, nowMs),
+    })
+  }
+
+  get partitions(): Iterable<FetchPartition> {
+    return this.#partitions.values()
+  }
+
+  get bufferedBytes(): number {
+    return this.#budget.bufferedBytes
+  }
+
+  get requestedBytes(): number {
+    return this.#budget.requestedBytes
+  }
+
+  partition(topic: string, partition: number): FetchPartition | undefined {
+    return this.#partitions.get(`${topic}-${partition}`)
+  }
+
+  takeEffects(): readonly FetchingEffect[] {
+    if (this.#effects.length === 0) return noEffects
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  /** `earlier`: the state of the partition when it was last assigned. */
+  add(
+    topic: string,
+    partition: number,
+    earlier?: Pick<FetchPartition, 'topicId' | 'isRecreated'>,
+  ): FetchPartition {
+    const added = new FetchPartition(topic, partition)
+    added.topicId = earlier?.topicId ?? zeroUuid
+    added.isRecreated = earlier?.isRecreated ?? false
+    assert(!this.#partitions.has(added.key), 'a partition must not be added twice', () => added.key)
+    this.#partitions.set(added.key, added)
+    this.#budget.recomputeShares()
+    this.#topicKnown(added)
+    return added
+  }
+
+  /** Drops the partition's buffered batches. Responses still in flight are ignored. */
+  remove(partition: FetchPartition): void {
+    if (this.#partitions.get(partition.key) !== partition) return
+    partition.reposition()
+    this.#partitions.delete(partition.key)
+    this.#budget.recomputeShares()
+  }
+
+  pause(partition: FetchPartition): void {
+    partition.isPaused = true
+    this.#budget.recomputeShares()
+  }
+
+  resume(partition: FetchPartition): void {
+    partition.isPaused = false
+    this.#budget.recomputeShares()
+  }
+
+  /** Applies a topic's metadata; `leaders` is undefined if the topic was deleted. */
+  topicKnown(topic: string, leaders: TopicLeaders | undefined): void {
+    if (leaders === undefined) this.#topics.delete(topic)
+    else this.#topics.set(topic, leaders)
+    for (const partition of this.#partitions.values()) {
+      if (partition.topic === topic) this.#topicKnown(partition)
+    }
+  }
+
+  #topicKnown(partition: FetchPartition): void {
+    const topic = this.#topics.get(partition.topic)
+    if (topic !== undefined) this.positions.topicKnown(partition, topic.topicId)
+    this.positions.leaderKnown(partition, topic?.partitions[partition.partition])
+  }
+
+  /** Whether the partition has buffer space for another fetch and none is in flight. */
+  wantsMore(partition: FetchPartition): boolean {
+    if (partition.coveredBy !== undefined || partition.phase !== 'fetching') return false
+    return this.#budget.of(partition) > 0
+  }
+
+  /** Returns the requests to send now. The driver completes each with `answered` or `lost`. */
+  plans(nowMs: number): readonly FetchPlan[] {
+    const bySource = new Map<number, FetchPartition[]>()
+    for (const partition of this.#partitions.values()) {
+      if (!this.#isFetchable(partition, nowMs)) continue
+      if (partition.leaderId < 0) {
+        this.#backOff(partition, nowMs)
+        this.#effects.push({ kind: 'refresh', topic: partition.topic })
+        continue
+      }
+      const sourceId = partition.sourceId(nowMs)
+      const known = bySource.get(sourceId)
+      if (known === undefined) bySource.set(sourceId, [partition])
+      else known.push(partition)
+    }
+    // The budget may not cover all brokers: the least recently fetched goes first and takes a
+    // share.
+    const due = [...bySource]
+      .map(([brokerId, partitions]) => ({ brokerId, partitions, source: this.#source(brokerId) }))
+      .filter(({ source }) => nowMs >= source.retryAtMs)
+      .sort((a, b) => a.source.lastPlanId - b.source.lastPlanId)
+    const plans: FetchPlan[] = []
+    for (const [i, { brokerId, source, partitions }] of due.entries()) {
+      const plan = this.#plan(brokerId, source, partitions, due.length - i, nowMs)
+      if (plan !== undefined) plans.push(plan)
+    }
+    return plans
+  }
+
+  /** The next time a backoff expires, after which there may be fetch or offset requests to send. */
+  nextDeadlineMs(nowMs: number): number | undefined {
+    let atMs = Number.POSITIVE_INFINITY
+    for (const partition of this.#partitions.values()) {
+      if (partition.retryAtMs > nowMs && partition.retryAtMs < atMs) atMs = partition.retryAtMs
+    }
+    for (const { retryAtMs } of this.#sources.values()) {
+      if (retryAtMs > nowMs && retryAtMs < atMs) atMs = retryAtMs
+    }
+    return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
+  }
+
+  /** Handles one partition of a response. Called for every partition before `answered`. */
+  partitionAnswered(plan: FetchPlan, key: string, data: FetchedPartition, nowMs: number): void {
+    const planned = plan.partitions.get(key)
+    if (planned === undefined || !this.#isCurrent(planned)) return
+    const { partition } = planned
+    const error = errorNameOf(data.errorCode)
+    if (error === 'NONE') this.#take(plan, partition, data, nowMs)
+    else this.#refused(plan, partition, error, data, nowMs)
+  }
+
+  /** Handles the top-level result of a response, after its partitions. */
+  answered(plan: FetchPlan, error: ErrorName, sessionId: number, nowMs: number): void {
+    const source = this.#source(plan.brokerId)
+    this.#settle(plan, source)
+    if (!plan.isExpress) source.session.answered(error, sessionId)
+    if (error === 'NONE') {
+      source.succeeded()
+      return
+    }
+    source.failed(nowMs)
+    // Start a new session immediately after a session error, but back off if it repeats.
+    if (sessionErrors.has(error) && source.failures === 1) source.retryAtMs = nowMs
+    const action = fetchActionFor('fetch', error)
+    for (const { partition } of plan.partitions.values()) {
+      if (action === 'refresh') this.#effects.push({ kind: 'refresh', topic: partition.topic })
+      if (action === 'fail') this.#fail(partition, error, `Fetch failed: ${error}`)
+    }
+  }
+
+  /**
+   * Handles a missing or malformed response: the broker may be down, and its partitions may have
+   * new leaders. Returns the number of consecutive failures.
+   */
+  lost(plan: FetchPlan, nowMs: number): number {
+    const source = this.#source(plan.brokerId)
+    this.#settle(plan, source)
+    if (!plan.isExpress) source.session.restart()
+    source.failed(nowMs)
+    const topics = new Set<string>()
+    for (const { partition } of plan.partitions.values()) {
+      this.#leaveReplica(plan, partition, nowMs)
+      topics.add(partition.topic)
+    }
+    for (const topic of topics) this.#effects.push({ kind: 'refresh', topic })
+    return source.failures
+  }
+
+  #isFetchable(partition: FetchPartition, nowMs: number): boolean {
+    return (
+      partition.phase === 'fetching' &&
+      partition.coveredBy === undefined &&
+      !partition.isPaused &&
+      nowMs >= partition.retryAtMs &&
+      this.#budget.of(partition) > 0
+    )
+  }
+
+  #plan(
+    brokerId: number,
+    source: Source,
+    partitions: readonly FetchPartition[],
+    sharers: number,
+    nowMs: number,
+  ): FetchPlan | undefined {
+    const isExpress = source.inFlight !== undefined
+    let chosen = partitions
+    if (isExpress) {
+      if (source.express !== undefined) return undefined
+      const parked = source.inFlight?.id
+      chosen = partitions.filter(({ caughtUpDuring }) => caughtUpDuring !== parked)
+    }
+    const roomBytes = Math.ceil(this.#budget.make() / sharers)
+    if (chosen.length === 0 || roomBytes <= 0) return undefined
+    this.#planCount += 1
+    const id = this.#planCount
+    source.lastPlanId = id
+    const planned = new Map<string, PlannedPartition>()
+    const asks: PartitionRequest[] = []
+    let wantedBytes = 0
+    // Rotate the order, since only the first partition is guaranteed at least one batch.
+    const first = id % chosen.length
+    for (let i = 0; i < chosen.length; i++) {
+      const partition = chosen[(first + i) % chosen.length]
+      if (partition === undefined) continue
+      const maxBytes = this.#budget.of(partition)
+      wantedBytes += maxBytes
+      const { key, version, fetchOffset } = partition
+      planned.set(key, { partition, version, fetchOffset })
+      asks.push(this.#requestOf(partition, maxBytes))
+      partition.coveredBy = id
+    }
+    const usesTopicIds = asks.every(({ topicId }) => topicId !== zeroUuid)
+    const alone = { sessionId: 0, sessionEpoch: -1, asks, forgotten: [], usesTopicIds }
+    const request = isExpress ? alone : source.session.request(asks, usesTopicIds)
+    const maxBytes = Math.min(roomBytes, wantedBytes)
+    const allowsReadReplica = chosen.every(({ leaderOnlyUntilMs }) => nowMs >= leaderOnlyUntilMs)
+    const what = { request, partitions: planned, maxBytes }
+    const plan = { id, brokerId, isExpress, allowsReadReplica, ...what }
+    this.#budget.asked(maxBytes)
+    if (isExpress) source.express = plan
+    else source.inFlight = plan
+    return plan
+  }
+
+  #requestOf(partition: FetchPartition, maxBytes: number): PartitionRequest {
+    const { key, topic, fetchOffset, leaderEpoch } = partition
+    return {
+      key,
+      topic,
+      topicId: this.#topics.get(topic)?.topicId ?? zeroUuid,
+      partition: partition.partition,
+      fetchOffset,
+      // Fetches from a follower carry no leader epoch.
+      leaderEpoch: partition.readReplicaId >= 0 ? -1 : leaderEpoch,
+      maxBytes,
+      needsResponse: partition.highWatermark < 0,
+    }
+  }
+
+  #settle(plan: FetchPlan, source: Source): void {
+    const parked = source.inFlight?.id
+    if (plan.isExpress) source.express = undefined
+    else source.inFlight = undefined
+    this.#budget.answered(plan.maxBytes)
+    for (const planned of plan.partitions.values()) {
+      const { partition } = planned
+      if (partition.coveredBy !== plan.id) continue
+      partition.coveredBy = undefined
+      // No new records: the partition needs no other express fetch before the next session fetch.
+      const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
+      partition.caughtUpDuring = isCaughtUp ? parked : undefined
+    }
+  }
+
+  #isCurrent({ partition, version, fetchOffset }: PlannedPartition): boolean {
+    if (this.#partitions.get(partition.key) !== partition) return false
+    // During validation, a response from the previous leader may come from a diverged log.
+    if (partition.phase !== 'fetching') return false
+    return partition.version === version && partition.fetchOffset === fetchOffset
+  }
+
+  #take(plan: FetchPlan, partition: FetchPartition, data: FetchedPartition, nowMs: number): void {
+    partition.highWatermark = data.highWatermark
+    partition.lastStableOffset = data.lastStableOffset
+    partition.logStartOffset = data.logStartOffset
+    const { preferredReadReplica, records } = data
+    if (preferredReadReplica >= 0 && preferredReadReplica !== plan.brokerId) {
+      partition.readReplicaId = preferredReadReplica
+      partition.readReplicaUntilMs = nowMs + this.#options.readReplicaMs
+    }
+    if (records === null || records.length === 0) {
+      partition.failures = 0
+      return
+    }
+    const aborted = this.#options.isReadCommitted ? data.abortedTransactions : null
+    const fetched = fetchedRecords(records, partition.fetchOffset, aborted)
+    partition.nextBatchBytes = fetched.partialBatchBytes
+    partition.fetched(fetched.batches, fetched.leaderEpoch)
+    if (fetched.problem === undefined) partition.failures = 0
+    else this.#malformed(partition, fetched.problem, nowMs)
+  }
+
+  /** Handles malformed bytes, possibly corrupted in transit, with a limited number of refetches. */
+  #malformed(partition: FetchPartition, problem: string, nowMs: number): void {
+    if (partition.hasBatches) return
+    this.#backOff(partition, nowMs)
+    const message = `${partition.key} at offset ${partition.fetchOffset}: ${problem}`
+    if (partition.failures >= maxMalformedResponses)
+      this.#fail(partition, 'CORRUPT_MESSAGE', message)
+    else this.#effects.push({ kind: 'note', isWarning: true, message })
+  }
+
+  #refused(
+    plan: FetchPlan,
+    partition: FetchPartition,
+    error: ErrorName,
+    data: FetchedPartition,
+    nowMs: number,
+  ): void {
+    const { topic } = partition
+    const isFromReplica = this.#leaveReplica(plan, partition, nowMs)
+    const { leaderId, leaderEpoch } = data.currentLeader
+    if (leaderId >= 0) {
+      const at = partition.partition
+      this.#effects.push({ kind: 'leaderHint', topic, partition: at, leaderId, leaderEpoch })
+    }
+    const action = fetchActionFor('fetch', error)
+    // A follower may lag behind or have lost records, so retry on the leader.
+    if (isFromReplica && action !== 'fail') return
+    switch (action) {
+      case 'fail':
+        this.#fail(partition, error, `Fetch of ${partition.key} failed: ${error}`)
+        return
+      case 'reset':
+        // The buffered batches were valid when fetched, so deliver them before resetting.
+        if (partition.hasBatches || partition.bufferedBytes > 0) this.#backOff(partition, nowMs)
+        else this.positions.outOfRange(partition)
+        return
+      case 'refresh':
+        this.#effects.push({ kind: 'refresh', topic })
+        break
+      default:
+    }
+    this.#backOff(partition, nowMs)
+  }
+
+  /**
+   * Falls back to the leader, and returns whether the request had gone to a read replica. If so, no
+   * read replica is used for a while, since the leader would probably name the same one.
+   */
+  #leaveReplica({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
+    const isFromReplica = partition.readReplicaId === brokerId
+    partition.readReplicaId = -1
+    if (isFromReplica) partition.leaderOnlyUntilMs = nowMs + this.#options.readReplicaMs
+    return isFromReplica
+  }
+
+  #backOff(partition: FetchPartition, nowMs: number): void {
+    partition.failures += 1
+    const waitMs = backoffMs(this.#options.retry, partition.failures, this.#random)
+    partition.retryAtMs = nowMs + waitMs
+  }
+
+  #fail(partition: FetchPartition, error: ErrorName, message: string): void {
+    // The partition is not fetched again until the next seek.
+    partition.retryAtMs = Number.POSITIVE_INFINITY
+    this.#effects.push({ kind: 'failed', partition, error, message })
+  }
+
+  #source(brokerId: number): Source {
+    const known = this.#sources.get(brokerId)
+    if (known !== undefined) return known
+    const source = new Source(this.#options.retry, this.#random)
+    this.#sources.set(brokerId, source)
+    return source
+  }
+}
+
+const sessionErrors: ReadonlySet<ErrorName> = new Set([
+  'FETCH_SESSION_ID_NOT_FOUND',
+  'INVALID_FETCH_SESSION_EPOCH',
+  'FETCH_SESSION_TOPIC_ID_ERROR',
+])
+
+const noEffects: readonly FetchingEffect[] = []

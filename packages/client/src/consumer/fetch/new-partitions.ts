@@ -1,0 +1,86 @@
+// Which partitions appeared after the consumer or its group subscribed. None of their records is
+// old, so without a committed offset they start at the beginning, even without `fromBeginning`.
+// See docs/decisions/0028-start-offsets-of-new-partitions.md.
+
+import { type Uuid, zeroUuid } from '@klamm/base'
+import type { TopicPartition } from '../group/assignors/partitions.ts'
+import { decodeStickyUserData, encodeStickyUserData } from '../group/assignors/sticky-user-data.ts'
+import type { CommittedOffset } from './offset-requests.ts'
+
+interface Topic {
+  readonly name: string
+  readonly topicId: Uuid
+  readonly partitions: { readonly length: number }
+}
+
+/** Partitions are added at the end of a topic, so one number per topic describes the new ones. */
+export class NewPartitions {
+  #wanted: readonly (string | RegExp)[] = []
+  /** The topics that existed when this consumer subscribed to them, by name. */
+  readonly #initial = new Map<string, Topic>()
+  /** The first new partition by topic id, according to the group's leader or committed offsets. */
+  #ofGroup = new Map<Uuid, number>()
+
+  /** `existing`: current metadata of the topics that are `wanted`. */
+  subscribed(wanted: readonly (string | RegExp)[], existing: readonly Topic[]): void {
+    for (const name of this.#initial.keys()) if (!matches(wanted, name)) this.#initial.delete(name)
+    for (const topic of existing) {
+      const isAdded = matches(wanted, topic.name) && !matches(this.#wanted, topic.name)
+      if (!isAdded) continue
+      this.#initial.set(topic.name, topic)
+      // What was new during an earlier subscription is not new to this one.
+      this.#ofGroup.delete(topic.topicId)
+    }
+    this.#wanted = wanted
+  }
+
+  has({ topic, topicId, partition }: TopicPartition & { readonly topicId: Uuid }): boolean {
+    return partition >= this.#firstNew(topic, topicId)
+  }
+
+  /**
+   * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
+   * all its partitions, so those after the last committed one were added later. Offsets without a
+   * leader epoch prove nothing: they come from administrators or from KafkaJS. Decision 28 lists
+   * the cases in which an old partition is taken for a new one.
+   */
+  infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
+    const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1
+    const covered = committed.slice(0, count)
+    const isComplete = covered.every(({ offset }) => offset >= 0)
+    if (!isComplete || !covered.some(({ leaderEpoch }) => leaderEpoch >= 0)) return
+    this.#ofGroup.set(topicId, Math.min(count, this.#ofGroup.get(topicId) ?? count))
+  }
+
+  /**
+   * The user data that a leader adds to each assignment; null when no partition is new. It has the
+   * layout of the sticky assignor's user data, because sarama returns it in its next subscription.
+   */
+  encode(topics: readonly Topic[]): Uint8Array | null {
+    const firsts = new Map<string, number[]>()
+    for (const { name, topicId, partitions } of topics) {
+      const first = this.#firstNew(name, topicId)
+      if (topicId !== zeroUuid && first < partitions.length) firsts.set(topicId, [first])
+    }
+    return firsts.size === 0 ? null : encodeStickyUserData(firsts, -1)
+  }
+
+  /** Applies the user data of this member's assignment. Other clients' data has no topic ids. */
+  adopt(userData: Uint8Array | null): void {
+    const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned
+    if (firsts === undefined) return
+    this.#ofGroup = new Map([...firsts].map(([topicId, [first = 0]]) => [topicId, first]))
+  }
+
+  /** Infinite when this consumer knows of no new partition. */
+  #firstNew(name: string, topicId: Uuid): number {
+    const ofGroup = this.#ofGroup.get(topicId) ?? Number.POSITIVE_INFINITY
+    if (!matches(this.#wanted, name)) return ofGroup
+    const initial = this.#initial.get(name)
+    return initial?.topicId === topicId ? Math.min(ofGroup, initial.partitions.length) : 0
+  }
+}
+
+function matches(wanted: readonly (string | RegExp)[], name: string): boolean {
+  return wanted.some(each => (typeof each === 'string' ? each === name : name.search(each) >= 0))
+}

@@ -1,0 +1,223 @@
+// Offset requests: lookup by timestamp (ListOffsets), the end offset of an epoch
+// (OffsetForLeaderEpoch), and committed offsets (OffsetFetch).
+
+import { type Uuid, zeroUuid } from '@klamm/base'
+import {
+  type ErrorName,
+  errorCodes,
+  errorNameOf,
+  ListOffsets,
+  OffsetFetch,
+  type OffsetFetchResponse,
+  OffsetForLeaderEpoch,
+} from '@klamm/protocol'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import type { TopicPartition } from '../group/assignors/partitions.ts'
+import { actionFor } from '../group/membership/actions.ts'
+import { maxMalformedResponses } from './core/actions.ts'
+import type { OffsetRequest, OffsetRequestEntry } from './core/effects.ts'
+import type { Positions } from './core/positions.ts'
+
+interface RequestOptions {
+  readonly isReadCommitted: boolean
+  readonly signal: AbortSignal
+}
+
+/** Sends a request to one leader and passes the results to `positions`. Rejects on fatal errors. */
+export async function requestOffsets(
+  core: ClientCore,
+  request: OffsetRequest,
+  positions: Positions,
+  options: RequestOptions,
+): Promise<void> {
+  const entries = new Map(request.entries.map(entry => [entry.partition.key, entry]))
+  try {
+    if (request.kind === 'listOffsets') await list(core, request, entries, positions, options)
+    else await validate(core, request, entries, positions, options)
+  } catch (error) {
+    if (options.signal.aborted) return
+    if (!KafkaError.is(error)) throw error
+    const nowMs = core.env.clock.monotonicMs()
+    if (error.code === 'ERR_UNSUPPORTED_VERSION' && request.kind === 'validate') {
+      for (const entry of entries.values()) {
+        positions.validated(entry, 'UNSUPPORTED_VERSION', -1, -1, nowMs)
+      }
+      return
+    }
+    positions.unanswered([...entries.values()], nowMs)
+    const [{ partition } = { partition: undefined }] = request.entries
+    if (!shouldRetry(error, partition?.failures ?? 0)) throw error
+  }
+}
+
+/**
+ * Whether to retry after `failures` consecutive failures. Malformed responses get a few retries.
+ */
+export function shouldRetry({ retriable, code }: KafkaError, failures: number): boolean {
+  return retriable || (code === 'ERR_PROTOCOL' && failures < maxMalformedResponses)
+}
+
+async function list(
+  core: ClientCore,
+  request: OffsetRequest,
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
+  positions: Positions,
+  { isReadCommitted, signal }: RequestOptions,
+): Promise<void> {
+  const topics = grouped([...entries.values()].map(({ partition }) => partition))
+  const body = {
+    replicaId: -1,
+    isolationLevel: isReadCommitted ? 1 : 0,
+    timeoutMs: core.options.requestTimeoutMs,
+    topics: topics.map(({ topic, partitions }) => ({
+      name: topic,
+      partitions: partitions.map(partition => {
+        const entry = entries.get(`${topic}-${partition}`)
+        return {
+          partitionIndex: partition,
+          currentLeaderEpoch: entry?.currentLeaderEpoch ?? -1,
+          timestamp: entry?.timestamp ?? -1,
+        }
+      }),
+    })),
+  }
+  const response = await core.brokers.request(request.brokerId, ListOffsets, body, { signal })
+  const nowMs = core.env.clock.monotonicMs()
+  const answered = new Set<string>()
+  for (const { name, partitions } of response.topics) {
+    for (const { partitionIndex, errorCode, offset, leaderEpoch } of partitions) {
+      const entry = entries.get(`${name}-${partitionIndex}`)
+      if (entry === undefined) continue
+      answered.add(entry.partition.key)
+      positions.listed(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
+    }
+  }
+  positions.unanswered(left(entries, answered), nowMs)
+}
+
+async function validate(
+  core: ClientCore,
+  request: OffsetRequest,
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
+  positions: Positions,
+  { signal }: RequestOptions,
+): Promise<void> {
+  const topics = grouped([...entries.values()].map(({ partition }) => partition))
+  const body = {
+    replicaId: -1,
+    topics: topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(partition => {
+        const entry = entries.get(`${topic}-${partition}`)
+        return {
+          partition,
+          currentLeaderEpoch: entry?.currentLeaderEpoch ?? -1,
+          leaderEpoch: entry?.leaderEpoch ?? -1,
+        }
+      }),
+    })),
+  }
+  const { brokerId } = request
+  const response = await core.brokers.request(brokerId, OffsetForLeaderEpoch, body, { signal })
+  const nowMs = core.env.clock.monotonicMs()
+  const answered = new Set<string>()
+  for (const { topic, partitions } of response.topics) {
+    for (const { partition, errorCode, leaderEpoch, endOffset } of partitions) {
+      const entry = entries.get(`${topic}-${partition}`)
+      if (entry === undefined) continue
+      answered.add(entry.partition.key)
+      positions.validated(entry, errorNameOf(errorCode), leaderEpoch, endOffset, nowMs)
+    }
+  }
+  positions.unanswered(left(entries, answered), nowMs)
+}
+
+function left(
+  entries: ReadonlyMap<string, OffsetRequestEntry>,
+  answered: ReadonlySet<string>,
+): OffsetRequestEntry[] {
+  return [...entries.values()].filter(({ partition }) => !answered.has(partition.key))
+}
+
+export interface CommittedOffset {
+  readonly error: ErrorName
+  /** The next offset to read; -1 if nothing was committed. */
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
+export interface CommittedOffsets {
+  /** By `topic-partition`. */
+  readonly offsets: ReadonlyMap<string, CommittedOffset>
+  /** If false, an offset may have been committed for an earlier topic of the same name. */
+  readonly isByTopicId: boolean
+}
+
+/** Later versions of OffsetFetch identify topics by id. */
+const lastVersionByName = 9
+
+/**
+ * Fetches a group's committed offsets for these partitions. Rejects with a KafkaError if the
+ * request fails or has a top-level error, and invalidates the cached coordinator if it may have
+ * moved.
+ */
+export async function committedOffsets(
+  core: ClientCore,
+  groupId: string,
+  wanted: readonly (TopicPartition & { readonly topicId: Uuid })[],
+  signal: AbortSignal,
+): Promise<CommittedOffsets> {
+  const ids = new Map(wanted.map(({ topic, topicId }) => [topic, topicId]))
+  const names = new Map(wanted.map(({ topic, topicId }) => [topicId, topic]))
+  const topics = grouped(wanted).map(({ topic, partitions }) => {
+    return { name: topic, topicId: ids.get(topic) ?? zeroUuid, partitionIndexes: partitions }
+  })
+  let isByTopicId = false
+  const body = (version: number) => {
+    isByTopicId = version > lastVersionByName
+    const groups = [{ groupId, memberId: null, memberEpoch: -1, topics }]
+    // An open transaction may still commit offsets, whatever our isolation level is (KIP-447).
+    return { groupId, topics, groups, requireStable: true }
+  }
+  const brokerId = await core.coordinators.find('group', groupId, { signal })
+  let response: OffsetFetchResponse
+  try {
+    response = await core.brokers.request(brokerId, OffsetFetch, body, {
+      signal,
+      maxVersion: names.has(zeroUuid) ? lastVersionByName : undefined,
+    })
+  } catch (error) {
+    core.coordinators.forget('group', groupId)
+    throw error
+  }
+  const answer = response.groups[0] ?? response
+  const error = errorNameOf(answer.errorCode)
+  if (answer.errorCode !== errorCodes.NONE) {
+    const action = actionFor('fetchOffsets', error)
+    if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
+    throw new KafkaError(error, `OffsetFetch for group ${groupId} failed: ${error}`)
+  }
+  const found = new Map<string, CommittedOffset>()
+  for (const topic of answer.topics) {
+    const name = isByTopicId && 'topicId' in topic ? names.get(topic.topicId) : topic.name
+    for (const each of topic.partitions) {
+      found.set(`${name}-${each.partitionIndex}`, {
+        error: errorNameOf(each.errorCode),
+        offset: each.committedOffset,
+        leaderEpoch: each.committedLeaderEpoch,
+      })
+    }
+  }
+  return { offsets: found, isByTopicId }
+}
+
+function grouped(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
+  const byTopic = new Map<string, number[]>()
+  for (const { topic, partition } of list) {
+    const partitions = byTopic.get(topic)
+    if (partitions === undefined) byTopic.set(topic, [partition])
+    else partitions.push(partition)
+  }
+  return [...byTopic].map(([topic, partitions]) => ({ topic, partitions }))
+}

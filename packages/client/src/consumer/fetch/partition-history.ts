@@ -1,0 +1,66 @@
+// Finds partitions that were added while no consumer of the group was running, or before one
+// noticed, by comparing a topic with the group's committed offsets.
+
+import { type Uuid, zeroUuid } from '@klamm/base'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import type { TopicInfo } from '../../metadata/topic-info.ts'
+import { retrying } from '../../network/retry.ts'
+import type { ResolvedConsumerOptions } from '../consumer-options.ts'
+import type { NewPartitions } from './new-partitions.ts'
+import { committedOffsets } from './offset-requests.ts'
+
+type Options = Pick<
+  ResolvedConsumerOptions<unknown, unknown>,
+  'groupId' | 'autoCommit' | 'resetPolicy' | 'rebalanceTimeoutMs'
+>
+
+export class PartitionHistory {
+  readonly #core: ClientCore
+  readonly #options: Options
+  readonly #newPartitions: NewPartitions
+  /** Each topic is compared once: later, members may be about to commit their start offsets. */
+  #compared: ReadonlySet<Uuid> = new Set()
+
+  constructor(core: ClientCore, options: Options, newPartitions: NewPartitions) {
+    this.#core = core
+    this.#options = options
+    this.#newPartitions = newPartitions
+  }
+
+  /** Records the result in `NewPartitions`. Logs a failure instead of rejecting. */
+  async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
+    const { groupId, autoCommit, resetPolicy } = this.#options
+    if (groupId === undefined || !autoCommit) return
+    const due = topics.filter(({ name, topicId, partitions }) => {
+      if (topicId === zeroUuid || partitions.length < 2) return false
+      return !this.#compared.has(topicId) && resetPolicy(name) === 'latest'
+    })
+    try {
+      if (due.length > 0) await this.#infer(groupId, due, signal)
+      this.#compared = new Set(topics.map(({ topicId }) => topicId))
+    } catch (error) {
+      if (!KafkaError.is(error)) throw error
+      if (signal.aborted) return
+      const message = 'fetching committed offsets failed: added partitions may start at their end'
+      this.#core.env.log.warn(message, { groupId, error })
+    }
+  }
+
+  async #infer(groupId: string, topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
+    const { env, options } = this.#core
+    const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {
+      return partitions.map(({ partition }) => ({ topic, topicId, partition }))
+    })
+    // The other members of the group wait for their assignment meanwhile.
+    const deadlineMs = env.clock.monotonicMs() + this.#options.rebalanceTimeoutMs / 2
+    const { offsets } = await retrying(env, { retry: options.retry, deadlineMs, signal }, () => {
+      return committedOffsets(this.#core, groupId, wanted, signal)
+    })
+    for (const { name, topicId, partitions } of topics) {
+      const committed = partitions.flatMap(each => offsets.get(`${name}-${each.partition}`) ?? [])
+      const answered = committed.filter(({ error }) => error === 'NONE').length
+      if (answered === partitions.length) this.#newPartitions.infer(topicId, committed)
+    }
+  }
+}

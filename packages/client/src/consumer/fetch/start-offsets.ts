@@ -1,0 +1,181 @@
+// Determines the start offset of a newly assigned partition. In order of precedence: a pending
+// seek, the committed offset, the log start if the partition is new, and the reset policy.
+
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import { isOtherTopic } from '../../metadata/topic-info.ts'
+import type { Progress } from '../commit/auto-commit.ts'
+import { invalid } from '../consumer-options.ts'
+import { actionFor, type GroupError } from '../group/membership/actions.ts'
+import type { OwnedPartition } from '../owned-partition.ts'
+import type { PendingSeek } from '../partition-overrides.ts'
+import type { ResetPolicy } from './core/effects.ts'
+import { earliestTimestamp, type FetchPartition, latestTimestamp } from './core/fetch-partition.ts'
+import type { Fetching } from './core/fetching.ts'
+import type { NewPartitions } from './new-partitions.ts'
+import { type CommittedOffset, committedOffsets, shouldRetry } from './offset-requests.ts'
+
+/** Where to seek: an offset, the beginning or end, or a timestamp in ms since the Unix epoch. */
+export type SeekTarget =
+  | { readonly offset: number | 'beginning' | 'end' }
+  | { readonly timestamp: number }
+
+/** The fields of an assigned partition that `StartOffsets` uses. */
+type Starting = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> & Progress
+
+interface StartOffsetsOptions {
+  readonly core: ClientCore
+  readonly groupId: string | undefined
+  readonly isMember: boolean
+  /** `partitions: 'all'`: such a consumer reads new partitions even with the policy `none`. */
+  readonly readsAll: boolean
+  readonly resetPolicy: (topic: string) => ResetPolicy
+  /** Pending seeks by `topic-partition`. Each is applied once. */
+  readonly seeks: Map<string, PendingSeek>
+  readonly fetching: Fetching
+  readonly newPartitions: NewPartitions
+  /** Undefined when the partition is no longer assigned. */
+  readonly ownedOf: (partition: FetchPartition) => Starting | undefined
+  /** Another consumer would not find this start offset unless it is committed. */
+  readonly onUncommitted: (partition: Starting) => void
+  readonly onProgress: (partition: FetchPartition) => void
+  readonly onDone: () => void
+  readonly onFailed: (error: KafkaError) => void
+}
+
+export class StartOffsets {
+  readonly #options: StartOffsetsOptions
+
+  constructor(options: StartOffsetsOptions) {
+    this.#options = options
+  }
+
+  /** Sets the start offsets, fetching committed offsets in the background where needed. */
+  position(partitions: readonly FetchPartition[]): void {
+    const { groupId, isMember, seeks, core, onProgress } = this.#options
+    const open: FetchPartition[] = []
+    for (const fetch of partitions) {
+      const seek = seeks.get(fetch.key)
+      const isPlainSeek = seek !== undefined && seek.topicId === undefined
+      if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
+        // An offset means nothing without the id of its topic.
+        core.metadata.invalidate(fetch.topic)
+        this.#retryLookup(fetch, fetch.version)
+        continue
+      }
+      seeks.delete(fetch.key)
+      const earlier = this.#earlierPosition(fetch)
+      if (seek !== undefined && !isOtherTopic(seek.topicId, fetch.topicId)) applySeek(fetch, seek)
+      else if (!isMember && earlier >= 0) fetch.seek(earlier)
+      else if (groupId === undefined) this.#startWithoutCommit(fetch)
+      else open.push(fetch)
+      if (fetch.hasPosition) onProgress(fetch)
+    }
+    if (open.length === 0 || groupId === undefined) return
+    core.scope.spawn('committed offsets', signal => this.#fetchCommitted(groupId, open, signal))
+  }
+
+  /** -1 unless this consumer has had the partition of the same topic before. */
+  #earlierPosition(fetch: FetchPartition): number {
+    return fetch.isRecreated ? -1 : (this.#options.ownedOf(fetch)?.earlierPosition ?? -1)
+  }
+
+  #startWithoutCommit(fetch: FetchPartition): void {
+    const { fetching, newPartitions, readsAll, resetPolicy, ownedOf, onUncommitted } = this.#options
+    const policy = resetPolicy(fetch.topic)
+    const earlier = this.#earlierPosition(fetch)
+    const mayReset = policy !== 'none' || readsAll
+    if (policy === 'latest' && earlier >= 0) fetch.seek(earlier)
+    else if (mayReset && newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
+    else fetching.positions.committed(fetch, fetch.version, -1, -1)
+    const owned = ownedOf(fetch)
+    if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
+  }
+
+  async #fetchCommitted(
+    groupId: string,
+    partitions: readonly FetchPartition[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { core, onProgress, onDone } = this.#options
+    const versions = partitions.map(({ version }) => version)
+    try {
+      const { offsets, isByTopicId } = await committedOffsets(core, groupId, partitions, signal)
+      partitions.forEach((fetch, index) => {
+        this.#found(fetch, versions[index] ?? -1, offsets.get(fetch.key) ?? unanswered, isByTopicId)
+      })
+    } catch (error) {
+      if (signal.aborted) return
+      if (!KafkaError.is(error)) throw error
+      if (isFinal(error, partitions[0]?.failures ?? 0)) this.#options.onFailed(error)
+      partitions.forEach((fetch, index) => {
+        this.#retryLookup(fetch, versions[index] ?? -1)
+      })
+    }
+    for (const fetch of partitions) onProgress(fetch)
+    onDone()
+  }
+
+  #found(
+    fetch: FetchPartition,
+    version: number,
+    committed: CommittedOffset,
+    isByTopicId: boolean,
+  ): void {
+    const { core, fetching, ownedOf, onFailed } = this.#options
+    const { error, offset, leaderEpoch } = committed
+    const action = actionFor('fetchOffsets', error)
+    if (action === 'succeed') {
+      const owned = ownedOf(fetch)
+      if (owned !== undefined) owned.committed = offset
+      if (fetch.version !== version) return
+      // Looked up by name, the offset may be this consumer's late commit for the deleted topic.
+      if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
+      else fetching.positions.committed(fetch, version, offset, leaderEpoch)
+    } else if (action === 'fail') {
+      const where = { topic: fetch.topic, partition: fetch.partition, fatal: true }
+      const message = `OffsetFetch of ${fetch.key} failed: ${error}`
+      onFailed(new KafkaError(error, message, where))
+    } else {
+      if (error === 'UNKNOWN_TOPIC_ID') core.metadata.invalidate(fetch.topic)
+      this.#retryLookup(fetch, version)
+    }
+  }
+
+  #retryLookup(fetch: FetchPartition, version: number): void {
+    const { core, fetching } = this.#options
+    fetching.positions.retryLookup(fetch, version, core.env.clock.monotonicMs())
+  }
+}
+
+/**
+ * The result for a partition missing from the response. It must be retried: treating it as having
+ * no committed offset would reprocess or skip the whole partition.
+ */
+const unanswered: CommittedOffset = {
+  error: 'COORDINATOR_NOT_AVAILABLE',
+  offset: -1,
+  leaderEpoch: -1,
+}
+
+function isFinal(error: KafkaError, failures: number): boolean {
+  // Errors raised by the client have no `errno`; the others come from the coordinator.
+  if (error.errno === undefined) return !shouldRetry(error, failures)
+  return actionFor('fetchOffsets', error.code as GroupError) === 'fail'
+}
+
+/** Throws ERR_INVALID_ARGUMENT for an invalid offset or timestamp. */
+export function checkTarget(target: SeekTarget): void {
+  const place = 'timestamp' in target ? target.timestamp : target.offset
+  if (place === 'beginning' || place === 'end') return
+  if (Number.isSafeInteger(place) && place >= 0) return
+  const name = 'timestamp' in target ? 'timestamp' : 'offset'
+  throw invalid(`${name} must be a non-negative integer, got ${place}`)
+}
+
+export function applySeek(fetch: FetchPartition, target: SeekTarget): void {
+  if ('timestamp' in target) fetch.reset(target.timestamp)
+  else if (target.offset === 'beginning') fetch.reset(earliestTimestamp)
+  else if (target.offset === 'end') fetch.reset(latestTimestamp)
+  else fetch.seek(target.offset)
+}

@@ -1,0 +1,47 @@
+// Lets the group leader watch the partition counts of all topics it has assigned, including topics
+// that only other members subscribe to.
+
+import type { ClientCore } from '../../core.ts'
+import type { MetadataChange, Watch } from '../../metadata/watch.ts'
+
+export class AssignedTopicsWatcher implements Disposable {
+  readonly #metadata: ClientCore['metadata']
+  readonly #watch: Watch
+  readonly #onChanged: (topic: string) => void
+  /** Counts at assignment time, 0 for a nonexistent topic. Undefined while not watching. */
+  #partitionCounts: ReadonlyMap<string, number> | undefined
+
+  /** `onChanged` is called with a topic that must be reassigned. */
+  constructor(core: ClientCore, onChanged: (topic: string) => void) {
+    this.#onChanged = onChanged
+    this.#metadata = core.metadata
+    this.#watch = core.metadata.watch([])
+    this.#watch.onChange(change => this.#learn(change))
+  }
+
+  watch(partitionCounts: ReadonlyMap<string, number>): void {
+    this.#partitionCounts = partitionCounts
+    this.#watch.update(partitionCounts.keys())
+    // The watch does not report changes that arrived while the assignor ran, so check now.
+    const known = [...partitionCounts.keys()].flatMap(name => this.#metadata.cached(name) ?? [])
+    this.#learn({ changed: known, gone: [] })
+  }
+
+  /** Stops watching: a new assignment is being computed, or another member is the leader. */
+  unwatch(): void {
+    this.#partitionCounts = undefined
+    this.#watch.update([])
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]()
+  }
+
+  #learn({ changed, gone }: MetadataChange): void {
+    const counts = this.#partitionCounts
+    if (counts === undefined) return
+    const grown = changed.find(({ name, partitions }) => counts.get(name) !== partitions.length)
+    const topic = grown?.name ?? gone.find(name => counts.get(name) !== 0)
+    if (topic !== undefined) this.#onChanged(topic)
+  }
+}

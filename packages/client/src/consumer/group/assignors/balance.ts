@@ -1,0 +1,155 @@
+// The algorithm of both sticky assignors: balances as evenly as the subscriptions allow, and moves
+// a partition only if balance requires it.
+
+import { assert, present } from '@klamm/base'
+import {
+  type AssignorInput,
+  assignableTopics,
+  type GroupAssignment,
+  type GroupMember,
+  sortedMembers,
+} from './assignor.ts'
+import { listOf, partitionsOf, type TopicPartition } from './partitions.ts'
+import { exchange, nearness } from './rack-locality.ts'
+
+/** A member's working assignment. */
+interface MemberLoad {
+  readonly member: GroupMember
+  /** Position in the sorted member list; breaks ties between equal loads. */
+  readonly index: number
+  /** Topic → partitions held. */
+  readonly held: Map<string, number[]>
+  count: number
+}
+
+/**
+ * In the result, no member has two or more partitions more than another that could take one of
+ * them. Owners keep their partitions unless balance or rack locality requires a move.
+ */
+export function balance(input: AssignorInput): GroupAssignment {
+  const loads = sortedMembers(input.members).map((member, index): MemberLoad => {
+    return { member, index, held: new Map(), count: 0 }
+  })
+  const topics = assignableTopics(input)
+  const subscribers = new Map<string, readonly MemberLoad[]>()
+  for (const topic of topics) {
+    subscribers.set(
+      topic,
+      loads.filter(({ member }) => member.topics.includes(topic)),
+    )
+  }
+  const owners = ownersOf(loads, subscribers, input.partitionCounts)
+  const unassigned: TopicPartition[] = []
+  for (const topic of topics) {
+    for (let partition = 0; partition < (input.partitionCounts.get(topic) ?? 0); partition++) {
+      const owner = owners.get(topic)?.get(partition)
+      if (owner === undefined) unassigned.push({ topic, partition })
+      else give(owner, topic, partition)
+    }
+  }
+  // Assign the partitions with the fewest candidates first; the others can fill the gaps.
+  const choices = ({ topic }: TopicPartition) => subscribers.get(topic)?.length ?? 0
+  unassigned.sort((a, b) => choices(a) - choices(b))
+  for (const { topic, partition } of unassigned) {
+    give(leastLoaded(subscribers.get(topic) ?? []), topic, partition)
+  }
+  while (moveOne(loads, subscribers)) {}
+  const lots = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
+  const isNear = nearness(input)
+  if (isNear !== undefined) exchange(lots, isNear)
+  return new Map(lots.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]))
+}
+
+/**
+ * Resolves ownership claims. If two members claim a partition, the later generation wins; with
+ * equal generations, neither does. Claims to deleted partitions or unsubscribed topics are ignored.
+ */
+function ownersOf(
+  loads: readonly MemberLoad[],
+  subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
+  partitionCounts: ReadonlyMap<string, number>,
+): Map<string, Map<number, MemberLoad>> {
+  const claims = new Map<
+    string,
+    Map<number, { load: MemberLoad | undefined; generationId: number }>
+  >()
+  for (const load of loads) {
+    const { owned, generationId } = load.member
+    for (const { topic, partition } of listOf(owned)) {
+      const exists = partition < (partitionCounts.get(topic) ?? 0)
+      if (!exists || subscribers.get(topic)?.includes(load) !== true) continue
+      const ofTopic = claims.get(topic) ?? new Map()
+      claims.set(topic, ofTopic)
+      const other = ofTopic.get(partition)
+      if (other === undefined || other.generationId < generationId) {
+        ofTopic.set(partition, { load, generationId })
+      } else if (other.generationId === generationId) {
+        ofTopic.set(partition, { load: undefined, generationId })
+      }
+    }
+  }
+  const owners = new Map<string, Map<number, MemberLoad>>()
+  for (const [topic, ofTopic] of claims) {
+    const known = new Map<number, MemberLoad>()
+    for (const [partition, { load }] of ofTopic) if (load !== undefined) known.set(partition, load)
+    owners.set(topic, known)
+  }
+  return owners
+}
+
+/**
+ * Moves one partition to a member that has at least two fewer, trying the most loaded member first.
+ * Returns false if there is no such move. Each move reduces the imbalance, so the loop terminates.
+ */
+function moveOne(
+  loads: readonly MemberLoad[],
+  subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
+): boolean {
+  const byLoad = [...loads].sort((a, b) => b.count - a.count || b.index - a.index)
+  for (const from of byLoad) {
+    let best: { readonly topic: string; readonly to: MemberLoad } | undefined
+    for (const topic of from.held.keys()) {
+      const to = leastLoaded(subscribers.get(topic) ?? [])
+      if (from.count - to.count < 2) continue
+      if (best === undefined || to.count < best.to.count) best = { topic, to }
+    }
+    if (best === undefined) continue
+    give(best.to, best.topic, take(from, best.topic))
+    return true
+  }
+  return false
+}
+
+function leastLoaded(loads: readonly MemberLoad[]): MemberLoad {
+  let least: MemberLoad | undefined
+  for (const load of loads) if (least === undefined || load.count < least.count) least = load
+  return present(least, 'an assigned topic must have subscribers')
+}
+
+function give(load: MemberLoad, topic: string, partition: number): void {
+  const held = load.held.get(topic)
+  if (held === undefined) load.held.set(topic, [partition])
+  else held.push(partition)
+  load.count += 1
+}
+
+/** Removes the member's most recently added partition of the topic. */
+function take(load: MemberLoad, topic: string): number {
+  const held = load.held.get(topic)
+  const partition = held?.pop()
+  assert(
+    held !== undefined && partition !== undefined,
+    'the member must hold a partition of the topic',
+  )
+  if (held.length === 0) load.held.delete(topic)
+  load.count -= 1
+  return partition
+}
+
+function entries(held: ReadonlyMap<string, readonly number[]>): TopicPartition[] {
+  const list: TopicPartition[] = []
+  for (const [topic, partitions] of held) {
+    for (const partition of partitions) list.push({ topic, partition })
+  }
+  return list
+}

@@ -1,0 +1,217 @@
+// Sends a group member's requests to its coordinator, finding the coordinator first if needed. Each
+// returns a response or a `GroupError` that `Membership` can handle.
+
+import {
+  DescribeGroups,
+  errorNameOf,
+  Heartbeat,
+  JoinGroup,
+  type JoinGroupRequest,
+  type JoinGroupResponse,
+  LeaveGroup,
+  SyncGroup,
+} from '@klamm/protocol'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import type { ResolvedConsumerOptions } from '../consumer-options.ts'
+import { listOf, type Partitions, partitionsOf } from './assignors/partitions.ts'
+import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
+import type { GroupError } from './membership/actions.ts'
+import type { JoinAnswer, MemberAssignment, MemberIdentity } from './membership/effects.ts'
+
+/** Time allowed for a response beyond the rebalance timeout, in ms. */
+const graceMs = 5_000
+
+/**
+ * Timeout for finding the coordinator when leaving, in ms. Short, as the session expires anyway.
+ */
+const leaveTimeoutMs = 1_000
+
+/** When a request was sent. The coordinator's session timer restarts no earlier than this. */
+interface Sent {
+  readonly sentAtMs: number
+}
+
+type MemberOptions = Pick<
+  ResolvedConsumerOptions<unknown, unknown>,
+  'groupInstanceId' | 'sessionTimeoutMs' | 'rebalanceTimeoutMs' | 'heartbeatIntervalMs'
+>
+
+export class GroupRequests {
+  readonly #core: ClientCore
+  readonly #groupId: string
+  readonly #options: MemberOptions
+  #cause: unknown
+
+  constructor(core: ClientCore, groupId: string, options: MemberOptions) {
+    this.#core = core
+    this.#groupId = groupId
+    this.#options = options
+  }
+
+  /** The last underlying error that no `GroupError` describes. */
+  get cause(): unknown {
+    return this.#cause
+  }
+
+  /**
+   * Calls `protocols` when the request is sent. The response comes once all members have joined.
+   */
+  async join(
+    memberId: string,
+    reason: string,
+    protocols: () => JoinGroupRequest['protocols'],
+    signal: AbortSignal,
+  ): Promise<JoinAnswer & Sent> {
+    const { groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options
+    let sentAtMs = this.#nowMs
+    const answer = await this.#send(signal, async brokerId => {
+      sentAtMs = this.#nowMs
+      const body = {
+        groupId: this.#groupId,
+        sessionTimeoutMs,
+        rebalanceTimeoutMs,
+        memberId,
+        groupInstanceId: groupInstanceId ?? null,
+        protocolType: 'consumer',
+        protocols: protocols(),
+        reason,
+      }
+      const bodyFor = (version: number) => {
+        if (groupInstanceId !== undefined && version < 5) throw tooOldForStaticMembers()
+        return body
+      }
+      const options = { ...this.#parked, signal }
+      return joinAnswer(await this.#core.brokers.request(brokerId, JoinGroup, bodyFor, options))
+    })
+    return { ...(typeof answer === 'string' ? { ...noAnswer, error: answer } : answer), sentAtMs }
+  }
+
+  /** The response comes once the leader has sent the assignment. */
+  async sync(
+    identity: MemberIdentity,
+    protocolName: string,
+    assignments: readonly MemberAssignment[],
+    signal: AbortSignal,
+  ): Promise<{ readonly error: GroupError } & OwnAssignment & Sent> {
+    let sentAtMs = this.#nowMs
+    let assignment = noAssignment
+    const error = await this.#send(signal, async brokerId => {
+      sentAtMs = this.#nowMs
+      const protocol = { protocolType: 'consumer', protocolName, assignments }
+      const body = { ...this.#member(identity), ...protocol }
+      const options = { ...this.#parked, signal }
+      const response = await this.#core.brokers.request(brokerId, SyncGroup, body, options)
+      const answered = errorNameOf(response.errorCode)
+      if (answered === 'NONE') assignment = readAssignment(response.assignment)
+      return answered
+    })
+    return { error, ...assignment, sentAtMs }
+  }
+
+  async heartbeat(identity: MemberIdentity, signal: AbortSignal): Promise<GroupError> {
+    const { sessionTimeoutMs, heartbeatIntervalMs } = this.#options
+    const timeoutMs = Math.max(heartbeatIntervalMs, Math.floor(sessionTimeoutMs / 3))
+    const request = async (brokerId: number): Promise<GroupError> => {
+      const options = { timeoutMs, signal }
+      const body = this.#member(identity)
+      const response = await this.#core.brokers.request(brokerId, Heartbeat, body, options)
+      return errorNameOf(response.errorCode)
+    }
+    return this.#send(signal, request, timeoutMs)
+  }
+
+  async leave(memberId: string, signal: AbortSignal): Promise<GroupError> {
+    const reason = 'the consumer is being closed'
+    const request = async (brokerId: number): Promise<GroupError> => {
+      const members = [{ memberId, groupInstanceId: null, reason }]
+      const body = { groupId: this.#groupId, memberId, members }
+      const response = await this.#core.brokers.request(brokerId, LeaveGroup, body, { signal })
+      return errorNameOf(response.errorCode || (response.members[0]?.errorCode ?? 0))
+    }
+    return this.#send(signal, request, leaveTimeoutMs)
+  }
+
+  /** Returns the partitions assigned across all members; undefined if DescribeGroups fails. */
+  async assigned(signal: AbortSignal): Promise<Partitions | undefined> {
+    const answer = await this.#send(signal, async brokerId => {
+      const body = { groups: [this.#groupId], includeAuthorizedOperations: false }
+      const { groups } = await this.#core.brokers.request(brokerId, DescribeGroups, body, {
+        signal,
+      })
+      const [group] = groups
+      if (group === undefined || group.errorCode !== 0) return undefined
+      const parts = group.members.map(member => readAssignment(member.memberAssignment).partitions)
+      return partitionsOf(parts.flatMap(listOf))
+    })
+    return typeof answer === 'string' ? undefined : answer
+  }
+
+  get #nowMs(): number {
+    return this.#core.env.clock.monotonicMs()
+  }
+
+  /** Options for slow requests, which use their own connection so that they do not block others. */
+  get #parked() {
+    const timeoutMs = this.#options.rebalanceTimeoutMs + graceMs
+    return { lane: 'coordinator' as const, timeoutMs }
+  }
+
+  #member(identity: MemberIdentity) {
+    const groupInstanceId = this.#options.groupInstanceId ?? null
+    return { groupId: this.#groupId, ...identity, groupInstanceId }
+  }
+
+  /** Sends a request to the coordinator. Returns its result, an error code, or `LOST`. */
+  async #send<T>(
+    signal: AbortSignal,
+    request: (brokerId: number) => Promise<T>,
+    timeoutMs?: number,
+  ): Promise<T | GroupError> {
+    try {
+      const options = { signal, timeoutMs }
+      const brokerId = await this.#core.coordinators.find('group', this.#groupId, options)
+      return await request(brokerId)
+    } catch (error) {
+      if (signal.aborted) throw error
+      if (!KafkaError.is(error)) throw error
+      // Treat a FindCoordinator error as a group error.
+      if (error.errno !== undefined) return error.code as GroupError
+      if (error.retriable) return 'LOST'
+      this.#cause = error
+      // A malformed response may have been corrupted in transit; other errors are permanent.
+      return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
+    }
+  }
+}
+
+const noAnswer: JoinAnswer = {
+  error: 'LOST',
+  memberId: '',
+  generationId: -1,
+  leader: '',
+  protocolName: '',
+  skipAssignment: false,
+  members: [],
+}
+
+function joinAnswer(response: JoinGroupResponse): JoinAnswer {
+  return {
+    error: errorNameOf(response.errorCode),
+    memberId: response.memberId,
+    generationId: response.generationId,
+    leader: response.leader,
+    protocolName: response.protocolName ?? '',
+    skipAssignment: response.skipAssignment,
+    members: response.members.map(({ memberId, groupInstanceId, metadata }) => {
+      return { memberId, groupInstanceId: groupInstanceId ?? undefined, metadata }
+    }),
+  }
+}
+
+function tooOldForStaticMembers(): KafkaError {
+  return new KafkaError(
+    'ERR_UNSUPPORTED_VERSION',
+    'the broker does not support static membership (KIP-345)',
+  )
+}

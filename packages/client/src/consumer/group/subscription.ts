@@ -1,0 +1,98 @@
+// A consumer's subscription (topic names and patterns) and the topics that currently match it.
+
+import type { Timer } from '@klamm/base/env'
+import type { ClientCore } from '../../core.ts'
+import type { MetadataChange, Watch } from '../../metadata/watch.ts'
+import { NewPartitions } from '../fetch/new-partitions.ts'
+
+/**
+ * How long a deleted topic that matched a pattern is polled for, in ms. If it is re-created later,
+ * it is found like any new topic, within `metadataMaxAgeMs`.
+ */
+const recreationMs = 60_000
+
+export class TopicSubscription implements Disposable {
+  readonly newPartitions = new NewPartitions()
+  readonly #core: ClientCore
+  readonly #watch: Watch
+  #wanted: readonly (string | RegExp)[]
+  /** Topics that match a pattern. */
+  #matched = new Set<string>()
+  /** Recently deleted matching topics, each with the monotonic time of its deletion. */
+  #deleted: (readonly [string, number])[] = []
+  readonly #deletedWatch: Watch
+  #deletedTimer: Timer | undefined
+
+  constructor(
+    core: ClientCore,
+    wanted: readonly (string | RegExp)[],
+    onChange: (change: MetadataChange) => void,
+  ) {
+    this.#core = core
+    this.#wanted = wanted
+    this.#watch = core.metadata.watch([])
+    this.#deletedWatch = core.metadata.watch([])
+    this.#watch.onChange(change => {
+      for (const { name, isInternal } of change.changed) this.#consider(name, isInternal)
+      this.#pollFor(change.gone.filter(name => this.#matched.delete(name)))
+      onChange(change)
+    })
+  }
+
+  /** The topics subscribed to by name, whether or not they exist, and those matching a pattern. */
+  get topics(): ReadonlySet<string> {
+    const names = this.#wanted.filter(each => typeof each === 'string')
+    return new Set([...names, ...this.#matched])
+  }
+
+  /** Loads the subscribed topics' metadata. Rejects like `Metadata.topics`. */
+  async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
+    const { metadata } = this.#core
+    const wanted = this.#wanted
+    const hasPattern = wanted.some(each => typeof each !== 'string')
+    const names = wanted.filter(each => typeof each === 'string')
+    const options = { signal, allowAutoTopicCreation }
+    const topics = await metadata.topics(hasPattern ? 'all' : names, options)
+    this.newPartitions.subscribed(wanted, topics)
+    this.#matched.clear()
+    for (const { name, isInternal } of topics) this.#consider(name, isInternal)
+    this.#watch.update(hasPattern ? 'all' : names)
+  }
+
+  async update(
+    wanted: readonly (string | RegExp)[],
+    allowAutoTopicCreation: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.#wanted = wanted
+    await this.open(allowAutoTopicCreation, signal)
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]()
+    this.#deletedWatch[Symbol.dispose]()
+    this.#deletedTimer?.cancel()
+  }
+
+  #pollFor(deleted: readonly string[]): void {
+    if (deleted.length === 0) return
+    const { clock } = this.#core.env
+    const nowMs = clock.monotonicMs()
+    const recent = this.#deleted.filter(([, atMs]) => nowMs - atMs < recreationMs)
+    this.#deleted = [...recent, ...deleted.map(name => [name, nowMs] as const)]
+    this.#deletedWatch.update(this.#deleted.map(([name]) => name))
+    this.#deletedTimer?.cancel()
+    this.#deletedTimer = clock.setTimer(recreationMs, () => this.#deletedWatch.update([]))
+  }
+
+  #consider(name: string, isInternal: boolean): void {
+    // Patterns never match internal topics such as `__consumer_offsets`.
+    if (isInternal) return
+    for (const pattern of this.#wanted) {
+      if (typeof pattern === 'string') continue
+      // A pattern with the g or y flag keeps state between matches.
+      pattern.lastIndex = 0
+      if (pattern.test(name)) this.#matched.add(name)
+    }
+  }
+}

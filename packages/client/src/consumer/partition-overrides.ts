@@ -1,0 +1,49 @@
+// The pauses and seeks that the application has requested, whether or not the partitions are
+// assigned. They survive rebalances, and also stopping and rerunning the consumer.
+
+import type { Uuid } from '@klamm/base'
+import type { SeekTarget } from './fetch/start-offsets.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
+
+/** A whole topic or, if `partitions` is set, some of its partitions. */
+export interface TopicPartitions {
+  readonly topic: string
+  readonly partitions?: readonly number[] | undefined
+}
+
+interface TopicPause {
+  readonly isPaused: boolean
+  /** Partitions whose state is the opposite of `isPaused`. */
+  readonly others: Set<number>
+}
+
+/** The paused topics and partitions. The latest call for a partition or its whole topic wins. */
+export class Pauses {
+  readonly #topics = new Map<string, TopicPause>()
+
+  set(topicPartitions: readonly TopicPartitions[], isPaused: boolean): void {
+    for (const { topic, partitions } of topicPartitions) {
+      const known = partitions === undefined ? undefined : this.#topics.get(topic)
+      const pause = known ?? { isPaused: partitions === undefined && isPaused, others: new Set() }
+      this.#topics.set(topic, pause)
+      for (const partition of partitions ?? []) {
+        if (pause.isPaused === isPaused) pause.others.delete(partition)
+        else pause.others.add(partition)
+      }
+    }
+  }
+
+  has({ topic, partition }: TopicPartition): boolean {
+    const pause = this.#topics.get(topic)
+    return pause !== undefined && pause.isPaused !== pause.others.has(partition)
+  }
+}
+
+/** `topicId`: the topic that an offset refers to, when that is known. */
+export type PendingSeek = SeekTarget & { readonly topicId?: Uuid | undefined }
+
+export interface PartitionOverrides {
+  readonly pauses: Pauses
+  /** Seeks to apply when a partition is assigned, by `topic-partition`. Each is applied once. */
+  readonly seeks: Map<string, PendingSeek>
+}

@@ -1,0 +1,389 @@
+// Holds a producer's records from `send` until acknowledgement: batches per partition, what to send
+// when and to which broker, memory and deadlines. It does no I/O and reads no clock; the producer's
+// sender drives it.
+
+import { type BackoffOptions, backoffMs, type Random } from '@klamm/base'
+import { Batch, type BatchSettings, type ProducerIdentity, type RecordSink } from './batch.ts'
+import { Memory } from './memory.ts'
+import { PartitionQueue, type SendRules } from './partition-queue.ts'
+import { halvesOf, othersOf, partOf, type Sinks } from './parts.ts'
+import {
+  type BatchAnswer,
+  callsForMetadata,
+  type Failure,
+  isBeforeAppend,
+  reactionTo,
+} from './reactions.ts'
+import { renumberingFailure } from './renumbering.ts'
+import type { Settlement } from './settlement.ts'
+import { type LeaderView, type Shipment, Shipping, type ShippingLimits } from './shipping.ts'
+import { obstacleOf } from './timeout-cause.ts'
+
+export interface AccumulatorOptions<S extends RecordSink, T> extends ShippingLimits {
+  readonly sinks: Sinks<S, T>
+  readonly random: Random
+  readonly lingerMs: number
+  readonly lingersWhenIdle: boolean
+  readonly batchBytes: number
+  readonly maxBufferedBytes: number
+  readonly retry: BackoffOptions
+}
+
+/**
+ * Records whose deadlines differ by more than this many ms do not share a batch, because a batch
+ * expires as a whole at the deadline of its oldest record.
+ */
+const maxAgeDifferenceMs = 1_000
+
+export class Accumulator<S extends RecordSink, T> {
+  readonly #options: AccumulatorOptions<S, T>
+  readonly #queues = new Map<string, PartitionQueue<S, T>[]>()
+  /** Non-empty queues, with the most recently drained last. */
+  readonly #active = new Set<PartitionQueue<S, T>>()
+  readonly #shipping: Shipping<S, T>
+  readonly #memory: Memory
+  readonly #leaderless = new Set<string>()
+  #settlements: Settlement<S, T>[] = []
+  #identity: ProducerIdentity | undefined
+  #wantsIdentity = false
+  /** The last failure to obtain a producer id. */
+  #identityFailure: Failure | undefined
+  #wakeAtMs = Number.POSITIVE_INFINITY
+
+  constructor(options: AccumulatorOptions<S, T>) {
+    this.#options = options
+    this.#shipping = new Shipping(options)
+    this.#memory = new Memory(options.maxBufferedBytes)
+  }
+
+  /** Memory held by all unsettled batches. */
+  get bufferedBytes(): number {
+    return this.#memory.usedBytes
+  }
+
+  /** True if no batch is queued or in flight. */
+  get isEmpty(): boolean {
+    return this.#active.size === 0
+  }
+
+  /** True if the last `drain` held back a batch for lack of a producer id. */
+  get wantsIdentity(): boolean {
+    return this.#wantsIdentity
+  }
+
+  /** When to call `drain` again if nothing else happens; Infinity for never. */
+  get wakeAtMs(): number {
+    return this.#wakeAtMs
+  }
+
+  /** Returns the partition's queue, which is the same object for the producer's lifetime. */
+  queue(topic: string, partition: number): PartitionQueue<S, T> {
+    let queues = this.#queues.get(topic)
+    if (queues === undefined) {
+      queues = []
+      this.#queues.set(topic, queues)
+    }
+    const existing = queues[partition]
+    if (existing !== undefined) return existing
+    const queue = new PartitionQueue<S, T>(topic, partition, this.#options.batchBytes)
+    queues[partition] = queue
+    return queue
+  }
+
+  /**
+   * Returns the batch to append the partition's next record to; call `written` right after. Returns
+   * undefined if the buffer is full; an empty buffer accepts any record. `deadlineMs` is the
+   * record's delivery deadline.
+   */
+  batchFor(
+    queue: PartitionQueue<S, T>,
+    recordBytes: number,
+    record: {
+      readonly settings: BatchSettings
+      readonly isIdempotent: boolean
+      readonly deadlineMs: number
+    },
+    nowMs: number,
+  ): Batch<S, T> | undefined {
+    const { lingerMs } = this.#options
+    const leastDeadlineMs = record.deadlineMs - Math.max(lingerMs, maxAgeDifferenceMs)
+    const open = queue.openFor(recordBytes, record.settings, leastDeadlineMs)
+    const growthBytes = open?.sink.growthFor(recordBytes) ?? recordBytes
+    if (!this.#memory.hasRoom(growthBytes)) return undefined
+    if (open !== undefined) return open
+    const likelyBytes = Math.min(queue.lastBatchBytes, queue.maxBatchBytes)
+    const sink = this.#options.sinks.open(this.#memory.toBeginWith(likelyBytes, recordBytes))
+    const batch = new Batch<S, T>(sink, {
+      settings: record.settings,
+      isIdempotent: record.isIdempotent,
+      createdAtMs: nowMs,
+      deadlineMs: record.deadlineMs,
+    })
+    queue.push(batch)
+    this.#active.add(queue)
+    return batch
+  }
+
+  /** Accounts for a record appended to the batch's sink. `place` is its index in `owner`. */
+  written(queue: PartitionQueue<S, T>, batch: Batch<S, T>, owner: T, place: number): void {
+    batch.add(owner, place)
+    this.#memory.count(batch)
+    if (batch.sink.sizeInBytes >= queue.maxBatchBytes) batch.state = 'closed'
+  }
+
+  /**
+   * Expires overdue batches, then returns the shipments to send now. If there are none, `wakeAtMs`
+   * is when to call again.
+   */
+  drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): Shipment<S, T>[] {
+    this.#giveUpOverdue(nowMs, leaders)
+    const { lingerMs, lingersWhenIdle, maxInFlight } = this.#options
+    const identity = this.#identity
+    const rules: SendRules = { lingerMs, lingersWhenIdle, isUrgent, maxInFlight, identity }
+    const shipments: Shipment<S, T>[] = []
+    const served: PartitionQueue<S, T>[] = []
+    this.#wakeAtMs = Number.POSITIVE_INFINITY
+    // The batches that needed a producer id may have expired.
+    this.#wantsIdentity = false
+    for (const queue of this.#active) {
+      if (this.#ship(queue, rules, nowMs, leaders, shipments)) served.push(queue)
+      this.#wakeAtMs = Math.min(this.#wakeAtMs, queue.wakeAtMs(nowMs, lingerMs))
+    }
+    for (const queue of served) {
+      this.#active.delete(queue)
+      this.#active.add(queue)
+    }
+    return shipments
+  }
+
+  /** Frees a shipment's in-flight slot once its request has succeeded or failed. */
+  shipmentDone(shipment: Shipment<S, T>, mutedUntilMs = 0): void {
+    this.#shipping.done(shipment, mutedUntilMs)
+  }
+
+  /** Handles the broker's response for a batch. Returns whether to refresh the topic's metadata. */
+  answered(
+    queue: PartitionQueue<S, T>,
+    batch: Batch<S, T>,
+    answer: BatchAnswer,
+    nowMs: number,
+  ): boolean {
+    const { error, message, baseOffset, logAppendTimeMs } = answer
+    const reaction = reactionTo(error)
+    if (reaction === 'stored' || (reaction === 'outOfSequence' && batch.isStored)) {
+      queue.stored(batch, nowMs)
+      this.#settle(queue, batch, { kind: 'stored', baseOffset, logAppendTimeMs })
+      return false
+    }
+    const failure: Failure = { code: error, message }
+    batch.lastFailure = failure
+    if (!isBeforeAppend(error)) batch.mayBeStored = true
+    if (reaction === 'newProducerId') this.#forgetIdentity(batch.identity)
+    if (batch.isAbandoned) this.#fail(queue, batch, failure)
+    else if (reaction === 'outOfSequence' || reaction === 'newProducerId') {
+      const fatal = renumberingFailure(batch, failure)
+      if (fatal === undefined) queue.outOfSequence(batch, nowMs + this.#backoffMs(batch))
+      else this.#fail(queue, batch, fatal)
+    } else if (reaction === 'retry') queue.retry(batch, nowMs + this.#backoffMs(batch))
+    else if (reaction === 'split' && batch.recordCount > 1 && !batch.isStored) {
+      this.#split(queue, batch)
+    } else if (answer.recordErrors.length > 0 && !batch.mayBeStored) {
+      this.#reject(queue, batch, answer)
+    } else this.#fail(queue, batch, failure)
+    return callsForMetadata(error)
+  }
+
+  /**
+   * Handles a request that failed without a response. `wasSent`: some of it may have reached the
+   * broker.
+   */
+  lost(
+    queue: PartitionQueue<S, T>,
+    batch: Batch<S, T>,
+    failure: Failure & { readonly retriable: boolean; readonly wasSent: boolean },
+    nowMs: number,
+  ): void {
+    batch.lastFailure = failure
+    if (failure.wasSent) batch.mayBeStored = true
+    if (batch.isAbandoned || !failure.retriable) this.#fail(queue, batch, failure)
+    else queue.retry(batch, nowMs + this.#backoffMs(batch))
+  }
+
+  /** Sets a newly obtained producer id. */
+  identified(identity: ProducerIdentity): void {
+    this.#identity = identity
+    this.#wantsIdentity = false
+    this.#identityFailure = undefined
+  }
+
+  /** Records a retriable failure to obtain a producer id. */
+  notYetIdentified(failure: Failure): void {
+    this.#identityFailure = failure
+  }
+
+  /** Fails the batches that need a producer id, after a permanent failure to obtain one. */
+  notIdentified(failure: Failure): void {
+    this.#wantsIdentity = false
+    for (const queue of [...this.#active]) {
+      if (!queue.waitsForIdentity) continue
+      for (const batch of queue.batches()) {
+        if (batch.isIdempotent && batch.state !== 'inFlight') this.#fail(queue, batch, failure)
+      }
+    }
+  }
+
+  /** Fails all records. In-flight batches stay until their response arrives but are not retried. */
+  abandonAll(failure: Failure): void {
+    for (const queue of [...this.#active]) {
+      for (const batch of queue.batches()) this.#giveUp(queue, batch, failure)
+    }
+  }
+
+  /** Drops unsent batches whose owners have all stopped waiting. */
+  dropUnwanted(isGone: (owner: T) => boolean): void {
+    for (const queue of [...this.#active]) {
+      for (const batch of queue.unsent()) {
+        if (!batch.owners.every(isGone)) continue
+        queue.drop(batch)
+        this.#left(queue, batch)
+      }
+    }
+  }
+
+  /** Returns and clears the settlements since the last call. */
+  takeSettlements(): readonly Settlement<S, T>[] {
+    const settlements = this.#settlements
+    if (settlements.length > 0) this.#settlements = []
+    return settlements
+  }
+
+  /** Returns and clears the topics that have a batch ready for a leaderless partition. */
+  takeLeaderless(): readonly string[] {
+    if (this.#leaderless.size === 0) return []
+    const topics = [...this.#leaderless]
+    this.#leaderless.clear()
+    return topics
+  }
+
+  #ship(
+    queue: PartitionQueue<S, T>,
+    rules: SendRules,
+    nowMs: number,
+    leaders: LeaderView,
+    shipments: Shipment<S, T>[],
+  ): boolean {
+    const leader = leaders.leaderOf(queue.topic, queue.partition)
+    const batch = queue.next(nowMs, rules, leader?.leaderEpoch ?? -1)
+    if (batch === undefined) {
+      this.#noteIdentity(queue)
+      return false
+    }
+    if (leader === undefined || leader.leaderId < 0) {
+      this.#leaderless.add(queue.topic)
+      this.#wakeAtMs = Math.min(this.#wakeAtMs, nowMs + this.#options.retry.initialMs)
+      return false
+    }
+    const mutedUntilMs = this.#shipping.mutedUntilMs(leader.leaderId)
+    if (mutedUntilMs > nowMs) {
+      this.#wakeAtMs = Math.min(this.#wakeAtMs, mutedUntilMs)
+      return false
+    }
+    const shipment = this.#shipping.place(batch, leader.leaderId, shipments)
+    if (shipment === undefined) return false
+    queue.start(batch, leader.leaderEpoch)
+    shipment.batches.push({ queue, batch })
+    shipment.bytes += batch.sink.sizeInBytes
+    return true
+  }
+
+  #noteIdentity(queue: PartitionQueue<S, T>): void {
+    if (queue.hasUsedUp(this.#identity)) this.#identity = undefined
+    if (this.#identity === undefined && queue.waitsForIdentity) this.#wantsIdentity = true
+  }
+
+  #giveUpOverdue(nowMs: number, leaders: LeaderView): void {
+    for (const queue of this.#active) {
+      for (const batch of queue.overdue(nowMs)) {
+        const before = obstacleOf(queue, batch, leaders, this.#identityFailure)
+        this.#giveUp(queue, batch, { code: 'ERR_DELIVERY_TIMEOUT', message: undefined, before })
+      }
+    }
+  }
+
+  /** Fails the batch's records now. An in-flight batch stays queued until its request completes. */
+  #giveUp(queue: PartitionQueue<S, T>, batch: Batch<S, T>, failure: Failure): void {
+    if (batch.state !== 'inFlight') {
+      this.#fail(queue, batch, failure)
+      return
+    }
+    if (batch.isAbandoned) return
+    batch.isAbandoned = true
+    this.#settlements.push({ queue, batch, outcome: { kind: 'failed', failure } })
+  }
+
+  #fail(queue: PartitionQueue<S, T>, batch: Batch<S, T>, failure: Failure): void {
+    queue.drop(batch, batch.isAbandoned || failure.code === 'ERR_DELIVERY_TIMEOUT')
+    if (batch.isStored) this.#settle(queue, batch, storedSomewhere)
+    else this.#settle(queue, batch, { kind: 'failed', failure })
+  }
+
+  /** Splits an oversized batch in two, and limits later batches to half its size. */
+  #split(queue: PartitionQueue<S, T>, batch: Batch<S, T>): void {
+    queue.maxBatchBytes = Math.min(queue.maxBatchBytes, Math.ceil(batch.sink.sizeInBytes / 2))
+    this.#replace(queue, batch, halvesOf(batch.recordCount), true)
+  }
+
+  /** Fails the records that the broker rejected and resends the others. */
+  #reject(queue: PartitionQueue<S, T>, batch: Batch<S, T>, answer: BatchAnswer): void {
+    const rejected = new Map<number, string | undefined>()
+    for (const { index, message } of answer.recordErrors) rejected.set(index, message)
+    const others = othersOf(batch.recordCount, rejected)
+    if (others.length === batch.recordCount || others.length === 0) {
+      const first = answer.recordErrors[0]?.message
+      this.#fail(queue, batch, { code: answer.error, message: answer.message ?? first })
+      return
+    }
+    const { error: code, message } = answer
+    const outcome = { kind: 'rejected', code, message, records: rejected } as const
+    this.#settlements.push({ queue, batch, outcome })
+    this.#replace(queue, batch, [others], false)
+  }
+
+  /** `isComplete`: the parts hold all of its records. */
+  #replace(
+    queue: PartitionQueue<S, T>,
+    batch: Batch<S, T>,
+    indexes: readonly (readonly number[])[],
+    isComplete: boolean,
+  ): void {
+    const parts = indexes.map(some => partOf(batch, some, this.#options.sinks))
+    for (const part of parts) this.#memory.count(part)
+    queue.replace(batch, parts, isComplete)
+    this.#left(queue, batch)
+  }
+
+  #settle(
+    queue: PartitionQueue<S, T>,
+    batch: Batch<S, T>,
+    outcome: Settlement<S, T>['outcome'],
+  ): void {
+    if (!batch.isAbandoned) this.#settlements.push({ queue, batch, outcome })
+    this.#left(queue, batch)
+  }
+
+  #left(queue: PartitionQueue<S, T>, batch: Batch<S, T>): void {
+    this.#memory.release(batch)
+    if (queue.isEmpty) this.#active.delete(queue)
+  }
+
+  #forgetIdentity(identity: ProducerIdentity | undefined): void {
+    if (this.#identity?.producerId === identity?.producerId) this.#identity = undefined
+  }
+
+  #backoffMs(batch: Batch<S, T>): number {
+    return backoffMs(this.#options.retry, batch.attempts, this.#options.random)
+  }
+}
+
+/** The outcome of a batch known to be stored only from a later batch's acknowledgement. */
+const storedSomewhere = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

@@ -1,0 +1,98 @@
+// Obtains a producer id from any broker, when the first records need sequence numbers and again
+// when the id is exhausted or fenced.
+
+import { Backoff } from '@klamm/base'
+import { errorCodes, errorNameOf, InitProducerId } from '@klamm/protocol'
+import type { ClientCore } from '../core.ts'
+import { KafkaError, type KafkaErrorCode } from '../errors.ts'
+import { shareForOneBroker } from '../limits.ts'
+import type { Accumulator } from './accumulator/accumulator.ts'
+import type { BatchBytes } from './batch-bytes.ts'
+import type { SendCall } from './send-call.ts'
+
+/** Kafka ignores the transaction timeout of a non-transactional producer. */
+const newProducer = {
+  transactionalId: null,
+  transactionTimeoutMs: 0x7fff_ffff,
+  producerId: -1,
+  producerEpoch: -1,
+} as const
+
+export interface IdentificationOptions {
+  readonly core: ClientCore
+  readonly accumulator: Accumulator<BatchBytes, SendCall>
+  /** Called when the background attempts end, with or without an id. */
+  readonly onOver: () => void
+}
+
+export class Identification {
+  readonly #core: ClientCore
+  readonly #accumulator: Accumulator<BatchBytes, SendCall>
+  readonly #onOver: () => void
+  #isAsking = false
+
+  constructor({ core, accumulator, onOver }: IdentificationOptions) {
+    this.#core = core
+    this.#accumulator = accumulator
+    this.#onOver = onOver
+  }
+
+  /** Sends one InitProducerId request. Rejects with KafkaError. */
+  async ask(signal: AbortSignal): Promise<void> {
+    const { brokers, options } = this.#core
+    const timeoutMs = options.requestTimeoutMs * shareForOneBroker
+    const response = await brokers.request('any', InitProducerId, newProducer, {
+      signal,
+      timeoutMs,
+    })
+    const { errorCode, producerId, producerEpoch } = response
+    if (errorCode === errorCodes.NONE) {
+      this.#accumulator.identified({ producerId, producerEpoch })
+      return
+    }
+    const name = errorNameOf(errorCode)
+    throw new KafkaError(name, `failed to obtain a producer id: ${name}`)
+  }
+
+  /** Retries in the background until it succeeds, fails permanently, or no records are left. */
+  start(): void {
+    if (this.#isAsking) return
+    this.#isAsking = true
+    this.#core.scope.spawn('producer id', async signal => {
+      try {
+        await this.#askUntilAnswered(signal)
+      } finally {
+        this.#isAsking = false
+        this.#onOver()
+      }
+    })
+  }
+
+  async #askUntilAnswered(signal: AbortSignal): Promise<void> {
+    const { env, options } = this.#core
+    const backoff = new Backoff(options.retry, env.random)
+    while (!signal.aborted && !this.#accumulator.isEmpty) {
+      try {
+        await this.ask(signal)
+        return
+      } catch (error) {
+        if (signal.aborted) return
+        if (!KafkaError.is(error)) throw error
+        const { code, message, retriable } = error
+        const failure = { code, message: hintFor(code, message), cause: error }
+        // A malformed response may be transient corruption, so retry.
+        if (!retriable && code !== 'ERR_PROTOCOL') {
+          this.#accumulator.notIdentified(failure)
+          return
+        }
+        this.#accumulator.notYetIdentified(failure)
+      }
+      await env.clock.sleep(backoff.failed(), signal)
+    }
+  }
+}
+
+function hintFor(code: KafkaErrorCode, message: string): string {
+  if (code !== 'ERR_UNSUPPORTED_VERSION' && code !== 'CLUSTER_AUTHORIZATION_FAILED') return message
+  return `${message}; set \`idempotent: false\` to send without a producer id`
+}

@@ -1,0 +1,32 @@
+// In-process clients reach the brokers without sockets: each broker also listens on an in-process
+// network, to which its advertised address is redirected.
+
+import {
+  type Address,
+  addressText,
+  type ByteStream,
+  type Listener,
+  type Network,
+  NetworkError,
+} from '@klamm/base/env'
+
+/** The network of an in-process client: maps advertised addresses to the in-process network. */
+export class InProcessNetwork implements Network {
+  readonly #within: Network
+  readonly #brokerIdAt: (address: Address) => number | undefined
+
+  constructor(within: Network, brokerIdAt: (address: Address) => number | undefined) {
+    this.#within = within
+    this.#brokerIdAt = brokerIdAt
+  }
+
+  async listen(address: Address): Promise<Listener> {
+    throw new NetworkError('unreachable', `a client does not listen on ${addressText(address)}`)
+  }
+
+  async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
+    const brokerId = this.#brokerIdAt(address)
+    if (brokerId !== undefined) return this.#within.connect({ kind: 'peer', brokerId }, signal)
+    throw new NetworkError('refused', `no broker of this cluster is at ${addressText(address)}`)
+  }
+}

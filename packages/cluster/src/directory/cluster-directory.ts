@@ -1,0 +1,174 @@
+// The data directory of a single-host cluster. It records the cluster's identity and layout, and is
+// locked so that only one process uses it.
+//
+//    <data>/cluster.json   the cluster record, written by this module
+//    <data>/broker-<id>/   one directory per broker, owned by it once it has started
+
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Random } from '@klamm/base'
+import { ConfigError, StorageError } from '@klamm/base/env'
+import { lockDirectory, type ProcessLock } from '@klamm/base/node'
+import { z } from 'zod'
+import type { CheckedSpec } from '../spec.ts'
+import { type ClusterRecord, newRecord } from './cluster-record.ts'
+import { isFirstStart, isUnused, markFirstStart } from './first-start.ts'
+
+const formatVersion = 2
+
+const uuid = z.string().length(22)
+
+const contentSchema = z.strictObject({
+  formatVersion: z.literal(formatVersion),
+  clusterId: uuid,
+  zones: z.array(z.string()).min(1),
+  brokersPerZone: z.number().int().min(1),
+  brokers: z.array(
+    z.strictObject({
+      brokerId: z.number().int().min(1),
+      zone: z.string(),
+      directoryId: uuid,
+      isVoter: z.boolean(),
+      host: z.string().optional(),
+    }),
+  ),
+  nextBrokerId: z.number().int().min(1),
+}) satisfies z.ZodType<ClusterRecord>
+
+export class ClusterDirectory implements AsyncDisposable {
+  readonly path: string
+  /** The record as it was read or created when the directory was opened. */
+  readonly record: ClusterRecord
+  readonly #lock: ProcessLock
+
+  private constructor(path: string, record: ClusterRecord, lock: ProcessLock) {
+    this.path = path
+    this.record = record
+    this.#lock = lock
+  }
+
+  /**
+   * Locks the directory, creating it if needed. Throws ConfigError, without changing anything, if
+   * it is in use, holds other data, or holds a cluster with a different layout.
+   */
+  static async open(path: string, spec: CheckedSpec, random: Random): Promise<ClusterDirectory> {
+    await makeDirectory(path)
+    const lock = await take(path)
+    try {
+      const record = (await read(path)) ?? (await create(path, newRecord(spec, random)))
+      checkShape(path, record, spec)
+      return new ClusterDirectory(path, record, lock)
+    } catch (error) {
+      await lock[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  /** Resolves when the record is durable. */
+  async save(record: ClusterRecord): Promise<void> {
+    await write(this.path, record)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#lock[Symbol.asyncDispose]()
+  }
+}
+
+async function makeDirectory(path: string): Promise<void> {
+  try {
+    await mkdir(path, { recursive: true, mode: 0o700 })
+  } catch (error) {
+    throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
+  }
+}
+
+async function take(path: string): Promise<ProcessLock> {
+  try {
+    return await lockDirectory(path)
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error
+    if (error.code !== 'inUse') throw new ConfigError(error.message, { cause: error })
+    throw new ConfigError(`data directory ${path} is in use by another process`, { cause: error })
+  }
+}
+
+/** Undefined when there is no cluster here yet. */
+async function read(path: string): Promise<ClusterRecord | undefined> {
+  let text: string
+  try {
+    text = await readFile(join(path, 'cluster.json'), 'utf8')
+  } catch (error) {
+    if (isMissing(error)) return undefined
+    throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
+  }
+  const parsed = contentSchema.safeParse(parse(text))
+  if (parsed.success) {
+    const { formatVersion: _, ...record } = parsed.data
+    return record
+  }
+  throw new ConfigError(
+    `data directory ${path} has a cluster.json that is invalid or from an unsupported version`,
+  )
+}
+
+async function create(path: string, record: ClusterRecord): Promise<ClusterRecord> {
+  await refuseOrphans(path)
+  for (const { brokerId } of record.brokers) {
+    const directory = join(path, `broker-${brokerId}`)
+    // Remove leftovers of a first start that was interrupted before cluster.json was written.
+    await rm(directory, { recursive: true, force: true })
+    await markFirstStart(directory)
+  }
+  await write(path, record)
+  return record
+}
+
+/** Never treat broker data as leftovers: the operator may have a backup of cluster.json. */
+async function refuseOrphans(path: string): Promise<void> {
+  for (const name of await readdir(path)) {
+    if (!/^broker-\d+$/.test(name)) continue
+    const directory = join(path, name)
+    if (isFirstStart(directory) || isUnused(directory)) continue
+    throw new ConfigError(
+      `data directory ${path} has the data of ${name} but no cluster.json to identify its cluster: ` +
+        'restore that file, or use another directory',
+    )
+  }
+}
+
+async function write(path: string, record: ClusterRecord): Promise<void> {
+  const temporary = join(path, 'cluster.json.new')
+  const text = JSON.stringify({ formatVersion, ...record }, undefined, 2)
+  await writeFile(temporary, `${text}\n`, { flush: true })
+  await rename(temporary, join(path, 'cluster.json'))
+  // Sync the directory, or a power failure could undo the rename.
+  await using entries = await open(path)
+  await entries.sync()
+}
+
+function checkShape(path: string, record: ClusterRecord, spec: CheckedSpec): void {
+  const { zones, brokersPerZone } = record
+  const isSame =
+    brokersPerZone === spec.brokersPerZone && zones.join('\n') === spec.zones.join('\n')
+  if (isSame) return
+  throw new ConfigError(
+    `data directory ${path} holds another cluster: ${zones.length} zones (${zones.join(', ')}) ` +
+      `with ${brokersPerZone} broker${brokersPerZone === 1 ? '' : 's'} each`,
+  )
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT'
+}
+
+function reason(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

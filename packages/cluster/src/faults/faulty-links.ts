@@ -1,0 +1,187 @@
+// Wraps a node's inter-broker network to inject link faults by delaying its traffic. Until the
+// first fault, streams are not wrapped, so there is no overhead.
+
+import type {
+  Address,
+  ByteStream,
+  Clock,
+  Listener,
+  Network,
+  StreamHandlers,
+  Timer,
+} from '@klamm/base/env'
+import { type LinkFault, noLinkFault } from './fault.ts'
+
+/** The simulated TCP retransmission timeout, in ms. */
+const resendMs = 200
+
+export class FaultyLinks implements Network {
+  readonly #network: Network
+  readonly #clock: Clock
+  #fault: LinkFault = noLinkFault
+  /** Set by the first fault. From then on, new streams are wrapped. */
+  #isWatched = false
+  #healthy: WeakRef<ByteStream>[] = []
+  readonly #held = new Set<HeldStream>()
+
+  constructor(network: Network, clock: Clock) {
+    this.#network = network
+    this.#clock = clock
+  }
+
+  set fault(fault: LinkFault) {
+    this.#fault = fault
+    const isIll = fault.isCut || fault.delayMs > 0 || fault.lostShare > 0
+    if (!this.#isWatched && isIll) {
+      this.#isWatched = true
+      // Close the unwrapped streams; the brokers reconnect and get wrapped ones.
+      for (const stream of this.#healthy) stream.deref()?.destroy()
+      this.#healthy = []
+    }
+    for (const stream of this.#held) stream.changed()
+  }
+
+  listen(address: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
+    return this.#network.listen(address, stream => onStream(this.#own(stream)))
+  }
+
+  async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
+    return this.#own(await this.#network.connect(address, signal))
+  }
+
+  #own(stream: ByteStream): ByteStream {
+    if (!this.#isWatched) {
+      this.#healthy = this.#healthy.filter(each => each.deref() !== undefined)
+      this.#healthy.push(new WeakRef(stream))
+      return stream
+    }
+    const held = new HeldStream(stream, this.#clock, () => this.#fault)
+    this.#held.add(held)
+    held.onEnded = () => this.#held.delete(held)
+    return held
+  }
+}
+
+interface Parcel {
+  readonly dueMs: number
+  readonly deliver: () => void
+}
+
+/** One direction of a stream. Delivers in order, when a parcel is due and the link is not cut. */
+class Lane {
+  readonly #clock: Clock
+  readonly #fault: () => LinkFault
+  #parcels: Parcel[] = []
+  /** Accumulates the loss fraction; a parcel is lost each time it reaches 1. */
+  #lostShare = 0
+  #timer: Timer | undefined
+
+  constructor(clock: Clock, fault: () => LinkFault) {
+    this.#clock = clock
+    this.#fault = fault
+  }
+
+  put(deliver: () => void): void {
+    const { delayMs, lostShare } = this.#fault()
+    this.#lostShare += lostShare
+    const isLost = this.#lostShare >= 1
+    if (isLost) this.#lostShare -= 1
+    const takesMs = delayMs + (isLost ? resendMs : 0)
+    this.#parcels.push({ dueMs: this.#clock.monotonicMs() + takesMs, deliver })
+    this.go()
+  }
+
+  go(): void {
+    this.#timer?.cancel()
+    while (!this.#fault().isCut) {
+      const [first] = this.#parcels
+      if (first === undefined) return
+      const leftMs = first.dueMs - this.#clock.monotonicMs()
+      if (leftMs > 0) {
+        this.#timer = this.#clock.setTimer(leftMs, () => this.go())
+        return
+      }
+      this.#parcels.shift()
+      first.deliver()
+    }
+  }
+
+  end(): void {
+    this.#timer?.cancel()
+    this.#parcels = []
+  }
+}
+
+class HeldStream implements ByteStream {
+  readonly #stream: ByteStream
+  readonly #incoming: Lane
+  readonly #outgoing: Lane
+  #heldBytes = 0
+  onEnded: (() => void) | undefined
+
+  constructor(stream: ByteStream, clock: Clock, fault: () => LinkFault) {
+    this.#stream = stream
+    this.#incoming = new Lane(clock, fault)
+    this.#outgoing = new Lane(clock, fault)
+  }
+
+  get remoteAddress(): string {
+    return this.#stream.remoteAddress
+  }
+
+  get queuedBytes(): number {
+    return this.#heldBytes + this.#stream.queuedBytes
+  }
+
+  /** Called when the fault has changed. */
+  changed(): void {
+    this.#incoming.go()
+    this.#outgoing.go()
+  }
+
+  handle(handlers: StreamHandlers): void {
+    this.#stream.handle({
+      onData: chunk => this.#incoming.put(() => handlers.onData(chunk)),
+      onDrain: () => handlers.onDrain?.(),
+      onClose: error => {
+        this.#end()
+        handlers.onClose(error)
+      },
+    })
+  }
+
+  write(chunks: readonly Uint8Array[]): boolean {
+    let bytes = 0
+    for (const chunk of chunks) bytes += chunk.length
+    this.#heldBytes += bytes
+    let hasRoom = true
+    this.#outgoing.put(() => {
+      this.#heldBytes -= bytes
+      hasRoom = this.#stream.write(chunks)
+    })
+    return hasRoom
+  }
+
+  pause(): void {
+    this.#stream.pause()
+  }
+
+  resume(): void {
+    this.#stream.resume()
+  }
+
+  end(): void {
+    this.#outgoing.put(() => this.#stream.end())
+  }
+
+  destroy(error?: Error): void {
+    this.#end()
+    this.#stream.destroy(error)
+  }
+
+  #end(): void {
+    this.#incoming.end()
+    this.#outgoing.end()
+    this.onEnded?.()
+  }
+}

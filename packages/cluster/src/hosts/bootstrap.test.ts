@@ -1,0 +1,125 @@
+// Every order in which the voters of a new cluster can ask each other, and lose a disk.
+
+import { NetworkError, silentLogger } from '@klamm/base/env'
+import { expect, test } from 'vitest'
+import { type Meeting, meetVoters, nextStep } from './bootstrap.ts'
+import type { Greeting, Standing } from './handshake.ts'
+
+interface Voter {
+  readonly standing: Standing
+  /** Its last answers from the others, by index; old ones count as long as nobody asks again. */
+  readonly heard: readonly (Standing | undefined)[]
+  readonly outcome: 'start' | 'join' | undefined
+  /** Its disk was lost when others could have relied on what it had promised. */
+  readonly hasForgotten: boolean
+}
+
+const fresh: Voter = { standing: 'empty', heard: [], outcome: undefined, hasForgotten: false }
+
+/** Follows every sequence of events from three new voters on; `visit` sees each state once. */
+function explore(visit: (voters: readonly Voter[]) => void, maxLosses: number): void {
+  const seen = new Set<string>()
+  const queue: { voters: readonly Voter[]; losses: number }[] = [
+    { voters: [fresh, fresh, fresh], losses: 0 },
+  ]
+  for (let state = queue.pop(); state !== undefined; state = queue.pop()) {
+    const key = JSON.stringify(state)
+    if (seen.has(key)) continue
+    seen.add(key)
+    const { voters, losses } = state
+    visit(voters)
+    voters.forEach((voter, i) => {
+      const put = (next: Voter, lost = 0): void => {
+        queue.push({ voters: voters.with(i, next), losses: losses + lost })
+      }
+      if (losses < maxLosses && voter.standing !== 'empty') {
+        // Who only waits has promised nothing yet, and one voter alone commits nothing.
+        const started = voters.filter(({ standing }) => standing === 'started')
+        const hasForgotten = started.length > 1 && started.includes(voter)
+        put({ ...fresh, hasForgotten }, 1)
+      }
+      if (voter.outcome !== undefined || voter.standing === 'started') return
+      voters.forEach((other, j) => {
+        if (i !== j) put({ ...voter, heard: withAt(voter.heard, j, other.standing) })
+      })
+      const step = nextStep(
+        voter.standing,
+        [0, 1, 2].filter(j => j !== i).map(j => voter.heard[j]),
+      )
+      if (step === 'note') {
+        // It keeps what it has heard, unless its process ends here.
+        for (const heard of [voter.heard, []]) put({ ...voter, standing: 'waiting', heard })
+      }
+      if (step === 'start' || step === 'join') {
+        put({ ...voter, standing: 'started', heard: [], outcome: step })
+      }
+    })
+  }
+  expect(seen.size).toBeGreaterThan(500)
+}
+
+function withAt<T>(list: readonly T[], index: number, value: T): readonly T[] {
+  return Array.from({ length: 3 }, (_, i) => (i === index ? value : list[i])) as T[]
+}
+
+test('of a new cluster all voters start as those they are, in whatever order they ask', () => {
+  let haveAllStarted = false
+  explore(voters => {
+    for (const { outcome } of voters) expect(outcome).not.toBe('join')
+    if (voters.every(({ outcome }) => outcome === 'start')) haveAllStarted = true
+  }, 0)
+  expect(haveAllStarted).toBe(true)
+})
+
+test('who has lost its disk after others have started never starts as the one it was', () => {
+  let hasJoined = false
+  explore(voters => {
+    for (const { hasForgotten, outcome } of voters) {
+      if (!hasForgotten) continue
+      expect(outcome).not.toBe('start')
+      if (outcome === 'join') hasJoined = true
+    }
+  }, 1)
+  expect(hasJoined).toBe(true)
+})
+
+test.each([
+  ['empty', ['empty', undefined], 'ask'],
+  ['empty', ['empty', 'waiting'], 'note'],
+  ['empty', [undefined, 'started'], 'join'],
+  ['waiting', ['waiting', 'empty'], 'ask'],
+  ['waiting', ['waiting', 'started'], 'start'],
+  ['empty', [], 'note'],
+  ['waiting', [], 'start'],
+] as const)('%s, seeing %j: %s', (own, others, step) => {
+  expect(nextStep(own, others)).toBe(step)
+})
+
+test('voters meet without a pause, though who is done stops listening', async () => {
+  const listening = new Map<number, Meeting['network']>()
+  const meet = async (brokerId: number): Promise<string> => {
+    const network: Meeting['network'] = {
+      standing: 'empty',
+      onCall: undefined,
+      async ask(id) {
+        const other = listening.get(id)
+        if (other === undefined) throw new NetworkError('refused', 'nobody listens')
+        other.onCall?.({ brokerId, standing: network.standing } as Greeting)
+        return other.standing
+      },
+    }
+    listening.set(brokerId, network)
+    const end = await meetVoters('empty', {
+      others: [1, 2, 3].filter(id => id !== brokerId),
+      network,
+      note: () => new Promise(resolve => setImmediate(resolve)),
+      // No pause ever ends.
+      clock: { setTimer: () => ({ cancel() {} }) },
+      log: silentLogger,
+      signal: new AbortController().signal,
+    })
+    listening.delete(brokerId)
+    return end
+  }
+  expect(await Promise.all([1, 2, 3].map(meet))).toEqual(['start', 'start', 'start'])
+})

@@ -1,0 +1,107 @@
+// Decides whether an empty data directory means a new cluster or a lost disk. A voter that lost its
+// Raft state must not vote under its old identity (RAFT-16), so new voters do a two-round
+// handshake:
+//    empty    until all other voters are seen empty or waiting; `waiting` is then persisted
+//    waiting  until all other voters are seen waiting or started; then the broker starts
+// A started voter has seen all others waiting, so an empty directory next to it has lost its data:
+// that broker joins as a new replica and becomes a voter again once it has caught up. Any
+// observation by this process counts: it came after the loss, and a voter not started by then holds
+// no promises.
+
+import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
+import type { Standing } from './handshake.ts'
+import type { PeerHosts } from './peer-hosts.ts'
+
+/** Pause between polls, in ms: the first one, the increase per round, and the maximum. */
+const pauseMs = { first: 50, more: 5, most: 300 }
+/** Missing voters are logged once in this many rounds. */
+const logEveryRounds = 30
+
+/** `ask`: undecided, poll again. `note`: persist the standing `waiting`. */
+export type Step = 'ask' | 'note' | 'start' | 'join'
+
+/** `others` has the standings of the other voters; undefined for one that has not responded. */
+export function nextStep(
+  own: Exclude<Standing, 'started'>,
+  others: readonly (Standing | undefined)[],
+): Step {
+  if (own === 'empty' && others.includes('started')) return 'join'
+  const wanted: readonly (Standing | undefined)[] =
+    own === 'empty' ? ['empty', 'waiting'] : ['waiting', 'started']
+  if (!others.every(standing => wanted.includes(standing))) return 'ask'
+  return own === 'empty' ? 'note' : 'start'
+}
+
+export interface Meeting {
+  /** The ids of the other voters. */
+  readonly others: readonly number[]
+  /** Must be listening already. Its greetings carry this voter's standing. */
+  readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
+  /** Persists that this voter is waiting. */
+  readonly note: () => Promise<void>
+  readonly clock: Pick<Clock, 'setTimer'>
+  readonly log: Logger
+  readonly signal: AbortSignal
+}
+
+/**
+ * Resolves with 'start' (as an initial voter) or 'join' (as a new replica). A poll also sends this
+ * voter's standing, so there are no pauses once all voters are up. Rejects with `signal.reason`.
+ */
+export async function meetVoters(
+  first: Exclude<Standing, 'started'>,
+  meeting: Meeting,
+): Promise<'start' | 'join'> {
+  const { others, network, note, clock, log, signal } = meeting
+  const seen = new Map<number, Standing | undefined>(others.map(id => [id, undefined]))
+  const news = new Notifier(clock)
+  let own = first
+  const step = (): Step => nextStep(own, [...seen.values()])
+  network.onCall = ({ brokerId, standing }) => {
+    if (seen.has(brokerId)) seen.set(brokerId, standing)
+    if (step() !== 'ask') news.notify()
+  }
+  try {
+    for (let round = 0; ; round++) {
+      const missing = await askAll(meeting, seen)
+      if (step() === 'ask') {
+        if (round % logEveryRounds === 0) {
+          log.info('waiting for all voters before bootstrapping the new cluster', { missing })
+        }
+        await news.wait(Math.min(pauseMs.first + round * pauseMs.more, pauseMs.most), signal)
+      }
+      const next = step()
+      if (next === 'start' || next === 'join') return next
+      if (next === 'note') {
+        await note()
+        own = 'waiting'
+        network.standing = own
+      }
+    }
+  } finally {
+    network.onCall = undefined
+  }
+}
+
+/** Resolves with the voters that did not respond, which a starting voter briefly does not. */
+async function askAll(
+  { others, network, signal }: Meeting,
+  seen: Map<number, Standing | undefined>,
+): Promise<number[]> {
+  const missing = await Promise.all(
+    others.map(async id => {
+      const before = seen.get(id)
+      try {
+        const standing = await network.ask(id, signal)
+        // A call from that voter in the meantime may be newer than an `empty` response.
+        if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
+        return []
+      } catch (error) {
+        if (error instanceof NetworkError) return [id]
+        throw error
+      }
+    }),
+  )
+  signal.throwIfAborted()
+  return missing.flat()
+}

@@ -1,0 +1,71 @@
+// Nodes in processes of their own, for production on one host and for tests of real crashes.
+
+import { fork } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import type { Network } from '@klamm/base/env'
+import { launchOptions, nodeClock, siblingUrl } from '@klamm/base/node'
+import { TemporaryDirectory } from '../directory/temporary-directory.ts'
+import type { NodeOptions } from '../node/node-options.ts'
+import { brokerSockets } from './broker-sockets.ts'
+import type { ProcessData } from './control-messages.ts'
+import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
+import { ProcessBody } from './process-body.ts'
+import { RemoteNode } from './remote-node.ts'
+
+/** LMDB flushes, file deletion and compression share this pool. */
+const threadPoolSize = '16'
+
+/** V8 flags for an old space of `heapMiB`. The young generation takes another 3/16 of that. */
+export function heapFlags(heapMiB: number | undefined): string[] {
+  if (heapMiB === undefined) return []
+  return [`--max-old-space-size=${heapMiB}`, `--max-semi-space-size=${Math.ceil(heapMiB / 16)}`]
+}
+
+export class ProcessLauncher implements Launcher {
+  readonly clients: Network
+  /** The directory of the brokers' Unix sockets. */
+  readonly socketDirectory: string
+  readonly #directory: TemporaryDirectory
+
+  private constructor(directory: TemporaryDirectory) {
+    this.#directory = directory
+    this.socketDirectory = directory.path
+    this.clients = brokerSockets(directory.path).clients
+  }
+
+  /** Pass `socketDirectory` to adopt the directory of brokers that are already running. */
+  static async open(socketDirectory?: string): Promise<ProcessLauncher> {
+    // Not in the data directory, because a socket path is limited to about 100 bytes.
+    if (socketDirectory === undefined) return new ProcessLauncher(await TemporaryDirectory.create())
+    return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
+  }
+
+  /** Leaves the socket directory to the launcher of another process. */
+  disown(): Promise<void> {
+    return this.#directory.disown()
+  }
+
+  async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+    const { brokerId } = options
+    const { execArgv = [], env } = launchOptions('process')
+    const child = fork(fileURLToPath(siblingUrl('./process-main', import.meta.url)), {
+      execArgv: [...execArgv, ...heapFlags(options.heapMiB)],
+      env: { UV_THREADPOOL_SIZE: threadPoolSize, ...env },
+      serialization: 'advanced',
+    })
+    const data: ProcessData = { options, socketDirectory: this.socketDirectory }
+    const node = new RemoteNode(brokerId, new ProcessBody(child), events, nodeClock)
+    if (child.connected) child.send(data, () => undefined)
+    try {
+      await node.started
+    } catch (error) {
+      await node.kill()
+      throw error
+    }
+    return node
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#directory[Symbol.asyncDispose]()
+  }
+}

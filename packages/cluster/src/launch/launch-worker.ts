@@ -1,0 +1,43 @@
+// Nodes in worker threads, connected by message ports.
+
+import { Worker } from 'node:worker_threads'
+import { launchOptions, nodeClock, PortHub, PortNetwork, siblingUrl } from '@klamm/base/node'
+import type { NodeOptions } from '../node/node-options.ts'
+import type { ThreadData } from './control-messages.ts'
+import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
+import { RemoteNode } from './remote-node.ts'
+import { ThreadBody } from './thread-body.ts'
+
+export class WorkerLauncher implements Launcher {
+  readonly #peers = new PortHub()
+  readonly #clients = new PortHub()
+  readonly clients = new PortNetwork(this.#clients.attach('clients'))
+
+  async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+    const { brokerId } = options
+    const peers = this.#peers.attach(`broker-${brokerId}`)
+    const clients = this.#clients.attach(`broker-${brokerId}`)
+    const data: ThreadData = { options, peers, clients }
+    const worker = new Worker(siblingUrl('./thread-main', import.meta.url), {
+      ...launchOptions('thread'),
+      workerData: data,
+      transferList: [peers, clients],
+      name: `klamm broker ${brokerId}`,
+    })
+    const body = new ThreadBody(worker, nodeClock)
+    const node = new RemoteNode(brokerId, body, events, nodeClock)
+    try {
+      await node.started
+    } catch (error) {
+      await node.kill()
+      throw error
+    }
+    return node
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#peers.close()
+    await this.clients[Symbol.asyncDispose]()
+    this.#clients.close()
+  }
+}

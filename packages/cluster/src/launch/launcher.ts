@@ -1,0 +1,44 @@
+// The interface shared by the three ways to run nodes: inline, in worker threads, in processes.
+
+import type { Network } from '@klamm/base/env'
+import type { NodeFaultList } from '../faults/fault.ts'
+import type { MovableClock } from '../faults/movable-clock.ts'
+import type { NodeReport } from '../metrics/node-report.ts'
+import type { NodeOptions } from '../node/node-options.ts'
+
+export interface NodeEvents {
+  /** Called when the node crashes, because of a disk failure or a bug. */
+  readonly onFailure: (brokerId: number, error: Error) => void
+}
+
+/** `alone`: other brokers keep running and take over. `all`: the whole cluster stops. */
+export type StopKind = 'alone' | 'all'
+
+/** A running node. */
+export interface NodeHandle {
+  readonly brokerId: number
+  /** The ports clients connect to, one for each listener. */
+  readonly ports: readonly number[]
+  /** Resolves when the broker is ready to serve clients. */
+  ready(): Promise<void>
+  /** Transfers leaderships (unless the whole cluster stops), flushes and exits. */
+  stop(how: StopKind): Promise<void>
+  /** Exits immediately, like kill -9, without leadership transfer or flush. */
+  kill(): Promise<void>
+  /** The node's current report. Rejects if it has exited, and waits while it is paused. */
+  report(): Promise<NodeReport>
+  /** Replaces the injected faults. Resolves when they are active. */
+  setFaults(faults: NodeFaultList): Promise<void>
+  /** Pauses the node, like a suspended machine. Throws ConfigError in inline mode. */
+  pause(): void
+  resume(): void
+}
+
+export interface Launcher extends AsyncDisposable {
+  /** The network on which in-process clients reach the brokers, by `peer` address. */
+  readonly clients: Network
+  /** The brokers' clock; only in inline mode. */
+  readonly clock?: MovableClock
+  /** Starts a node. Rejects with ConfigError for problems that the operator can fix. */
+  launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle>
+}

@@ -1,0 +1,157 @@
+// The parent's handle to a node that runs in its own thread or process.
+
+import { type Clock, ConfigError } from '@klamm/base/env'
+import type { NodeFaultList } from '../faults/fault.ts'
+import type { NodeReport } from '../metrics/node-report.ts'
+import { handOverMs } from '../node/open-node.ts'
+import type { FromNode, ToNode } from './control-messages.ts'
+import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
+
+/** The thread or process that a node runs in. */
+export interface NodeBody {
+  /** Sets the event handlers. `onExit` is called once, last. */
+  handle(handlers: {
+    readonly onMessage: (message: FromNode) => void
+    readonly onExit: (reason: Error) => void
+  }): void
+  send(message: ToNode): void
+  /** Ends it after a graceful stop. Resolves when it has exited. */
+  end(): Promise<void>
+  /** Terminates it immediately. Resolves when it has exited. */
+  kill(): Promise<void>
+  /** Suspends it until `resume`, like a paused machine. */
+  pause(): void
+  resume(): void
+}
+
+/**
+ * How long a stop may take beyond the leadership transfer, in ms, before the node is killed. A hung
+ * disk must not block the exit, and acknowledged records survive a kill.
+ */
+export const flushLimitMs = 20_000
+
+export class RemoteNode implements NodeHandle {
+  readonly brokerId: number
+  readonly started: Promise<void>
+  readonly #body: NodeBody
+  readonly #clock: Clock
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #stopped = Promise.withResolvers<void>()
+  #ports: readonly number[] = []
+  /** The pending report request, shared by concurrent callers. */
+  #report: PromiseWithResolvers<NodeReport> | undefined
+  /** The `setFaults` calls that await an acknowledgement, in order. */
+  readonly #faulty: (() => void)[] = []
+  /** Set once the exit is expected, so that it is not reported as a failure. */
+  #isEnding = false
+  #hasEnded = false
+
+  constructor(brokerId: number, body: NodeBody, events: NodeEvents, clock: Clock) {
+    this.brokerId = brokerId
+    this.#body = body
+    this.#clock = clock
+    const { promise: started, resolve, reject } = Promise.withResolvers<void>()
+    this.started = started
+    this.#ready.promise.catch(() => undefined)
+    const failed = (error: Error): void => {
+      reject(error)
+      this.#ready.reject(error)
+      if (this.#isEnding) return
+      this.#isEnding = true
+      // Kill the failed node first, so that its port and directory are free for a restart.
+      void this.#body.kill().then(() => events.onFailure(brokerId, error))
+    }
+    const onMessage = (message: FromNode): void => {
+      switch (message.kind) {
+        case 'started':
+          this.#ports = message.ports
+          resolve()
+          break
+        case 'ready':
+          this.#ready.resolve()
+          break
+        case 'report':
+          this.#report?.resolve(message.report)
+          this.#report = undefined
+          break
+        case 'faulty':
+          this.#faulty.shift()?.()
+          break
+        case 'stopped':
+          this.#stopped.resolve()
+          break
+        case 'notStarted': {
+          this.#isEnding = true
+          const { message: text, operator } = message
+          reject(operator ? new ConfigError(text) : new Error(`broker ${brokerId}: ${text}`))
+          break
+        }
+        case 'failed':
+          failed(new Error(message.message))
+      }
+    }
+    const onExit = (reason: Error): void => {
+      failed(reason)
+      const ended = new Error(`broker ${brokerId} has exited`)
+      this.#ready.reject(ended)
+      this.#hasEnded = true
+      this.#report?.reject(ended)
+      for (const resolve of this.#faulty.splice(0)) resolve()
+      this.#stopped.resolve()
+    }
+    body.handle({ onMessage, onExit })
+  }
+
+  get ports(): readonly number[] {
+    return this.#ports
+  }
+
+  ready(): Promise<void> {
+    return this.#ready.promise
+  }
+
+  report(): Promise<NodeReport> {
+    if (this.#hasEnded) return Promise.reject(new Error(`broker ${this.brokerId} has exited`))
+    if (this.#report === undefined) {
+      this.#report = Promise.withResolvers()
+      this.#body.send({ kind: 'report' })
+    }
+    return this.#report.promise
+  }
+
+  setFaults(faults: NodeFaultList): Promise<void> {
+    if (this.#hasEnded) return Promise.resolve()
+    return new Promise(resolve => {
+      this.#faulty.push(resolve)
+      this.#body.send({ kind: 'faults', faults })
+    })
+  }
+
+  async stop(how: StopKind): Promise<void> {
+    this.#isEnding = true
+    // A paused node could not receive the message.
+    this.#body.resume()
+    this.#body.send({ kind: 'stop', how })
+    let hasStopped = true
+    const timer = this.#clock.setTimer(handOverMs(how) + flushLimitMs, () => {
+      hasStopped = false
+      this.#stopped.resolve()
+    })
+    await this.#stopped.promise
+    timer.cancel()
+    await (hasStopped ? this.#body.end() : this.#body.kill())
+  }
+
+  async kill(): Promise<void> {
+    this.#isEnding = true
+    await this.#body.kill()
+  }
+
+  pause(): void {
+    this.#body.pause()
+  }
+
+  resume(): void {
+    this.#body.resume()
+  }
+}

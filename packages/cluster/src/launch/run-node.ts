@@ -1,0 +1,70 @@
+// Runs a node in its own thread or process: opens the broker, reports its state to the parent, and
+// stops it on request.
+
+import { ConfigError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+import { NodeFaults } from '../faults/node-faults.ts'
+import { nodeReport } from '../metrics/node-report.ts'
+import type { NodeOptions } from '../node/node-options.ts'
+import { handOverMs, openNode, type ProcessNetworks, portsOf } from '../node/open-node.ts'
+import type { FromNode, ToNode } from './control-messages.ts'
+import type { StopKind } from './launcher.ts'
+
+/** The channel to the parent that launched the node. */
+export interface NodeParent {
+  say(message: FromNode): void
+  /** Calls back with each message from the parent, from now on. */
+  listen(onMessage: (message: ToNode) => void): void
+  /** Closes the channel after the node has stopped. */
+  leave(): void
+}
+
+/**
+ * How long to wait for the lock on the node's directory, in ms. Only one process owns a cluster, so
+ * a lock holder is an orphan of a killed parent, which shuts down gracefully within this time.
+ */
+const leftOverMs = 30_000
+
+export async function runNode(
+  parent: NodeParent,
+  options: NodeOptions,
+  networks: ProcessNetworks,
+): Promise<void> {
+  const failed = (error: unknown): void => parent.say({ kind: 'failed', message: textOf(error) })
+  const faults = new NodeFaults(networks.peers, nodeClock)
+  const { peers, intercept, disk } = faults
+  const surroundings = { ...networks, peers, intercept, disk, lockTimeoutMs: leftOverMs }
+  const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
+    const operator = error instanceof ConfigError
+    parent.say({ kind: 'notStarted', message: textOf(error), operator })
+    parent.leave()
+  })
+  if (broker === undefined) return
+  parent.say({ kind: 'started', ports: portsOf(broker) })
+  broker.ready().then(
+    () => parent.say({ kind: 'ready' }),
+    () => {
+      // Stopped before it was ready; the parent already knows.
+    },
+  )
+  let isStopping = false
+  const stop = async (how: StopKind): Promise<void> => {
+    if (isStopping) return
+    isStopping = true
+    await broker.stop(handOverMs(how)).catch(failed)
+    parent.say({ kind: 'stopped' })
+    parent.leave()
+  }
+  parent.listen(message => {
+    if (message.kind === 'stop') void stop(message.how)
+    else if (message.kind === 'faults') {
+      faults.set(message.faults)
+      broker.checkDiskSpace()
+      parent.say({ kind: 'faulty' })
+    } else if (!isStopping) parent.say({ kind: 'report', report: nodeReport(broker) })
+  })
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

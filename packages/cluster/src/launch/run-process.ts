@@ -1,0 +1,62 @@
+// Runs a node in a child process, controlled by the process that owns the cluster.
+
+import { once } from 'node:events'
+import { dirname } from 'node:path'
+import { collectByAllMemory } from '@klamm/base/collector'
+import { nodeClock } from '@klamm/base/node'
+import { removeIfAbandoned } from '../directory/temporary-directory.ts'
+import { brokerSockets } from './broker-sockets.ts'
+import type { FromNode, ProcessData, ToNode } from './control-messages.ts'
+import { runNode } from './run-node.ts'
+
+/** Brokers that stop together can get in each other's way while they clean up. */
+const cleanUpAttempts = 3
+const cleanUpPauseMs = 100
+
+export async function runProcess(): Promise<void> {
+  // Ctrl-C reaches every process of the terminal; the parent stops the brokers gracefully.
+  process.on('SIGINT', () => {})
+
+  const [message] = await once(process, 'message')
+  const data = message as ProcessData
+  const { options, socketDirectory } = data
+
+  /** Resolves when the last message has been sent, which `process.exit` would not wait for. */
+  let said = Promise.resolve()
+
+  const parent = {
+    say: (news: FromNode): void => {
+      said = new Promise(resolve => {
+        if (process.connected) process.send?.(news, undefined, undefined, () => resolve())
+        else resolve()
+      })
+    },
+    listen: (onMessage: (told: ToNode) => void) => {
+      process.on('message', (told: ToNode) => onMessage(told))
+      process.on('SIGTERM', () => onMessage({ kind: 'stop', how: 'alone' }))
+      // The parent has exited, so nothing else would ever stop this broker.
+      const orphaned = (): void => onMessage({ kind: 'stop', how: 'all' })
+      if (process.connected) process.on('disconnect', orphaned)
+      else orphaned()
+    },
+    leave: () => void said.then(() => exit(data)),
+  }
+
+  // Without a parent, the other brokers may have removed the directories: do not create them again.
+  await nodeClock.sleep(0)
+  if (!process.connected) await exit(data)
+
+  await runNode(parent, options, brokerSockets(socketDirectory))
+  collectByAllMemory()
+}
+
+/** When the parent is gone, the last broker to stop removes its temporary directories. */
+async function exit({ options: { dataDirectory }, socketDirectory }: ProcessData): Promise<never> {
+  const paths = [socketDirectory, ...(dataDirectory === undefined ? [] : [dirname(dataDirectory)])]
+  for (let attempt = 0; attempt < cleanUpAttempts && !process.connected; attempt++) {
+    const outcomes = await Promise.all(paths.map(removeIfAbandoned))
+    if (!outcomes.includes('inUse')) break
+    await nodeClock.sleep(cleanUpPauseMs)
+  }
+  process.exit()
+}

@@ -1,0 +1,23 @@
+// Requests one broker's report, with a timeout in case the broker hangs.
+
+import type { Clock } from '@klamm/base/env'
+import type { NodeHandle } from '../launch/launcher.ts'
+import type { NodeState } from './health.ts'
+
+/** Prometheus allows 10 s per scrape; a live broker responds within a few ms. */
+export const answerLimitMs = 2_000
+
+/** `node` is undefined when the broker does not run. */
+export async function askState(
+  brokerId: number,
+  node: Pick<NodeHandle, 'report'> | undefined,
+  clock: Clock,
+): Promise<NodeState> {
+  if (node === undefined) return { brokerId, report: undefined }
+  const { promise: late, resolve } = Promise.withResolvers<undefined>()
+  const timer = clock.setTimer(answerLimitMs, () => resolve(undefined))
+  // A broker that exits during the request has no report either.
+  const report = await Promise.race([node.report().catch(() => undefined), late])
+  timer.cancel()
+  return { brokerId, report }
+}

@@ -1,0 +1,84 @@
+// What is said of a cluster that is not well.
+
+import { expect, test } from 'vitest'
+import { clusterHealth } from './health.ts'
+import { answerTo } from './routes.ts'
+import { reportWith, stateOf } from './testing/reports.ts'
+
+const none = { count: 0, examples: [] }
+
+test('a cluster is healthy when everything is in sync', () => {
+  const states = [stateOf(reportWith({ brokerId: 1 })), stateOf(reportWith({ brokerId: 2 }))]
+  expect(clusterHealth(states)).toEqual({ status: 'healthy', reasons: [] })
+})
+
+test('a broker that is away degrades the cluster; partitions without a leader make it unavailable', () => {
+  const away = {
+    brokers: [
+      { brokerId: 1, isServing: true },
+      { brokerId: 2, isServing: false },
+    ],
+    underReplicated: { count: 7, examples: ['orders-0', 'orders-1'] },
+  }
+  const missing = { brokerId: 2, report: undefined }
+  expect(clusterHealth([stateOf(reportWith({ cluster: away })), missing])).toEqual({
+    status: 'degraded',
+    reasons: ['broker 2 is fenced', 'replicas not in sync: orders-0, orders-1 and 5 more'],
+  })
+  const offline = { ...away, offline: { count: 1, examples: ['orders-0'] } }
+  expect(clusterHealth([stateOf(reportWith({ cluster: offline })), missing])).toMatchObject({
+    status: 'unavailable',
+    reasons: ['without a leader: orders-0', expect.anything(), expect.anything()],
+  })
+})
+
+test('a broker whose disk is full makes producers wait', () => {
+  const disk = { freeBytes: 1, usedBytes: 2, isFull: true, expansions: 0 }
+  expect(clusterHealth([stateOf(reportWith({ brokerId: 3, disk }))])).toEqual({
+    status: 'unavailable',
+    reasons: ['the disk of broker 3 is full: producers have to wait'],
+  })
+})
+
+test('who has applied more of the metadata is believed', () => {
+  const old = { metadataOffset: 5, offline: { count: 1, examples: ['orders-0'] } }
+  const latest = { metadataOffset: 6, offline: none }
+  const states = [old, latest].map(cluster => stateOf(reportWith({ cluster })))
+  expect(clusterHealth(states).status).toBe('healthy')
+})
+
+test('without a broker that answers nothing is known', () => {
+  expect(clusterHealth([{ brokerId: 1, report: undefined }])).toEqual({
+    status: 'unavailable',
+    reasons: ['no broker responds'],
+  })
+})
+
+test('readiness names who has to be waited for, and with verbose everybody', async () => {
+  const behind = {
+    topic: 'orders',
+    partition: 3,
+    isInSync: false,
+    log: undefined,
+    leads: undefined,
+  }
+  const states = [
+    stateOf(reportWith({ brokerId: 1 })),
+    stateOf(reportWith({ brokerId: 2, isServing: false, replicas: [behind] })),
+    { brokerId: 3, report: undefined },
+  ]
+  const waiting =
+    'broker 2: the controller has not unfenced it yet; not in sync: orders-3\n' +
+    'broker 3: it does not respond\n' +
+    'not ready\n'
+  const ask = async () => states
+  expect(await answerTo('/readyz', ask)).toMatchObject({ status: 503, body: waiting })
+  expect(await answerTo('/readyz?verbose', ask)).toMatchObject({
+    status: 503,
+    body: `broker 1: ready\n${waiting}`,
+  })
+  expect(await answerTo('/readyz', async () => states.slice(0, 1))).toMatchObject({
+    status: 200,
+    body: 'ready\n',
+  })
+})

@@ -1,0 +1,35 @@
+// The start options of one node. Plain data, so that it can be sent to a thread or process.
+
+import type { UserCredential } from '@klamm/broker'
+import type { ListenerPlan } from '@klamm/broker/config'
+import type { VoterId } from '@klamm/raft'
+import type { Durability } from '../spec.ts'
+
+export interface NodeOptions {
+  readonly brokerId: number
+  readonly clusterId: string
+  /** Identifies the `Cluster` that launched the node, and with it its in-process clients. */
+  readonly runId?: string | undefined
+  readonly zone: string
+  readonly directoryId: string
+  /** The initial voters of the metadata quorum. */
+  readonly voters: readonly VoterId[]
+  /** The brokers to ask for the current quorum leader. */
+  readonly contacts: readonly number[]
+  /** The client listeners. Port 0 picks a free port. */
+  readonly listeners: readonly ListenerPlan[]
+  /** The initial users of a new cluster. */
+  readonly firstUsers?: readonly UserCredential[]
+  /** The advertised inter-broker address in a multi-host cluster. */
+  readonly peerEndpoint?: { readonly host: string; readonly port: number }
+  /** Undefined: the data is kept in memory. */
+  readonly dataDirectory: string | undefined
+  readonly durability: Durability
+  /** Kafka's broker configs, as pairs. */
+  readonly config: readonly (readonly [string, string])[]
+  /** Client requests that take longer are logged; undefined disables that. */
+  readonly slowRequestMs?: number | undefined
+  /** The heap limit in process mode; undefined uses Node's default. */
+  readonly heapMiB?: number | undefined
+  readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
+}

@@ -1,0 +1,229 @@
+// Runs one node in this thread: builds the real Env and opens a broker in it.
+
+import { mkdir } from 'node:fs/promises'
+import {
+  type Clock,
+  ConfigError,
+  type Logger,
+  type Network,
+  type StorageEngine,
+  StorageError,
+} from '@klamm/base/env'
+import {
+  createLogger,
+  nodeClock,
+  SocketNetwork,
+  systemRandom,
+  systemSecrets,
+} from '@klamm/base/node'
+import {
+  type Broker,
+  type Intercept,
+  type ListenerOptions,
+  MemoryEngine,
+  openBroker,
+  openLmdbEngine,
+  PooledCleaner,
+  PooledRecordWorker,
+} from '@klamm/broker'
+import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
+import { readableSecrets } from '../config/listeners.ts'
+import { hasStarted, isFirstStart } from '../directory/first-start.ts'
+import type { StopKind } from '../launch/launcher.ts'
+import { listenError } from './listen-error.ts'
+import type { NodeOptions } from './node-options.ts'
+
+/** How long a stopping broker tries to transfer its partition leaderships, in ms. */
+export function handOverMs(how: StopKind): number {
+  return how === 'alone' ? 10_000 : 0
+}
+
+/** The networks over which a broker is reached, apart from its client listeners. */
+export interface ProcessNetworks {
+  readonly peers: Network
+  /** The network on which the broker accepts in-process clients, if any. */
+  readonly clients?: Network
+}
+
+/** The parts of a broker's environment that the launcher provides. */
+interface Surroundings extends ProcessNetworks {
+  readonly intercept?: Intercept
+  /** Wraps the storage engine, for fault injection. */
+  readonly disk?: (engine: StorageEngine) => StorageEngine
+  /** Default: real time. */
+  readonly clock?: Clock
+  /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
+  readonly lockTimeoutMs?: number
+}
+
+/** Interval between attempts to open a locked data directory, in ms. */
+const pollMs = 100
+
+/**
+ * `storage` holds the data of an in-memory node across restarts. Rejects with ConfigError for
+ * problems that the operator can fix.
+ */
+export async function openNode(
+  options: NodeOptions,
+  surroundings: Surroundings,
+  onFailure: (error: unknown) => void,
+  storage?: StorageEngine,
+): Promise<Broker> {
+  try {
+    return await open(options, surroundings, onFailure, storage)
+  } catch (error) {
+    throw operatorError(error, options)
+  }
+}
+
+async function open(
+  options: NodeOptions,
+  { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 }: Surroundings,
+  onFailure: (error: unknown) => void,
+  storage: StorageEngine | undefined,
+): Promise<Broker> {
+  const { brokerId, clusterId, zone, directoryId, voters, listeners, firstUsers = [] } = options
+  const { dataDirectory } = options
+  const log = createLogger({ level: options.logLevel, fields: { broker: brokerId } })
+  const config = new Map([...options.config, ...ownConfig(options)])
+  const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
+  const broker = await openBroker(
+    {
+      clock,
+      random: systemRandom(),
+      secrets: systemSecrets(),
+      network: new SocketNetwork(),
+      peers,
+      storage: disk(engine),
+      log,
+    },
+    {
+      brokerId,
+      clusterId,
+      zone,
+      directoryId,
+      mayFormat: dataDirectory === undefined || isFirstStart(dataDirectory),
+      voters,
+      contacts: options.contacts,
+      listeners: await Promise.all(listeners.map(plan => listenerOf(plan, config, log))),
+      within: clients,
+      runId: options.runId,
+      firstUsers,
+      peerEndpoint: options.peerEndpoint,
+      slowRequestMs: options.slowRequestMs,
+      intercept,
+      config,
+      cleaner: new PooledCleaner(),
+      recordWorker: new PooledRecordWorker(),
+      onFailure,
+    },
+  )
+  if (dataDirectory !== undefined) await hasStarted(dataDirectory)
+  return broker
+}
+
+async function listenerOf(
+  plan: ListenerPlan,
+  config: ReadonlyMap<string, string>,
+  log: Logger,
+): Promise<ListenerOptions> {
+  const { name, protocol, host, port, advertised } = plan
+  const readable = readableSecrets(plan, config)
+  if (readable.length > 0) {
+    log.warn('client credentials are sent unencrypted on this listener; use SASL_SSL', {
+      listener: name,
+      mechanisms: readable,
+    })
+  }
+  const listen = { kind: 'tcp', host, port } as const
+  const options = {
+    name,
+    protocol,
+    listen,
+    advertised: advertised ?? { host },
+    checkToken: await checkTokenOf(name, protocol, config, log),
+  }
+  if (!protocol.endsWith('SSL')) return options
+  const { certificatesOf } = await import('../tls/certificates.ts')
+  const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
+  if (protocol !== 'SSL') return { ...options, network }
+  // Imported lazily: most clusters do not need it.
+  const { PrincipalRules } = await import('@klamm/broker/principal-rules')
+  const rules = PrincipalRules.parse(
+    listenerValue(config, name, 'ssl.principal.mapping.rules') ?? '',
+  )
+  if (typeof rules === 'string') throw new ConfigError(`ssl.principal.mapping.rules: ${rules}`)
+  return { ...options, network, userOf: subject => rules.userOf(subject) }
+}
+
+async function checkTokenOf(
+  name: string,
+  protocol: ListenerPlan['protocol'],
+  config: ReadonlyMap<string, string>,
+  log: Logger,
+): Promise<ListenerOptions['checkToken']> {
+  const mechanisms = listenerValue(config, name, 'sasl.enabled.mechanisms') ?? ''
+  if (!protocol.startsWith('SASL') || !mechanisms.includes('OAUTHBEARER')) return undefined
+  const { bearerTokensOf } = await import('../oauth/bearer-tokens.ts')
+  return bearerTokensOf(config, name, log)
+}
+
+/** The client ports of a broker, in the order of its listeners. */
+export function portsOf({ addresses }: Broker): readonly number[] {
+  return addresses.map(address => (address.kind === 'tcp' ? address.port : 0))
+}
+
+function same(engine: StorageEngine): StorageEngine {
+  return engine
+}
+
+/** The node's roles and directory under Kafka's config names, where administrators expect them. */
+function ownConfig({ brokerId, voters, dataDirectory }: NodeOptions): [string, string][] {
+  const isVoter = voters.some(({ nodeId }) => nodeId === brokerId)
+  const roles: [string, string] = ['process.roles', isVoter ? 'broker,controller' : 'broker']
+  return dataDirectory === undefined ? [roles] : [roles, ['log.dirs', dataDirectory]]
+}
+
+async function whenFree<T>(openIt: () => Promise<T>, lockTimeoutMs: number): Promise<T> {
+  const deadlineMs = nodeClock.monotonicMs() + lockTimeoutMs
+  for (;;) {
+    try {
+      return await openIt()
+    } catch (error) {
+      const isInUse = error instanceof StorageError && error.code === 'inUse'
+      if (!isInUse || nodeClock.monotonicMs() >= deadlineMs) throw error
+    }
+    await nodeClock.sleep(pollMs)
+  }
+}
+
+async function openStorage(
+  { dataDirectory, durability }: NodeOptions,
+  log: Logger,
+): Promise<StorageEngine> {
+  if (dataDirectory === undefined) return new MemoryEngine()
+  await mkdir(dataDirectory, { recursive: true, mode: 0o700 })
+  return openLmdbEngine({ directory: dataDirectory, durability, log })
+}
+
+const lastResort =
+  '; restore the directory from a backup or, as a last resort and only while the other brokers ' +
+  'are healthy, move it aside: the broker then replicates everything from them'
+
+function adviceForDamage({ brokerId, voters, dataDirectory }: NodeOptions): string {
+  if (voters.some(({ nodeId }) => nodeId !== brokerId)) return lastResort
+  if (dataDirectory === undefined) return ''
+  return (
+    `; keep a copy of the directory, then restore it from a backup; "klamm log dump --records ` +
+    `${dataDirectory}" prints the records that can still be read`
+  )
+}
+
+function operatorError(error: unknown, options: NodeOptions): unknown {
+  if (error instanceof StorageError) {
+    const { brokerId } = options
+    const advice = error.code === 'corrupt' ? adviceForDamage(options) : ''
+    return new ConfigError(`broker ${brokerId}: ${error.message}${advice}`, { cause: error })
+  }
+  return listenError(error)
+}

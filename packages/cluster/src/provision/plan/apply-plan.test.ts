@@ -1,0 +1,29 @@
+// What is done with a cluster of which not all brokers run.
+
+import { TestClock } from '@klamm/base/testing'
+import { expect, test } from 'vitest'
+import { carryOut, type Site } from './apply-plan.ts'
+
+test('a broker that is down since an earlier attempt starts before anybody waits for it', async () => {
+  const running = new Set([1, 3])
+  const restarted: number[] = []
+  const cluster = {
+    brokerIds: [1, 2, 3],
+    get brokers() {
+      return [...running].map(brokerId => ({ brokerId }))
+    },
+    restart: async (brokerId: number) => {
+      restarted.push(brokerId)
+      running.add(brokerId)
+    },
+  }
+  const admin = {
+    async *topics() {
+      const isr = [...running]
+      yield { topic: 'orders', partitions: [{ leaderId: 1, isr, replicas: [1, 2, 3] }] }
+    },
+  }
+  const site = { cluster, admin, clock: new TestClock(), onStarted: () => undefined }
+  await carryOut({ kind: 'restartBroker', brokerId: 1, changes: [] }, site as unknown as Site)
+  expect(restarted).toEqual([2, 1])
+})

@@ -1,0 +1,88 @@
+// Translates a provisioning spec into the inputs of `startCluster` and of the planner. Pure.
+
+import { isLiveConfig } from '@klamm/broker/config'
+import type { ClusterSpec } from '../../spec.ts'
+import { brokerTypes, limitsOf, memoryOf } from '../broker-types.ts'
+import type { CheckedProvision } from '../spec.ts'
+import type { WantedCluster } from './plan-steps.ts'
+
+const authorization = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  // The cluster's owner has full access anyway, so no user needs to be a super user.
+  'super.users': 'Owner:CLUSTER',
+}
+
+/** The spec that the brokers are started with. */
+export function startSpec(spec: CheckedProvision, dataDirectory: string): ClusterSpec {
+  const { subnets } = spec.network
+  return {
+    mode: 'process',
+    supervise: true,
+    zones: Object.keys(subnets),
+    subnets: Object.values(subnets),
+    brokersPerZone: spec.brokersPerZone,
+    dataDirectory,
+    heapMiB: brokerTypes[spec.brokerType].heapMiB,
+    config: {
+      ...accessConfig(spec),
+      ...memoryOf(spec.brokerType),
+      ...pick(spec.config, name => !isLiveConfig(name)),
+    },
+    ...(spec.monitoring === undefined ? {} : { metricsPort: spec.monitoring.port }),
+  }
+}
+
+/** The desired state. `users` has the password fingerprints; `version` is the Klamm to run. */
+export function wantedCluster(
+  spec: CheckedProvision,
+  users: Readonly<Record<string, string>>,
+  version: string,
+): WantedCluster {
+  const { config = {}, metricsPort, heapMiB } = startSpec(spec, '')
+  return {
+    zones: Object.keys(spec.network.subnets),
+    brokersPerZone: spec.brokersPerZone,
+    revision: { ...pick(config, () => true), heap: `${heapMiB} MiB`, version },
+    live: {
+      ...limitsOf(spec.brokerType),
+      ...allowedConnections(spec),
+      ...pick(spec.config, isLiveConfig),
+    },
+    volumeBytes: spec.storage.size,
+    topics: spec.topics.map(topic => ({ ...topic, config: pick(topic.config, () => true) })),
+    users,
+    acls: spec.acls,
+    metricsPort,
+  }
+}
+
+/** Whether all listeners are unauthenticated. */
+export function isOpen(listeners: CheckedProvision['access']['listeners']): boolean {
+  return listeners.every(({ protocol }) => protocol === 'PLAINTEXT')
+}
+
+function allowedConnections({ network }: CheckedProvision): Readonly<Record<string, string>> {
+  if (network.allow === undefined) return {}
+  const sources = network.allow.map(({ from, port = '*' }) => `${from}:${port}`)
+  return { 'allowed.connections': sources.join(',') }
+}
+
+/** Names listeners after their protocols. With authentication, ACLs are enforced. */
+function accessConfig({ access }: CheckedProvision): Readonly<Record<string, string>> {
+  const { listeners, sasl, tls } = access
+  return {
+    listeners: listeners.map(({ protocol, port }) => `${protocol}://:${port}`).join(','),
+    'sasl.enabled.mechanisms': sasl.join(','),
+    ...(isOpen(listeners) ? {} : authorization),
+    ...(tls === undefined ? {} : { 'ssl.keystore.location': tls.keystore }),
+    ...(tls?.truststore === undefined ? {} : { 'ssl.truststore.location': tls.truststore }),
+  }
+}
+
+function pick(
+  config: Readonly<Record<string, string | number | boolean>>,
+  isWanted: (name: string) => boolean,
+): Readonly<Record<string, string>> {
+  const entries = Object.entries(config).filter(([name]) => isWanted(name))
+  return Object.fromEntries(entries.map(([name, value]) => [name, `${value}`]))
+}

@@ -1,0 +1,107 @@
+// The supervisor's control API for the CLI: HTTP on a Unix socket in the cluster's directory, which
+// only its owner can open.
+
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { json } from 'node:stream/consumers'
+import { ConfigError, type Logger } from '@klamm/base/env'
+import type { ProvisionSpec } from '../spec.ts'
+import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
+import type { SupervisorProgram } from '../upgrade/next-supervisor.ts'
+import type { Provisioner } from './provisioner.ts'
+
+export interface ZoneCut {
+  readonly zone: string
+  readonly durationMs: number
+}
+
+export interface AskedPlan {
+  readonly spec: ProvisionSpec
+  /** The Klamm version that would apply the spec. */
+  readonly version: string
+}
+
+/** Request bodies are not validated here: they come from control.ts, which has the types. */
+type Answer = (body: unknown) => unknown
+
+export class ControlServer implements AsyncDisposable {
+  readonly #server: Server
+  /**
+   * Resolves when this supervisor is finished: with undefined after a stop or destroy, or with the
+   * running brokers after a supervisor of another version has taken over.
+   */
+  readonly ended: Promise<BrokerProcesses | undefined>
+
+  private constructor(server: Server, ended: Promise<BrokerProcesses | undefined>) {
+    this.#server = server
+    this.ended = ended
+  }
+
+  /** The caller must hold the lock on the cluster's directory. */
+  static async open(path: string, provisioner: Provisioner, log: Logger): Promise<ControlServer> {
+    const ended = Promise.withResolvers<BrokerProcesses | undefined>()
+    const answers: Readonly<Record<string, Answer>> = {
+      '/status': () => provisioner.status(),
+      '/plan': asked => {
+        const { spec, version } = asked as AskedPlan
+        return provisioner.plan(spec, version)
+      },
+      '/apply': async spec => (await provisioner.apply(spec as ProvisionSpec)) ?? null,
+      '/cut': cut => {
+        const { zone, durationMs } = cut as ZoneCut
+        return provisioner.cutZone(zone, durationMs)
+      },
+      '/succeed': async program => {
+        ended.resolve(await provisioner.handOver(program as SupervisorProgram))
+        return null
+      },
+      '/stop': async () => {
+        await provisioner.stop()
+        ended.resolve(undefined)
+        return null
+      },
+      '/destroy': async () => {
+        await provisioner.destroy()
+        ended.resolve(undefined)
+        return null
+      },
+    }
+    const server = createServer((request, response) => {
+      const answer = answers[request.url ?? '']
+      if (answer === undefined) response.writeHead(404).end()
+      else void respond(request, response, answer, log)
+    })
+    // A killed process leaves its socket file behind.
+    await rm(path, { force: true })
+    server.listen(path)
+    await once(server, 'listening')
+    return new ControlServer(server, ended.promise)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const closed = once(this.#server, 'close')
+    this.#server.close()
+    await closed
+  }
+}
+
+async function respond(
+  request: IncomingMessage,
+  response: ServerResponse,
+  answer: Answer,
+  log: Logger,
+): Promise<void> {
+  let status = 200
+  let body: unknown
+  try {
+    body = await answer(await json(request))
+  } catch (error) {
+    // Errors that the operator can fix are only returned; unexpected ones are also logged.
+    status = error instanceof ConfigError ? 422 : 500
+    if (status === 500) log.error('provisioning request failed', { error })
+    body = { error: error instanceof Error ? error.message : String(error) }
+  }
+  response.writeHead(status, { 'content-type': 'application/json', connection: 'close' })
+  response.end(JSON.stringify(body))
+}

@@ -1,0 +1,31 @@
+// The log of a provisioned cluster does not grow for ever.
+
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { silentLogger } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
+import { afterAll, expect, test, vi } from 'vitest'
+import { LogRotation } from './log-rotation.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'klamm-log-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+test('a long log is put aside, and writers go on in an empty one', async () => {
+  const path = join(directory, 'supervisor.log')
+  const clock = new TestClock()
+  const keeper = new LogRotation({ path, maxBytes: 10, clock, log: silentLogger })
+  appendFileSync(path, 'short\n')
+  clock.advance(60_000)
+  await vi.waitUntil(() => clock.pendingTimers === 1)
+  expect(existsSync(`${path}.1`)).toBe(false)
+  appendFileSync(path, 'and longer\n')
+  clock.advance(60_000)
+  await vi.waitUntil(() => statSync(path).size === 0)
+  appendFileSync(path, 'later\n')
+  expect([readFileSync(`${path}.1`, 'utf8'), readFileSync(path, 'utf8')]).toEqual([
+    'short\nand longer\n',
+    'later\n',
+  ])
+  await keeper[Symbol.asyncDispose]()
+})

@@ -1,0 +1,409 @@
+// Reconciles one cluster with its spec: plans the steps, executes them and records them. Runs in
+// the supervisor process, see run-supervisor.ts. If that is killed, the next one resumes by
+// replanning.
+
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { assert } from '@klamm/base'
+import { type Clock, ConfigError, type Logger, TaskScope } from '@klamm/base/env'
+import { type Admin, KafkaError } from '@klamm/client'
+import type { Cluster } from '../../cluster.ts'
+import { ProcessLauncher } from '../../launch/launch-process.ts'
+import type { ClusterSpec } from '../../spec.ts'
+import { startWith } from '../../start-cluster.ts'
+import { Journal, type Operation } from '../journal.ts'
+import { fingerprintOf, isPassword } from '../passwords.ts'
+import { allInSync, carryOut, type Site } from '../plan/apply-plan.ts'
+import { look } from '../plan/observed-state.ts'
+import {
+  newCluster,
+  planSteps,
+  type Step,
+  textOfAcl,
+  textOfStep,
+  type WantedCluster,
+} from '../plan/plan-steps.ts'
+import { startSpec, wantedCluster } from '../plan/settings.ts'
+import {
+  type CheckedProvision,
+  checkChange,
+  checkProvision,
+  checkStored,
+  type ProvisionSpec,
+  withoutSecrets,
+} from '../spec.ts'
+import { type ClusterState, stateOf } from '../state.ts'
+import { rejectWarnings } from '../stored-configs.ts'
+import { BrokerProcesses } from '../upgrade/broker-processes.ts'
+import {
+  type Inheritance,
+  type SupervisorProgram,
+  startSuccessor,
+} from '../upgrade/next-supervisor.ts'
+import { UpgradeLauncher } from '../upgrade/upgrade-launcher.ts'
+import { Healing } from './healing.ts'
+import { Volumes } from './volumes.ts'
+
+/** The status of a cluster, as reported to the operator. */
+export interface ProvisionStatus {
+  /** The supervisor's process id; undefined if none is running. */
+  readonly pid: number | undefined
+  /** The supervisor's Klamm version, see version.ts. */
+  readonly version: string | undefined
+  readonly state: ClusterState
+  readonly clusterId: string | undefined
+  readonly brokers: Cluster['brokers']
+  /** Oldest first. */
+  readonly operations: readonly Operation[]
+  /** The last applied spec, without passwords. */
+  readonly spec: Journal['facts']['spec']
+}
+
+/** Planning must converge; more rounds than this indicate a bug. */
+const maxRounds = 5
+
+/** Interval between checks for crashed brokers and full volumes, in ms. */
+const watchMs = 1_000
+
+export interface ProvisionSite {
+  /** The cluster's own directory, locked by this process. */
+  readonly directory: string
+  /** The Klamm version of this process and of the brokers that it starts. */
+  readonly version: string
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+export class Provisioner implements AsyncDisposable {
+  readonly #directory: string
+  readonly #version: string
+  readonly #journal: Journal
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #tasks: TaskScope
+  #cluster: Cluster | undefined
+  #keeper: BrokerProcesses | undefined
+  /** Set after taking over from a supervisor of another version, which may still run brokers. */
+  #heir: UpgradeLauncher | undefined
+  #admin: Admin | undefined
+  /** The revision that each broker was started with, and its zone. */
+  readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
+  readonly #zones = new Map<number, string>()
+  /** Serializes operations. Never rejects. */
+  #turn: Promise<unknown> = Promise.resolve()
+  #isBusy = false
+  #isOver = false
+
+  private constructor({ directory, version, clock, log }: ProvisionSite, journal: Journal) {
+    this.#directory = directory
+    this.#version = version
+    this.#journal = journal
+    this.#clock = clock
+    this.#log = log
+    this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
+  }
+
+  /** `inheritance` is given when taking over from a supervisor of another version. */
+  static async open(site: ProvisionSite, inheritance?: Inheritance): Promise<Provisioner> {
+    const { directory, clock, version } = site
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    const journal = await Journal.open(directory, clock, version)
+    // Finish an interrupted deletion.
+    if (journal.operations.at(-1)?.kind === 'delete') await removeData(directory)
+    const provisioner = new Provisioner(site, journal)
+    if (inheritance !== undefined) await provisioner.#inherit(inheritance)
+    return provisioner
+  }
+
+  status(): ProvisionStatus {
+    const { operations, facts } = this.#journal
+    return {
+      pid: process.pid,
+      version: this.#version,
+      state: stateOf(operations, this.#cluster !== undefined),
+      clusterId: this.#cluster?.clusterId,
+      brokers: this.#cluster?.brokers ?? [],
+      operations,
+      spec: facts.spec,
+    }
+  }
+
+  /**
+   * Describes the steps that `apply` by `version` would run. Throws ConfigError if it is rejected.
+   */
+  async plan(spec: ProvisionSpec, version: string): Promise<readonly string[]> {
+    const checked = checkProvision(spec, this.#journal.facts.spec)
+    checkChange(this.#journal.facts.spec, checked)
+    const wanted = wantedCluster(checked, this.#fingerprints(checked), version)
+    return (await this.#plan(wanted)).map(textOfStep)
+  }
+
+  /** Resolves with the operation once the cluster matches `spec`; rejects on failure. */
+  apply(spec: ProvisionSpec): Promise<Operation | undefined> {
+    const checked = checkProvision(spec, this.#journal.facts.spec)
+    for (const warning of rejectWarnings(spec)) this.#log.warn(warning)
+    return this.#enqueue(() => this.#apply(checked, withoutSecrets(spec)))
+  }
+
+  /**
+   * Isolates the brokers of a zone for `durationMs`, to test how clients handle a zone outage.
+   * Resolves when they are in sync again.
+   */
+  cutZone(zone: string, durationMs: number): Promise<Operation> {
+    return this.#enqueue(async () => {
+      const [cluster, admin] = [this.#cluster, this.#admin]
+      if (cluster === undefined || admin === undefined)
+        throw new ConfigError('the cluster is not running; run apply first')
+      const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
+      if (ids.length === 0) throw new ConfigError(`no broker runs in ${zone}`)
+      return this.#journal.whole('cut', [
+        [
+          `${zone} is cut off for ${durationMs / 1_000} s`,
+          async () => {
+            await using cuts = new AsyncDisposableStack()
+            for (const id of ids) cuts.use(await cluster.faults.isolate(id))
+            await this.#clock.sleep(durationMs)
+          },
+        ],
+        ['every partition has all its copies', () => allInSync({ admin, clock: this.#clock })],
+      ])
+    })
+  }
+
+  /**
+   * Hands the running brokers over to a supervisor of another version. Resolves with the object
+   * that must keep serving its requests. If it cannot start, throws ConfigError and stays in
+   * charge.
+   */
+  handOver(program: SupervisorProgram): Promise<BrokerProcesses | undefined> {
+    return this.#enqueue(async () => {
+      const successor = await startSuccessor(program, this.#directory)
+      const keeper = this.#keeper
+      const brokers = (this.#cluster?.brokers ?? []).map(({ brokerId, listeners }) => ({
+        brokerId,
+        ports: listeners.map(({ port }) => port),
+        revision: this.#revisions.get(brokerId) ?? {},
+      }))
+      this.#isOver = true
+      keeper?.giveTo(successor)
+      await this.#close()
+      const socketDirectory = keeper?.socketDirectory ?? ''
+      successor.say({ kind: 'heritage', heritage: { socketDirectory, brokers } })
+      return keeper
+    })
+  }
+
+  /** Shuts the brokers down gracefully; `apply` starts them again. */
+  stop(): Promise<void> {
+    return this.#enqueue(() => this.#closeCluster())
+  }
+
+  /** Deletes the cluster and all its data. */
+  destroy(): Promise<void> {
+    return this.#enqueue(async () => {
+      await this.#journal.begin('delete', ['the cluster is deleted with everything in it'])
+      await this.#close()
+      // The journal goes last, because it records that a deletion is in progress.
+      await removeData(this.#directory)
+      await rm(this.#directory, { recursive: true, force: true })
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#turn
+    await this.#close()
+  }
+
+  async #close(): Promise<void> {
+    await this.#tasks[Symbol.asyncDispose]()
+    await this.#closeCluster()
+  }
+
+  async #closeCluster(): Promise<void> {
+    const [cluster, admin] = [this.#cluster, this.#admin]
+    this.#cluster = undefined
+    this.#admin = undefined
+    await admin?.close()
+    await cluster?.close()
+  }
+
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#turn.then(async () => {
+      if (this.#isOver)
+        throw new ConfigError('a supervisor of another version has taken over; try again')
+      this.#isBusy = true
+      try {
+        return await work()
+      } finally {
+        this.#isBusy = false
+      }
+    })
+    this.#turn = done.catch(() => undefined)
+    return done
+  }
+
+  async #apply(
+    spec: CheckedProvision,
+    shown: ReturnType<typeof withoutSecrets>,
+  ): Promise<Operation | undefined> {
+    const wanted = wantedCluster(spec, this.#fingerprints(spec), this.#version)
+    checkChange(this.#journal.facts.spec, spec)
+    let steps = await this.#plan(wanted)
+    if (steps.length === 0) return undefined
+    const { facts } = this.#journal
+    const known = new Map([...facts.acls, ...wanted.acls].map(acl => [textOfAcl(acl), acl]))
+    await this.#journal.remember({
+      begunWith: facts.begunWith ?? spec.brokersPerZone,
+      spec: shown,
+      // Track both old and new ACLs until the operation completes, as either may exist.
+      acls: [...known.values()],
+    })
+    const kind = steps[0]?.kind === 'create' ? 'create' : 'update'
+    const operation = await this.#journal.begin(kind, steps.map(textOfStep))
+    try {
+      for (let round = 1; steps.length > 0; round++) {
+        assert(round <= maxRounds, 'the plan must converge on the desired state')
+        if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
+        for (const step of steps) {
+          await this.#journal.step(operation, () => this.#carryOut(step, spec, wanted))
+        }
+        steps = await this.#plan(wanted)
+      }
+      this.#heir?.release()
+      await this.#journal.remember({ acls: wanted.acls })
+      await this.#journal.end(operation)
+      return operation
+    } catch (error) {
+      await this.#journal.end(operation, error)
+      throw error
+    }
+  }
+
+  async #plan(wanted: WantedCluster): Promise<readonly Step[]> {
+    const admin = this.#admin
+    if (admin !== undefined) {
+      const { users, acls } = this.#journal.facts
+      const url = this.#cluster?.metricsUrl
+      const metricsPort = url === undefined ? undefined : Number(new URL(url).port)
+      const [revisions, zones] = [this.#revisions, this.#zones]
+      const remembered = { revisions, zones, users, acls, metricsPort }
+      return planSteps(wanted, await look(admin, remembered))
+    }
+    // The remaining steps can be planned only once the brokers are running.
+    if (this.#journal.facts.begunWith !== undefined) return [{ kind: 'start' }]
+    return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
+  }
+
+  async #carryOut(step: Step, spec: CheckedProvision, wanted: WantedCluster): Promise<void> {
+    if (step.kind === 'create' || step.kind === 'start') {
+      await this.#start(spec, wanted)
+      return
+    }
+    const [cluster, admin] = [this.#cluster, this.#admin]
+    assert(cluster !== undefined && admin !== undefined, 'the cluster must be running')
+    cluster.reconfigure(this.#startSpec(spec))
+    const site: Site = {
+      cluster,
+      admin,
+      clock: this.#clock,
+      passwordOf: user => spec.users.find(({ name }) => name === user)?.password ?? '',
+      onStarted: (brokerId, zone) => {
+        this.#revisions.set(brokerId, wanted.revision)
+        if (zone !== undefined) this.#zones.set(brokerId, zone)
+      },
+      onRemoved: brokerId => this.#revisions.delete(brokerId),
+    }
+    await carryOut(step, site)
+    await this.#rememberUser(step, wanted)
+  }
+
+  async #rememberUser(step: Step, wanted: WantedCluster): Promise<void> {
+    if (step.kind !== 'setPassword' && step.kind !== 'removeUser') return
+    const { [step.user]: _, ...others } = this.#journal.facts.users
+    const fingerprint = wanted.users[step.user]
+    const own = fingerprint === undefined ? {} : { [step.user]: fingerprint }
+    await this.#journal.remember({ users: { ...others, ...own } })
+  }
+
+  async #start(spec: CheckedProvision, { revision }: WantedCluster): Promise<void> {
+    // Close a cluster that never became ready or has lost all its brokers.
+    await this.#closeCluster()
+    const keeper = new BrokerProcesses(await ProcessLauncher.open())
+    await this.#run(keeper, this.#startSpec(spec), () => revision)
+  }
+
+  async #inherit({ old, heritage: { socketDirectory, brokers } }: Inheritance): Promise<void> {
+    const { spec } = this.#journal.facts
+    if (spec === undefined || brokers.length === 0) {
+      old.end()
+      return
+    }
+    const launcher = await ProcessLauncher.open(socketDirectory)
+    this.#heir = new UpgradeLauncher(launcher, old, brokers, this.#clock)
+    const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
+    // The stored spec has no secrets, but no broker is started until `apply` supplies them.
+    const begun = this.#startSpec(checkStored(spec))
+    await this.#run(new BrokerProcesses(this.#heir), begun, id => revisions.get(id) ?? {})
+  }
+
+  async #run(
+    keeper: BrokerProcesses,
+    spec: ClusterSpec,
+    revisionOf: (brokerId: number) => Readonly<Record<string, string>>,
+  ): Promise<void> {
+    const cluster = await startWith(async () => keeper, spec)
+    this.#keeper = keeper
+    this.#cluster = cluster
+    this.#revisions.clear()
+    for (const { brokerId, zone } of cluster.brokers) {
+      this.#revisions.set(brokerId, revisionOf(brokerId))
+      this.#zones.set(brokerId, zone)
+    }
+    await cluster.ready()
+    const admin = cluster.client({ clientId: 'klamm-provision' }).admin()
+    this.#admin = admin
+    this.#tasks.spawn('watching the brokers', signal => this.#watch(cluster, admin, signal))
+  }
+
+  /** Uses the cluster's initial broker count; brokers may have been added or removed since. */
+  #startSpec(spec: CheckedProvision): ClusterSpec {
+    const brokersPerZone = this.#journal.facts.begunWith ?? spec.brokersPerZone
+    return startSpec({ ...spec, brokersPerZone }, dataIn(this.#directory))
+  }
+
+  /** Password fingerprints by user. An unchanged password keeps its stored fingerprint. */
+  #fingerprints({ users }: CheckedProvision): Readonly<Record<string, string>> {
+    const known = this.#journal.facts.users
+    const entries = users.map(({ name, password }) => {
+      const before = known[name]
+      const isSame = before !== undefined && isPassword(password, before)
+      return [name, isSame ? before : fingerprintOf(password)] as const
+    })
+    return Object.fromEntries(entries)
+  }
+
+  /** Records broker recoveries and expands volumes, as operations in the journal. */
+  async #watch(cluster: Cluster, admin: Admin, signal: AbortSignal): Promise<void> {
+    const healing = new Healing(cluster, admin, this.#journal)
+    const volumes = new Volumes(admin, this.#journal, this.#clock)
+    while (this.#cluster === cluster) {
+      await this.#clock.sleep(watchMs, signal)
+      try {
+        if (!this.#isBusy || healing.isUnderWay) await healing.look()
+        if (!this.#isBusy && !healing.isUnderWay) await volumes.look()
+      } catch (error) {
+        // A failed request is retried at the next check.
+        if (!KafkaError.is(error)) throw error
+      }
+      if (healing.isLost) await this.#closeCluster()
+    }
+  }
+}
+
+function dataIn(directory: string): string {
+  return join(directory, 'data')
+}
+
+async function removeData(directory: string): Promise<void> {
+  await rm(dataIn(directory), { recursive: true, force: true })
+}

@@ -1,0 +1,67 @@
+// The supervisor: locks a provisioned cluster and serves the CLI. It exits when the cluster is
+// stopped or destroyed, on SIGTERM or SIGINT, or after another version has taken over.
+
+import { join } from 'node:path'
+import { collectByAllMemory } from '@klamm/base/collector'
+import { type Logger, StorageError } from '@klamm/base/env'
+import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
+import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
+import { type Inheritance, inherit, logName } from '../upgrade/next-supervisor.ts'
+import { versionHere } from '../upgrade/version.ts'
+import { ControlServer } from './control-server.ts'
+import { LogRotation } from './log-rotation.ts'
+import { Provisioner } from './provisioner.ts'
+
+/** Interval between attempts to take the lock from the old supervisor, in ms. */
+const pollMs = 20
+const passingLimitMs = 10_000
+
+export async function runSupervisor(directory: string): Promise<void> {
+  collectByAllMemory()
+  const log = createLogger({ level: 'info' })
+  // Computed at startup, because an upgrade may replace the files later.
+  const version = versionHere()
+  const isSuccessor = process.connected
+  const inherited = isSuccessor ? await inherit(directory) : undefined
+  if (isSuccessor && inherited === undefined) return
+  const left = await supervise(directory, version, log, inherited)
+  await left?.serve()
+  inherited?.old.end()
+}
+
+/** Resolves when supervision ends; after a handover, with the brokers that are still running. */
+async function supervise(
+  directory: string,
+  version: string,
+  log: Logger,
+  inherited: Inheritance | undefined,
+): Promise<BrokerProcesses | undefined> {
+  await using stack = new AsyncDisposableStack()
+  const lock = await take(directory, inherited === undefined ? 0 : passingLimitMs)
+  // Another supervisor took the lock first.
+  if (lock === undefined) return undefined
+  stack.use(lock)
+  stack.use(new LogRotation({ path: join(directory, logName), clock: nodeClock, log }))
+  const site = { directory, version, clock: nodeClock, log }
+  const provisioner = stack.use(await Provisioner.open(site, inherited))
+  const path = join(directory, 'control')
+  const server = stack.use(await ControlServer.open(path, provisioner, log))
+  const stopped = Promise.withResolvers<undefined>()
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    process.once(signal, () => stopped.resolve(undefined))
+  }
+  return await Promise.race([server.ended, stopped.promise])
+}
+
+async function take(directory: string, timeoutMs: number): Promise<ProcessLock | undefined> {
+  const deadlineMs = nodeClock.monotonicMs() + timeoutMs
+  for (;;) {
+    try {
+      return await lockDirectory(directory)
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.code !== 'inUse') throw error
+      if (nodeClock.monotonicMs() >= deadlineMs) return undefined
+    }
+    await nodeClock.sleep(pollMs)
+  }
+}

@@ -1,0 +1,57 @@
+// Monitors the utilization of the brokers' volumes and expands them according to `autoExpand`.
+
+import type { Clock } from '@klamm/base/env'
+import type { Admin } from '@klamm/client'
+import type { Journal } from '../journal.ts'
+import { allBrokers, liveConfigs, volumeConfig } from '../plan/observed-state.ts'
+import { checkStored } from '../spec.ts'
+import { grownVolume } from './storage-growth.ts'
+
+export class Volumes {
+  readonly #admin: Admin
+  readonly #journal: Journal
+  readonly #clock: Clock
+  #lookedMs = Number.NEGATIVE_INFINITY
+
+  constructor(admin: Admin, journal: Journal, clock: Clock) {
+    this.#admin = admin
+    this.#journal = journal
+    this.#clock = clock
+  }
+
+  /** Does nothing until `checkEvery` has passed since the last check. */
+  async look(): Promise<void> {
+    const { spec, grownMs } = this.#journal.facts
+    if (spec === undefined) return
+    const rule = checkStored(spec).storage.autoExpand
+    const nowMs = this.#clock.monotonicMs()
+    if (rule === undefined || nowMs - this.#lookedMs < rule.checkEvery) return
+    this.#lookedMs = nowMs
+    const { [volumeConfig]: volume } = await liveConfigs(this.#admin)
+    // Without a volume limit there is nothing to expand.
+    if (volume === undefined) return
+    const bytes = grownVolume(rule, {
+      volumeBytes: Number(volume),
+      usedBytes: await this.#usedBytes(),
+      sinceGrownMs: grownMs === undefined ? undefined : this.#clock.wallMs() - grownMs,
+    })
+    if (bytes !== undefined) await this.#grow(bytes)
+  }
+
+  /** The bytes used on the fullest volume. Brokers that do not respond are skipped this time. */
+  async #usedBytes(): Promise<number> {
+    const answers = await this.#admin.describeLogDirs({ partitions: [] }, { failures: 'return' })
+    const volumes = answers.flatMap(({ value }) => value?.logDirs ?? [])
+    return Math.max(0, ...volumes.map(({ totalBytes, usableBytes }) => totalBytes - usableBytes))
+  }
+
+  async #grow(bytes: number): Promise<void> {
+    const what = `volumes grow to ${Math.round(bytes / 2 ** 20)} MiB`
+    const raise = async (): Promise<void> => {
+      const configs = { [volumeConfig]: `${bytes}` }
+      await this.#admin.alterConfigs({ resources: [{ ...allBrokers, configs }] })
+      await this.#journal.remember({ grownMs: this.#clock.wallMs() })
+    }
+    await this.#journal.whole('expand', [[what, raise]])
+  }
+}

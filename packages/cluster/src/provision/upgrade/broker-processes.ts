@@ -1,0 +1,124 @@
+// Owns the broker processes of a provisioned cluster. When a supervisor of another version takes
+// over, the Cluster object here is closed but its brokers keep running. From then on only the new
+// supervisor controls them, and it restarts them one at a time with its own version.
+
+import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
+import type { NodeOptions } from '../../node/node-options.ts'
+import type { FromNew, FromOld, Line } from './handover-protocol.ts'
+
+interface Kept {
+  readonly node: NodeHandle
+  readonly options: NodeOptions
+  hasEnded: boolean
+}
+
+/** Launches brokers as processes that communicate through sockets in a shared directory. */
+export interface ProcessStarter extends Launcher {
+  readonly socketDirectory: string
+  /** Leaves the socket directory in place for the next supervisor. */
+  disown(): Promise<void>
+}
+
+export class BrokerProcesses implements ProcessStarter {
+  readonly clients: Launcher['clients']
+  readonly socketDirectory: string
+  readonly #launcher: ProcessStarter
+  readonly #kept = new Map<number, Kept>()
+  #successor: Line<FromOld, FromNew> | undefined
+
+  constructor(launcher: ProcessStarter) {
+    this.#launcher = launcher
+    this.clients = launcher.clients
+    this.socketDirectory = launcher.socketDirectory
+  }
+
+  async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+    const node = await this.#launcher.launch(options, {
+      onFailure: (brokerId, error) => {
+        this.#ended(brokerId)
+        if (this.#successor === undefined) events.onFailure(brokerId, error)
+        else this.#successor.say({ kind: 'broke', brokerId, error: error.message })
+      },
+    })
+    const { brokerId, ports } = node
+    this.#kept.set(brokerId, { node, options, hasEnded: false })
+    const unlessGiven = async (end: () => Promise<void>): Promise<void> => {
+      if (this.#successor === undefined) await end()
+    }
+    return {
+      brokerId,
+      ports,
+      ready: () => node.ready(),
+      stop: how => unlessGiven(() => node.stop(how)),
+      kill: () => unlessGiven(() => node.kill()),
+      report: () => node.report(),
+      setFaults: faults => node.setFaults(faults),
+      pause: () => node.pause(),
+      resume: () => node.resume(),
+    }
+  }
+
+  /** Transfers control to the new supervisor. After this, closing the cluster stops no broker. */
+  giveTo(successor: Line<FromOld, FromNew>): void {
+    this.#successor = successor
+  }
+
+  /**
+   * Serves the new supervisor's requests until it disconnects, then stops any remaining brokers.
+   */
+  async serve(): Promise<void> {
+    const successor = this.#successor
+    if (successor === undefined) return
+    const ended = Promise.withResolvers<void>()
+    successor.listen(
+      message => {
+        if (message.kind === 'ask') void this.#answer(message, successor)
+      },
+      () => ended.resolve(),
+    )
+    await ended.promise
+    const left = [...this.#kept.values()].filter(({ hasEnded }) => !hasEnded)
+    await Promise.allSettled(left.map(({ node }) => node.stop('all')))
+  }
+
+  disown(): Promise<void> {
+    return this.#launcher.disown()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#successor === undefined) await this.#launcher[Symbol.asyncDispose]()
+    else await this.disown()
+  }
+
+  async #answer(
+    { id, brokerId, wish, argument }: FromNew & { readonly kind: 'ask' },
+    successor: Line<FromOld, FromNew>,
+  ): Promise<void> {
+    try {
+      const kept = this.#kept.get(brokerId)
+      if (kept === undefined)
+        throw new Error(`broker ${brokerId} is unknown to the previous supervisor`)
+      if (wish === 'stop' || wish === 'kill') this.#ended(brokerId)
+      const value =
+        wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)
+      successor.say({ kind: 'answer', id, value })
+    } catch (error) {
+      successor.say({
+        kind: 'answer',
+        id,
+        error: error instanceof Error ? error.message : `${error}`,
+      })
+    }
+  }
+
+  #ended(brokerId: number): void {
+    const kept = this.#kept.get(brokerId)
+    if (kept !== undefined) kept.hasEnded = true
+  }
+
+  async #launchAgain({ options }: Kept): Promise<readonly number[]> {
+    // Failures are reported to the new supervisor, not to this callback.
+    const { ports } = await this.launch(options, { onFailure: () => undefined })
+    return ports
+  }
+}

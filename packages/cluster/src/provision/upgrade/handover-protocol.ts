@@ -1,0 +1,54 @@
+// The protocol between the old and the new supervisor during a rolling upgrade. The old one keeps
+// the brokers that it started and executes the new one's requests until all have restarted. The two
+// run different releases, so this protocol may only be extended, never changed.
+
+import type { NodeHandle } from '../../launch/launcher.ts'
+
+/** A request for one broker. `launch` restarts it with its previous options. */
+export type Wish = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
+
+/** A running broker that is handed over. */
+export interface Inherited {
+  readonly brokerId: number
+  readonly ports: readonly number[]
+  /** The static settings that the broker was started with. */
+  readonly revision: Readonly<Record<string, string>>
+}
+
+/** The handed-over state, sent once the old supervisor has released its locks and metrics port. */
+export interface HandoverState {
+  /** The directory of the inter-broker sockets. */
+  readonly socketDirectory: string
+  readonly brokers: readonly Inherited[]
+}
+
+export type FromOld =
+  | { readonly kind: 'heritage'; readonly heritage: HandoverState }
+  /** The response to an `ask`: the broker's result in `value`, or an `error`. */
+  | {
+      readonly kind: 'answer'
+      readonly id: number
+      readonly value?: unknown
+      readonly error?: string
+    }
+  /** A broker crashed. The old supervisor does not restart it. */
+  | { readonly kind: 'broke'; readonly brokerId: number; readonly error: string }
+
+export type FromNew =
+  /** The new supervisor can take over; with `error`, it cannot and exits. */
+  | { readonly kind: 'ready'; readonly error?: string }
+  | {
+      readonly kind: 'ask'
+      readonly id: number
+      readonly brokerId: number
+      readonly wish: Wish
+      readonly argument?: unknown
+    }
+
+/** A message channel between two processes. Each side is notified when the other disconnects. */
+export interface Line<Said, Heard> {
+  say(message: Said): void
+  /** Call once, before any other method. */
+  listen(onMessage: (message: Heard) => void, onEnd: () => void): void
+  end(): void
+}

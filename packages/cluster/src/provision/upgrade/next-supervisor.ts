@@ -1,0 +1,75 @@
+// Both sides of the handover to a supervisor of another version: how the old supervisor spawns the
+// new one, and how the new one starts up.
+
+import { spawn } from 'node:child_process'
+import { closeSync, openSync } from 'node:fs'
+import { join } from 'node:path'
+import { ConfigError } from '@klamm/base/env'
+import { launchOptions } from '@klamm/base/node'
+import { checkSpec } from '../../spec.ts'
+import { readJournal } from '../journal.ts'
+import { startSpec } from '../plan/settings.ts'
+import { checkStored } from '../spec.ts'
+import type { FromNew, FromOld, HandoverState } from './handover-protocol.ts'
+import { ProcessChannel } from './process-channel.ts'
+
+/** The Node executable and entry script of a supervisor. */
+export interface SupervisorProgram {
+  readonly node: string
+  readonly main: string
+}
+
+export const logName = 'supervisor.log'
+
+/** Spawns a detached supervisor process whose output goes to the log file. */
+export function spawnSupervisor(
+  { node, main }: SupervisorProgram,
+  directory: string,
+  line: 'ipc' | 'ignore',
+) {
+  const log = openSync(join(directory, logName), 'a', 0o600)
+  try {
+    const stdio = ['ignore' as const, log, log, line]
+    const { execArgv = [], env } = launchOptions('process')
+    const options = { detached: true, stdio, env, serialization: 'advanced' } as const
+    const child = spawn(node, [...execArgv, main, directory], options)
+    child.unref()
+    return child
+  } finally {
+    closeSync(log)
+  }
+}
+
+/**
+ * Resolves when the new supervisor is ready. Otherwise throws ConfigError, with nothing changed.
+ */
+export async function startSuccessor(
+  program: SupervisorProgram,
+  directory: string,
+): Promise<ProcessChannel<FromOld, FromNew>> {
+  const line = new ProcessChannel<FromOld, FromNew>(spawnSupervisor(program, directory, 'ipc'))
+  const first = await line.next()
+  if (first?.kind === 'ready' && first.error === undefined) return line
+  const why = (first?.kind === 'ready' && first.error) || `see ${join(directory, logName)}`
+  throw new ConfigError(`this version cannot take over, so the cluster is unchanged: ${why}`)
+}
+
+/** The channel to the old supervisor, and the state that it handed over. */
+export interface Inheritance {
+  readonly old: ProcessChannel<FromNew, FromOld>
+  readonly heritage: HandoverState
+}
+
+/** Undefined if the old supervisor does not hand the cluster over. */
+export async function inherit(directory: string): Promise<Inheritance | undefined> {
+  const old = new ProcessChannel<FromNew, FromOld>(process)
+  try {
+    const { spec } = await readJournal(directory)
+    if (spec !== undefined) checkSpec(startSpec(checkStored(spec), directory))
+    old.say({ kind: 'ready' })
+  } catch (error) {
+    old.say({ kind: 'ready', error: error instanceof Error ? error.message : String(error) })
+  }
+  const given = await old.next()
+  return given?.kind === 'heritage' ? { old, heritage: given.heritage } : undefined
+}

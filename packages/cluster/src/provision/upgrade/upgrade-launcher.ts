@@ -1,0 +1,173 @@
+// The new supervisor's launcher during a rolling upgrade. It adopts the running brokers and
+// controls them through the old supervisor. Once a broker is stopped, this version starts it. If
+// this version cannot start it, the old supervisor restarts it with the old version.
+
+import { type Clock, TimeoutError } from '@klamm/base/env'
+import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
+import type { NodeOptions } from '../../node/node-options.ts'
+import type { ProcessStarter } from './broker-processes.ts'
+import type { FromNew, FromOld, Inherited, Line, Wish } from './handover-protocol.ts'
+
+/** A broker that is not ready after this many ms counts as having failed to start. */
+const servingLimitMs = 600_000
+
+/**
+ * Which supervisor makes the next attempt to start a stopped broker: new (ours) or old (theirs).
+ */
+type Turn = 'ours' | 'theirs'
+
+export class UpgradeLauncher implements ProcessStarter {
+  readonly clients: Launcher['clients']
+  readonly socketDirectory: string
+  readonly #launcher: ProcessStarter
+  readonly #old: Line<FromNew, FromOld>
+  readonly #clock: Clock
+  /** The ports of the brokers that still run under the old supervisor, by broker id. */
+  readonly #running = new Map<number, readonly number[]>()
+  readonly #turns = new Map<number, Turn>()
+  readonly #events = new Map<number, NodeEvents>()
+  readonly #asked = new Map<number, PromiseWithResolvers<unknown>>()
+  #nextId = 1
+  #isDisconnected = false
+
+  constructor(
+    launcher: ProcessStarter,
+    old: Line<FromNew, FromOld>,
+    brokers: readonly Pick<Inherited, 'brokerId' | 'ports'>[],
+    clock: Clock,
+  ) {
+    this.#clock = clock
+    this.#launcher = launcher
+    this.clients = launcher.clients
+    this.socketDirectory = launcher.socketDirectory
+    this.#old = old
+    for (const { brokerId, ports } of brokers) this.#running.set(brokerId, ports)
+    old.listen(
+      message => this.#onMessage(message),
+      () => this.#onDisconnect(),
+    )
+  }
+
+  async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+    const { brokerId } = options
+    const ports = this.#running.get(brokerId) ?? (await this.#startedByOld(brokerId))
+    if (ports !== undefined) return this.#handle(brokerId, ports, events)
+    if (!this.#turns.has(brokerId)) return this.#launcher.launch(options, events)
+    try {
+      const node = await this.#launchUntilReady(options, events)
+      this.#turns.delete(brokerId)
+      return node
+    } catch (error) {
+      this.#turns.set(brokerId, 'theirs')
+      throw error
+    }
+  }
+
+  /** Launches the broker with this version and waits until it is ready; kills it on failure. */
+  async #launchUntilReady(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
+    const node = await this.#launcher.launch(options, events)
+    const late = Promise.withResolvers<never>()
+    const timer = this.#clock.setTimer(servingLimitMs, () => {
+      late.reject(
+        new TimeoutError(
+          `broker ${options.brokerId} did not become ready within ${servingLimitMs} ms`,
+        ),
+      )
+    })
+    try {
+      await Promise.race([node.ready(), late.promise])
+      return node
+    } catch (error) {
+      await node.kill()
+      throw error
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** Lets the old supervisor exit if it has no brokers left. */
+  release(): void {
+    if (this.#running.size === 0) this.#old.end()
+  }
+
+  disown(): Promise<void> {
+    return this.#launcher.disown()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#old.end()
+    await this.#launcher[Symbol.asyncDispose]()
+  }
+
+  async #startedByOld(brokerId: number): Promise<readonly number[] | undefined> {
+    if (this.#turns.get(brokerId) !== 'theirs') return undefined
+    // If the old supervisor fails too, the next attempt is ours again.
+    this.#turns.set(brokerId, 'ours')
+    const ports = (await this.#ask(brokerId, 'launch')) as readonly number[]
+    this.#running.set(brokerId, ports)
+    return ports
+  }
+
+  #handle(brokerId: number, ports: readonly number[], events: NodeEvents): NodeHandle {
+    this.#events.set(brokerId, events)
+    const end = async (wish: 'stop' | 'kill', how?: string): Promise<void> => {
+      if (!this.#running.has(brokerId)) return
+      this.#ended(brokerId)
+      await this.#ask(brokerId, wish, how)
+    }
+    return {
+      brokerId,
+      ports,
+      ready: async () => void (await this.#ask(brokerId, 'ready')),
+      stop: how => end('stop', how),
+      kill: () => end('kill'),
+      report: () => this.#ask(brokerId, 'report') as ReturnType<NodeHandle['report']>,
+      setFaults: async faults => void (await this.#ask(brokerId, 'setFaults', faults)),
+      pause: () => void this.#ask(brokerId, 'pause').catch(() => undefined),
+      resume: () => void this.#ask(brokerId, 'resume').catch(() => undefined),
+    }
+  }
+
+  #ended(brokerId: number): void {
+    this.#running.delete(brokerId)
+    this.#turns.set(brokerId, 'ours')
+  }
+
+  #ask(brokerId: number, wish: Wish, argument?: unknown): Promise<unknown> {
+    if (this.#isDisconnected) return Promise.reject(gone())
+    const id = this.#nextId++
+    const answer = Promise.withResolvers<unknown>()
+    this.#asked.set(id, answer)
+    this.#old.say({ kind: 'ask', id, brokerId, wish, argument })
+    return answer.promise
+  }
+
+  #onMessage(message: FromOld): void {
+    if (message.kind === 'answer') {
+      const answer = this.#asked.get(message.id)
+      this.#asked.delete(message.id)
+      if (message.error === undefined) answer?.resolve(message.value)
+      else answer?.reject(new Error(message.error))
+    } else if (message.kind === 'broke') this.#onCrash(message.brokerId, new Error(message.error))
+  }
+
+  #onCrash(brokerId: number, error: Error): void {
+    if (!this.#running.has(brokerId)) return
+    this.#ended(brokerId)
+    this.#events.get(brokerId)?.onFailure(brokerId, error)
+  }
+
+  /**
+   * The old supervisor disconnected. Its brokers shut down with it and are restarted by this one.
+   */
+  #onDisconnect(): void {
+    this.#isDisconnected = true
+    for (const answer of this.#asked.values()) answer.reject(gone())
+    this.#asked.clear()
+    for (const brokerId of [...this.#running.keys()]) this.#onCrash(brokerId, gone())
+  }
+}
+
+function gone(): Error {
+  return new Error('the supervisor of the previous version has exited')
+}

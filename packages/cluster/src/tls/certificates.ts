@@ -1,0 +1,136 @@
+// The TLS options of a listener, from Kafka's ssl configs. Key and trust stores are reloaded when
+// their files change, so that a certificate is renewed without a restart.
+
+import { ConfigError, type Logger, type Timer } from '@klamm/base/env'
+import {
+  nodeClock,
+  nodeModule,
+  readUserFile,
+  type TlsListenOptions,
+  type TlsSource,
+} from '@klamm/base/node'
+import { listenerValue } from '@klamm/broker/config'
+import {
+  identityOptions,
+  maxStoreBytes,
+  negotiationOptions,
+  type SslConfig,
+  storeTypeWarnings,
+  trustOptions,
+} from './index.ts'
+
+/** Throws ConfigError. The files are checked for changes every `checkMs`. */
+export function certificatesOf(
+  config: ReadonlyMap<string, string>,
+  listener: string,
+  log: Logger,
+  checkMs?: number,
+): TlsSource {
+  const ssl: SslConfig = name => listenerValue(config, listener, name) || undefined
+  return tlsSourceOf(ssl, listener, log, checkMs)
+}
+
+/**
+ * Contents are compared, not modification times, so a change between the first read and the first
+ * check is noticed too. Throws ConfigError.
+ */
+export function tlsSourceOf(
+  ssl: SslConfig,
+  listener: string,
+  log: Logger,
+  checkMs = 5_000,
+): TlsSource {
+  const files = [ssl('ssl.keystore.location'), ssl('ssl.truststore.location')]
+  const load = (): TlsListenOptions => {
+    try {
+      const options = optionsOf(ssl, message => log.warn(message, { listener }))
+      nodeModule('tls').createSecureContext(options)
+      return options
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error)
+      throw new ConfigError(`TLS of listener ${listener}: ${reason}`, { cause: error })
+    }
+  }
+  let seen = contentsOf(files)
+  let options = load()
+  const reloadIfChanged = (onChange: (options: TlsListenOptions) => void): void => {
+    const contents = contentsOf(files)
+    if (contents === seen) return
+    seen = contents
+    try {
+      options = load()
+      onChange(options)
+      log.info('reloaded the key store and trust store', { listener })
+    } catch (error) {
+      // A file may be half written: its next change is another attempt.
+      const reason = error instanceof ConfigError ? error.message : error
+      log.warn('reloading certificates failed; the previous ones stay in use', { reason })
+    }
+  }
+  return {
+    get options() {
+      return options
+    },
+    watch(onChange) {
+      let timer: Timer
+      const wait = (): void => {
+        timer = nodeClock.setTimer(checkMs, () => {
+          reloadIfChanged(onChange)
+          wait()
+        })
+      }
+      wait()
+      return () => timer.cancel()
+    },
+  }
+}
+
+/** A file that cannot be read counts as empty; loading it reports the reason. */
+function contentsOf(files: readonly (string | undefined)[]): string {
+  const texts = files.map(file => {
+    try {
+      return file === undefined ? '' : readUserFile(file, maxStoreBytes).toString('latin1')
+    } catch {
+      return ''
+    }
+  })
+  return texts.join('\n')
+}
+
+function optionsOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOptions {
+  const identity = identityOptions(ssl)
+  if (identity === undefined) {
+    throw new ConfigError(
+      'a certificate is needed: set ssl.keystore.location, or ssl.keystore.key and ' +
+        'ssl.keystore.certificate.chain',
+    )
+  }
+  for (const warning of storeTypeWarnings(ssl)) warn(warning)
+  return { ...identity, ...clientAuthOf(ssl, warn), ...negotiationOptions(ssl, warn) }
+}
+
+/** `ca` is always set: without it Node would trust every public CA to name Kafka users. */
+function clientAuthOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOptions {
+  const clientAuth = ssl('ssl.client.auth')?.trim().toLowerCase()
+  const isRequired = clientAuth === 'required'
+  if (!isRequired && clientAuth !== 'requested') {
+    const anyClient = { ca: [], requestCert: false, rejectUnauthorized: false }
+    try {
+      // OpenSSL completes the broker's own chain from these.
+      return { ...anyClient, ...trustOptions(ssl) }
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      warn(`${error.message} (ignored because ssl.client.auth is none)`)
+      return anyClient
+    }
+  }
+  const trust = trustOptions(ssl)
+  if (trust === undefined) {
+    const problem =
+      `ssl.client.auth is ${clientAuth}, but no client certificate can be verified: ` +
+      'set ssl.truststore.location to a file with the CAs that sign client certificates'
+    if (isRequired) throw new ConfigError(problem)
+    warn(problem)
+  }
+  return { ca: [], ...trust, requestCert: true, rejectUnauthorized: isRequired }
+}
