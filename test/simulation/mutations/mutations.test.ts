@@ -1,7 +1,6 @@
 // The simulation finds known bugs by itself: those that take few seeds, one of each kind of rule.
 // `npm run sim:bugs` tries all of them.
 
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { scenarioOf } from '../scenario.ts'
 import { simulate } from '../simulation.ts'
@@ -42,13 +41,14 @@ test('the quick ones are in the bank', () => {
   expect(quick).toHaveLength(quicklyFound.size)
 })
 
-test('the page of reliability has all of them, with what is done wrong', () => {
-  const page = readFileSync(new URL('../../../docs/reliability.md', import.meta.url), 'utf8')
-  const [, section = ''] = page.split('\n## Would they notice?\n')
-  const rows = [...section.matchAll(/^\| `(.+?)` \| (.+?) \| \d+ \| .+ \|$/gm)]
-  expect(rows.map(([, name, what]) => `${name}: ${what}`)).toEqual(
-    mutations.map(({ name, what }) => `${name}: ${what}`),
-  )
+test('README.md lists every known bug', async () => {
+  const rows = mutations.map(({ name, what }) => `| \`${name}\` | ${what} |\n`)
+  const page =
+    '# Known bugs\n\n' +
+    'The bugs that `npm run sim:bugs` switches on. To update this page, run\n' +
+    '`npx vitest run mutations.test -t README -u`.\n\n' +
+    `| bug | what it does |\n|---|---|\n${rows.join('')}`
+  await expect(page).toMatchFileSnapshot('README.md')
 })
 
 test.each(quick)('a cluster with the bug $name is found out', async mutation => {

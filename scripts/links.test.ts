@@ -1,0 +1,45 @@
+// Links and file paths in the documentation lead somewhere.
+
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { expect, test } from 'vitest'
+import { filesBelow, readFile, repositoryRoot } from './repository.ts'
+
+const pages = filesBelow(['.'], ['.md'])
+
+function prose(page: string): string {
+  return readFile(page).replaceAll(/^```[\s\S]*?^```/gm, '')
+}
+
+function anchorsOf(page: string): string[] {
+  return [...prose(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N}_ -]/gu, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+test('every relative link leads to a file and a heading', () => {
+  const links = pages.flatMap(page =>
+    [...prose(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, link = '']) => ({ page, link })),
+  )
+  expect(links.length).toBeGreaterThan(100)
+  const broken = links.filter(({ page, link }) => {
+    const [path = '', anchor] = link.split('#')
+    const target = path === '' ? page : join(dirname(page), path)
+    if (!existsSync(join(repositoryRoot, target))) return true
+    return anchor !== undefined && !anchorsOf(target).includes(anchor)
+  })
+  expect(broken).toEqual([])
+})
+
+test('every source file that a page names exists', () => {
+  const sources = filesBelow(['.'], ['.ts']).map(path => `/${path}`)
+  const named = pages.flatMap(page =>
+    [...prose(page).matchAll(/`(\w[\w./-]*\.ts)`/g)].map(([, file = '']) => ({ page, file })),
+  )
+  expect(named.length).toBeGreaterThan(50)
+  const missing = named.filter(({ file }) => !sources.some(path => path.endsWith(`/${file}`)))
+  expect(missing).toEqual([])
+})
