@@ -88,7 +88,10 @@ interface Definition<Needs, S extends ServedSchema> {
   readonly refuse: Handler<Needs, S>['refuse']
 }
 
-/** Defines a handler. Defaults: `runsOn: 'broker'`, `allowedCallers: 'anyone'`, `isRepeatable: true`. */
+/**
+ * Defines a handler. Defaults: `runsOn: 'broker'`, `allowedCallers:
+ * 'anyone'`, `isRepeatable: true`.
+ */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,
 ): Handler<Needs, S> {
