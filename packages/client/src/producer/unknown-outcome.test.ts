@@ -71,6 +71,18 @@ test('a stored batch is not renumbered when the broker has lost the producer sta
   await fake.settle(producer.close())
 })
 
+test('an idle producer continues when a new leader responds with UNKNOWN_PRODUCER_ID', async () => {
+  await using fake = new FakeCluster({ topics: { a: 1 } })
+  const producer = await started(fake)
+  await fake.run(120_000)
+  fake.forgetProducers('a', 0)
+  rejectNext(fake, 'NOT_LEADER_OR_FOLLOWER')
+  rejectNext(fake, 'UNKNOWN_PRODUCER_ID')
+  expect(await fake.settle(send(producer, 'a'))).toBe('stored')
+  expect(values(fake, 'a')).toEqual(['first', 'a'])
+  await fake.settle(producer.close())
+})
+
 test('nothing is duplicated when the broker only remembers the last batch', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   const producer = await started(fake)

@@ -181,7 +181,7 @@ export class Accumulator<S extends RecordSink, T> {
     if (reaction === 'newProducerId') this.#forgetIdentity(batch.identity)
     if (batch.isAbandoned) this.#fail(queue, batch, failure)
     else if (reaction === 'outOfSequence' || reaction === 'newProducerId') {
-      const fatal = renumberingFailure(batch, failure)
+      const fatal = renumberingFailure(batch, failure, queue.wasIdleBefore(batch))
       if (fatal === undefined) queue.outOfSequence(batch, nowMs + this.#backoffMs(batch))
       else this.#fail(queue, batch, fatal)
     } else if (reaction === 'retry') queue.retry(batch, nowMs + this.#backoffMs(batch))

@@ -155,6 +155,11 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#check()
   }
 
+  /** Whether the broker may have lost this producer's state before `batch` was created. */
+  wasIdleBefore(batch: Batch<S, T>): boolean {
+    return batch.createdAtMs - this.#proof.atMs > provenForMs
+  }
+
   /** Removes an acknowledged batch. */
   stored(batch: Batch<S, T>, nowMs: number): void {
     this.#landed(batch)

@@ -45,15 +45,24 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
 /**
  * How a batch fails that a broker rejected with `rejection` for its producer id, epoch or sequence.
  * Undefined when it can be renumbered without a duplicate and without reordering.
+ *
+ * UNKNOWN_PRODUCER_ID counts as a sequence error only if the producer `wasIdle` before the batch.
+ * Otherwise the broker lost the state just now, possibly after it stored the batch.
  */
-export function renumberingFailure(batch: AnyBatch, rejection: Failure): Failure | undefined {
+export function renumberingFailure(
+  batch: AnyBatch,
+  rejection: Failure,
+  wasIdle: boolean,
+): Failure | undefined {
   const { code } = rejection
   if (!batch.isIdempotent) return rejection
   if (batch.isFollowed) {
     return { code, message: `${code}: not retried, because later records are already stored` }
   }
   if (!batch.mayBeStored) return undefined
-  if (code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.ambiguity === undefined) return undefined
+  const isSequenceError =
+    code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || (code === 'UNKNOWN_PRODUCER_ID' && wasIdle)
+  if (isSequenceError && batch.ambiguity === undefined) return undefined
   const reason = 'not retried, because a retry could store a duplicate'
   if (batch.ambiguity !== 'timeout') return { code, message: `${code}: ${reason}` }
   const message = `an earlier batch of the partition timed out; ${reason}`
