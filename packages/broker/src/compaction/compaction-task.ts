@@ -138,7 +138,7 @@ export class CompactionTask implements AsyncDisposable {
       await this.#rest(piece, signal)
     }
     if (!isSame()) return false
-    const lastHeaders = log.lastProducerHeaders()
+    const lastHeaders = log.lastProducerHeaders(endOffset)
     for (let offset = log.logStartOffset; offset < endOffset; ) {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false

@@ -72,6 +72,12 @@ test('a producer that has not been here for long is forgotten', async () => {
   expect([log.producers.size, rebuilt().producers.length]).toEqual([0, 0])
 })
 
+test('a batch that may still be truncated does not count as the last of its producer', async () => {
+  const { log } = await opened()
+  for (let i = 0; i < 3; i++) appendTo(log, 1, { producerId: 7, producerEpoch: 0, baseSequence: i })
+  expect([...log.lastProducerHeaders(2)]).toEqual([1])
+})
+
 test('a truncation that concerns no producer leaves their state as it is', async () => {
   const { log } = await opened()
   const producer = { producerId: 7, producerEpoch: 0 }

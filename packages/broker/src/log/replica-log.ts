@@ -178,12 +178,13 @@ export class ReplicaLog {
   /**
    * Base offsets of the last batch of each producer that has an earlier one, expired producers
    * included. Compaction leaves these headers: recovery and followers would otherwise rebuild an
-   * outdated sequence from the earlier batch and reject the producer's next one. Scans the log.
+   * outdated sequence from the earlier batch and reject the producer's next one. Scans the log up
+   * to `endOffset`, which must be committed: a later batch may still be truncated.
    */
-  lastProducerHeaders(): ReadonlySet<number> {
+  lastProducerHeaders(endOffset: number): ReadonlySet<number> {
     const seen = new Set<number>()
     const lastOffsets = new Map<number, number>()
-    for (const batches of [this.remembered(), this.#allBatches()]) {
+    for (const batches of [this.remembered(), this.batches(this.logStartOffset, endOffset)]) {
       for (const { producerId, baseOffset } of batches) {
         if (producerId < 0) continue
         if (seen.has(producerId)) lastOffsets.set(producerId, baseOffset)
