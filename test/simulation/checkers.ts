@@ -70,6 +70,8 @@ export class Checkers {
   #running: readonly Broker[] = []
   #watched: readonly Watched[] = []
   readonly #metadata: MetadataChecker
+  /** Producer ids below this were allocated before some broker had its first replica. */
+  #oldProducerIdsEnd = 0
   #checkedAcks = 0
   /** Told of every replica that begins to lead. */
   onElected: ((brokerId: number) => void) | undefined
@@ -117,6 +119,10 @@ export class Checkers {
     const { broker } = watched
     const { all } = broker.partitions
     if (all !== watched.partitions) {
+      if (watched.partitions.length === 0 && all.length > 0) {
+        const { nextProducerId } = broker.quorum.image.producerIds
+        this.#oldProducerIdsEnd = Math.max(this.#oldProducerIdsEnd, nextProducerId)
+      }
       // What moved to other brokers in this event may have been acknowledged in the same.
       for (const seen of watched.seen) if (!all.includes(seen.replica)) this.#lookAtUnreadable(seen)
       watched.partitions = all
@@ -282,8 +288,9 @@ export class Checkers {
     let checker = this.#partitions.get(key)
     if (checker === undefined) {
       if (!this.#firstTopicIds.has(topicName)) this.#firstTopicIds.set(topicName, topicId)
+      const isRecreated = this.#firstTopicIds.get(topicName) !== topicId
       checker = new PartitionChecker({
-        isRecreated: this.#firstTopicIds.get(topicName) !== topicId,
+        mayContinue: producerId => isRecreated || producerId < this.#oldProducerIdsEnd,
         name: nameOf(replica),
         topicId,
         partitionIndex,

@@ -1,7 +1,7 @@
 // Which sequence a partition accepts from a producer whose state it does not have.
 
 import { Kafka } from '@klamm/client'
-import { BatchBuilder, errorNameOf, Produce } from '@klamm/protocol'
+import { BatchBuilder, errorNameOf, InitProducerId, Produce } from '@klamm/protocol'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
 import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
@@ -64,6 +64,24 @@ async function start(configs: Record<string, string> = {}) {
     admin,
     scheduler,
     replicas,
+    createTopic: () => scheduler.settle(admin.createTopics({ topics })),
+    deleteTopic: () => scheduler.settle(admin.deleteTopics({ topics: [topic] })),
+    async newProducerId(): Promise<number> {
+      const address = { host: 'broker-1', port: 9092 }
+      const request = {
+        transactionalId: null,
+        transactionTimeoutMs: 0,
+        producerId: -1,
+        producerEpoch: -1,
+      }
+      for (;;) {
+        const response = await scheduler.settle(
+          client.ask(address, each => each.request(InitProducerId, 4, request)),
+        )
+        if (response?.errorCode === 0) return response.producerId
+        await scheduler.runFor(100)
+      }
+    },
     async expire() {
       await scheduler.runFor(expirationMs + 1_000)
       expect(replicas().map(({ log }) => log.producers.size)).toEqual([0, 0, 0])
@@ -121,6 +139,19 @@ test('a new leader accepts an idle producer when all its records are deleted', a
   )
   await failOver()
   expect([await send(1), await send(1)]).toEqual(['offset 1', 'offset 1'])
+})
+
+test.each([
+  ['deleteTopic', 'createTopic', 'restart'],
+  ['deleteTopic', 'restart', 'createTopic'],
+] as const)('only an earlier producer continues after %s, %s and %s', async (...steps) => {
+  const cluster = await start()
+  const { send, newProducerId } = cluster
+  const producerId = await newProducerId()
+  await send(0, { producerId })
+  for (const step of steps) await cluster[step]()
+  expect(await send(1, { producerId: await newProducerId() })).toBe(outOfOrder)
+  expect(await send(1, { producerId })).toBe('offset 0')
 })
 
 test('compaction and a restart do not bring back an outdated sequence', async () => {

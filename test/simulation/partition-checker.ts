@@ -13,8 +13,8 @@ export interface PartitionCheckerOptions extends CommittedLogOptions {
   readonly name: string
   readonly topicId: string
   readonly partitionIndex: number
-  /** An earlier topic had the same name. */
-  readonly isRecreated: boolean
+  /** Whether a leader may assume that the producer wrote to an earlier topic of the same name. */
+  readonly mayContinue: (producerId: number) => boolean
   readonly ghost: Ghost
   /** Whether its records are those of the ghost, not of a coordinator. */
   readonly hasSentRecords: boolean
@@ -288,7 +288,7 @@ export class PartitionChecker {
 
   /**
    * Sequences have no gaps and start at 0 in each new epoch. The exceptions (decision 8): a
-   * producer's first batch, unless the partition and the topic name are new; and a producer whose
+   * producer's first batch, unless it is known to be new to an empty partition; and a producer whose
    * records are all deleted, which a replica that started after them cannot know.
    */
   #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
@@ -299,7 +299,7 @@ export class PartitionChecker {
     const isNext = baseSequence === expected && producerEpoch >= (last?.producerEpoch ?? 0)
     const mayBeAny =
       last === undefined
-        ? baseOffset > 0 || this.#options.isRecreated
+        ? baseOffset > 0 || this.#options.mayContinue(producerId)
         : last.endOffset <= this.#committed.start
     demand('IDEM-1', isNext || mayBeAny, () => {
       const found = `epoch ${producerEpoch}, sequence ${baseSequence}`

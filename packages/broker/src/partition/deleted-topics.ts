@@ -1,20 +1,27 @@
-// The names of topics whose deletion this broker has seen since it started. Idempotent producers
-// continue their sequences in a new topic of such a name (decision 8).
+// Which producers may have written to a deleted topic. Idempotent producers continue their
+// sequences in a new topic of the same name (decision 8).
 
-import type { MetadataChanges } from '../metadata/index.ts'
+import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 
 /** At most 2.5 MB of names; the oldest are evicted. */
 const maxNames = 10_000
 
+/** Invariant: a deleted topic is in `#names`, or all its producer ids are below `#unseenBelow`. */
 export class DeletedTopics {
   readonly #names = new Set<string>()
+  #unseenBelow = 0
 
-  has(topicName: string): boolean {
-    return this.#names.has(topicName)
+  mayHaveHadProducer(topicName: string, producerId: number): boolean {
+    return producerId < this.#unseenBelow || this.#names.has(topicName)
   }
 
-  update({ topics }: Pick<MetadataChanges, 'topics'>): void {
-    for (const { before, after } of topics) {
+  /** Call when topics of unknown names may have been deleted before `image`. */
+  missedUntil(image: MetadataImage): void {
+    this.#unseenBelow = image.producerIds.nextProducerId
+  }
+
+  update(changes: MetadataChanges): void {
+    for (const { before, after } of changes.topics) {
       if (before === undefined || after !== undefined) continue
       this.#names.delete(before.name)
       this.#names.add(before.name)
@@ -22,6 +29,7 @@ export class DeletedTopics {
     for (const oldest of this.#names) {
       if (this.#names.size <= maxNames) return
       this.#names.delete(oldest)
+      this.missedUntil(changes.after)
     }
   }
 }

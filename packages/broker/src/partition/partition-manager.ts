@@ -129,6 +129,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     this.#configs.clear()
     const isFirst = !this.#isRegistered
     this.#isRegistered = true
+    if (isFirst) this.#deletedTopics.missedUntil(latest.after)
     if (isFirst) this.#holdLost(changes)
     if (isFirst || changes.brokers.length > 0) {
       this.#updateBrokers(changes.after, me?.epoch ?? this.#brokers.brokerEpoch)
@@ -263,7 +264,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       topicId,
       topicName,
       partitionIndex,
-      isRecreated: this.#deletedTopics.has(topicName),
+      deletedTopics: this.#deletedTopics,
       brokerId,
       log: new ReplicaLog(store.log(logIdOf({ topicId, partitionIndex })), clock),
       config: this.#configOf(topicName),

@@ -18,6 +18,7 @@ import { PartitionLeader } from './core/partition-leader.ts'
 import { expectsConsumers, type ReadableLog } from './core/readable-log.ts'
 import { epochEndOnLeader } from './core/truncation.ts'
 import type { LogOffsets } from './core/watermarks.ts'
+import type { DeletedTopics } from './deleted-topics.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
 import { logIdOf } from './replica-id.ts'
 
@@ -25,8 +26,7 @@ export interface PartitionOptions {
   readonly topicId: string
   readonly topicName: string
   readonly partitionIndex: number
-  /** A topic of the same name was deleted before this one was created. */
-  readonly isRecreated?: boolean
+  readonly deletedTopics?: DeletedTopics
   readonly brokerId: number
   readonly log: ReplicaLog
   readonly config: TopicConfig
@@ -108,8 +108,9 @@ export class Partition {
   }
 
   /** Whether a producer without state here may have written to this partition name before. */
-  get mayHaveLostProducers(): boolean {
-    return this.log.logEndOffset > 0 || this.#options.isRecreated === true
+  mayHaveLostProducer(producerId: number): boolean {
+    if (this.log.logEndOffset > 0) return true
+    return this.#options.deletedTopics?.mayHaveHadProducer(this.topicName, producerId) === true
   }
 
   /** The leader state machine, while this broker leads the partition. */

@@ -182,7 +182,8 @@ function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome
     lastOffsetDelta: header.lastOffsetDelta,
     isTransactional: isTransactionalBatch(header),
   }
-  const verdict = partition.log.producers.check(batch, 'verified', partition.mayHaveLostProducers)
+  const mayHaveLostState = partition.mayHaveLostProducer(header.producerId)
+  const verdict = partition.log.producers.check(batch, 'verified', mayHaveLostState)
   switch (verdict.kind) {
     case 'accept':
       return undefined
