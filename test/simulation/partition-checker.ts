@@ -288,7 +288,7 @@ export class PartitionChecker {
 
   /**
    * Sequences have no gaps and start at 0 in each new epoch. The exceptions (decision 8): a
-   * producer's first batch, unless it is known to be new to an empty partition; and a producer whose
+   * producer's first batch, unless it is surely new to an empty partition; and a producer whose
    * records are all deleted, which a replica that started after them cannot know.
    */
   #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
