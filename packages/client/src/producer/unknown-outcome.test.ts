@@ -110,7 +110,7 @@ test('unanswered batches are stored in order when the topic was re-created meanw
   await fake.settle(producer.close())
 })
 
-test.each(['NOT_LEADER_OR_FOLLOWER', 'NOT_ENOUGH_REPLICAS'] as const)(
+test.each(['NOT_LEADER_OR_FOLLOWER', 'NOT_ENOUGH_REPLICAS', 'REQUEST_TIMED_OUT'] as const)(
   'a batch that got %s and was overtaken is neither reported as stored nor stored late',
   async error => {
     await using fake = new FakeCluster({ topics: { a: 1 }, takesAnySequence: true })

@@ -93,7 +93,10 @@ export function isBeforeAppend(error: ErrorName): boolean {
   return beforeAppend.has(error)
 }
 
-/** The leader appended the batch and then stopped waiting for its replicas. */
+/**
+ * The leader certainly appended the batch. REQUEST_TIMED_OUT does not prove that: Klamm also
+ * returns it when a request exceeds its decompression budget.
+ */
 export function isAfterAppend(code: FailureCode | undefined): boolean {
-  return code === 'REQUEST_TIMED_OUT' || code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
+  return code === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND'
 }
