@@ -1,4 +1,4 @@
-// npm run build: makes the package, and says how it gets onto a host.
+// npm run build: builds the release package and prints the command that installs it.
 
 import { relative } from 'node:path'
 import { buildRelease } from './release.ts'

@@ -1,6 +1,6 @@
-// The klamm command as one package that npm installs on any host that has Node. Few large files in
-// place of a thousand small ones: a broker starts with a third of the work, and needs a third less
-// memory. What V8 compiles meanwhile is kept for the next start, see compiled-code.ts.
+// Bundles the klamm command into one npm package. A few large files replace a thousand small ones,
+// so a broker starts with a third of the work and needs a third less memory. V8's code cache is
+// saved for the next start; see compiled-code.ts.
 
 import { spawnSync } from 'node:child_process'
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,38 +17,42 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>
 }
 
-/** What processes and threads begin with, each by a file of that name. */
+/** Entry points of processes and threads, by output file name. */
 const programs = {
   klamm: 'packages/cli/src/main.ts',
   'thread-main': 'packages/cluster/src/launch/thread-main.ts',
   'process-main': 'packages/cluster/src/launch/process-main.ts',
   'supervisor-main': 'packages/cluster/src/provision/supervisor-main.ts',
 }
-/** What else is loaded by its path. */
+/** Other modules that are loaded by path. */
 const modules = {
   client: 'packages/client/src/index.ts',
   cleaner: 'packages/broker/src/compaction/cleaner.ts',
   'record-tasks': 'packages/broker/src/records/record-tasks.ts',
   'compiled-code': 'packages/base/src/node/compiled-code.ts',
 }
-/** They have native code, or start threads from files of their own: npm installs them. */
+/** Not bundled, because they contain native code or start threads from their own files. */
 const external = ['@node-rs/crc32', 'lz4-napi', 'piscina', 'snappy']
-/** Of lmdb only the native code is taken from there, see `nativeCode`. */
+/** The release's dependencies. lmdb is installed only for its native addon; see `nativeCode`. */
 const installed = [...external, 'lmdb']
 
 /**
- * lmdb and the two versions of msgpackr are in the bundle, where their compiled code is kept: as
- * packages they were a quarter of what a broker takes to load.
+ * Bundles lmdb and both versions of msgpackr so that the code cache covers them. As separate
+ * packages they account for a quarter of a broker's load time.
  */
 const nativeCode: Plugin = {
   name: 'native code',
-  // Optional, and takes longer to find than it saves on the few strings of metadata.
+  // This optional addon takes longer to load than it saves on the few strings in metadata.
   resolveId: name => (name === 'msgpackr-extract' ? '\0nothing' : undefined),
   load: id => (id === '\0nothing' ? 'module.exports = undefined' : undefined),
   transform(code, id) {
     if (!/[\\/]lmdb[\\/]native\.js$/.test(id)) return undefined
     const here = 'fileURLToPath(import.meta.url)'
-    if (!code.includes(here)) throw new Error('lmdb has another way to find its native code')
+    if (!code.includes(here)) {
+      throw new Error(
+        `cannot bundle lmdb: ${id} does not contain ${here}; update the nativeCode plugin`,
+      )
+    }
     const there = "createRequire(import.meta.url).resolve('lmdb')"
     return `import { createRequire } from 'node:module'\n${code.replace(here, there)}`
   },
@@ -72,7 +76,7 @@ export async function buildRelease(): Promise<string> {
   return join(releases, npm('pack', directory, '--pack-destination', releases))
 }
 
-/** The same as a host has it, below `prefix`. Resolves with the path of the command. */
+/** Builds the release and installs it under `prefix`. Resolves with the path of the command. */
 export async function installRelease(prefix: string): Promise<string> {
   npm('install', await buildRelease(), '--prefix', prefix, '--prefer-offline', '--no-save')
   return join(prefix, 'node_modules', 'klamm', 'klamm.js')
@@ -80,11 +84,11 @@ export async function installRelease(prefix: string): Promise<string> {
 
 function npm(...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync('npm', [...args, '--silent'], { encoding: 'utf8' })
-  if (status !== 0) throw new Error(`npm ${args.join(' ')}: ${stdout}${stderr}`)
+  if (status !== 0) throw new Error(`npm ${args.join(' ')} failed: ${stdout}${stderr}`)
   return stdout.trim()
 }
 
-/** Resolves with the files that it is made of. */
+/** Writes the bundle. Resolves with the paths of the bundled source files. */
 async function bundle(): Promise<string[]> {
   const names = Object.keys(programs)
   const inputs = Object.entries(programs).map(([name, path]) => [bodyOf(name), path])
@@ -98,22 +102,22 @@ async function bundle(): Promise<string[]> {
     platform: 'node',
   })
   const { output } = await build.generate({
-    // Compiled code is kept of scripts, not of ES modules.
+    // The code cache is used for scripts, not for ES modules.
     format: 'cjs',
-    // Each start reads them, and each broker keeps them in memory.
+    // Comments would be read at every start and stay in each broker's memory.
     comments: { legal: true, annotation: false, jsdoc: false },
-    // As it is in ES modules.
+    // The sources are ES modules, which run in strict mode.
     strict: true,
-    // Such a script has no `import()` for libraries.
+    // A script run from the code cache cannot load libraries with `import()`.
     dynamicImportInCjs: false,
-    // It calls `eval`, which would keep V8 from knowing the variables of whatever shares its file.
+    // ordered-binary calls `eval`, which stops V8 from optimizing variable access in its chunk.
     codeSplitting: { groups: [{ name: 'ordered-binary', test: /ordered-binary/ }] },
-    // Side by side: who starts a thread looks for its file beside its own.
+    // One flat directory: a module that starts a thread expects the entry file next to its own.
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',
   })
   const chunks = output.filter(file => file.type === 'chunk')
-  for (const { fileName, code } of chunks) writeFileSync(join(directory, fileName), plain(code))
+  for (const { fileName, code } of chunks) writeFileSync(join(directory, fileName), optimize(code))
   for (const name of names) {
     const start = `require('./compiled-code.js').start(require.resolve('./${bodyOf(name)}.js'))`
     writeFileSync(join(directory, `${name}.js`), `#!/usr/bin/env node\n${start}\n`)
@@ -125,17 +129,17 @@ function bodyOf(program: string): string {
   return `${program}-body`
 }
 
-/** The same as V8 likes it best. */
-function plain(code: string): string {
+/** Rewrites a chunk so that V8 runs it faster and with less memory. */
+function optimize(code: string): string {
   const names = new Set(Array.from(code.matchAll(constant), ([, name]) => name))
   return (
     code
       .replace(/^#!.*\n/, '')
-      // What never changes need not be asked for by a function, each time another file uses it.
+      // Export constants as plain properties, which avoids a getter call on each access.
       .replace(getter, (whole, exported: string, name: string) =>
         names.has(name) ? `exports.${exported} = ${name};` : whole,
       )
-      // Strings with other characters than those of ASCII take twice the memory.
+      // V8 may store source text with non-ASCII characters at two bytes per character.
       .replace(/[^\0-\x7f]/g, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`)
   )
 }
@@ -149,8 +153,8 @@ function manifest(): object {
   const { version, license, engines } = manifestIn('packages/cli')
   const versions = new Map<string, string>()
   for (const path of globSync('packages/*', { cwd: repositoryRoot })) {
-    for (const [name, its] of Object.entries(manifestIn(path).dependencies ?? {})) {
-      versions.set(name, its)
+    for (const [name, range] of Object.entries(manifestIn(path).dependencies ?? {})) {
+      versions.set(name, range)
     }
   }
   return {
@@ -169,14 +173,14 @@ function manifestIn(path: string): Manifest {
   return JSON.parse(readFile(join(path, 'package.json'))) as Manifest
 }
 
-/** The licenses of others want to be where their code is. */
+/** Collects the licenses of bundled third-party packages, which must ship with their code. */
 function notices(files: readonly string[]): string {
-  const theirs = new Set<string>()
+  const packageRoots = new Set<string>()
   for (const file of files) {
     const [root] = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(file) ?? []
-    if (root !== undefined) theirs.add(root)
+    if (root !== undefined) packageRoots.add(root)
   }
-  const texts = [...theirs].map(root => {
+  const texts = [...packageRoots].map(root => {
     const { name, version, license } = JSON.parse(
       readFileSync(join(root, 'package.json'), 'utf8'),
     ) as Manifest
@@ -187,6 +191,6 @@ function notices(files: readonly string[]): string {
   return texts.sort().join(`\n${'-'.repeat(80)}\n\n`)
 }
 
-// `node scripts/release.ts DIRECTORY` installs it there, and prints the path of the command.
+// `node scripts/release.ts DIRECTORY` installs the release there and prints the command's path.
 const [, program, prefix] = process.argv
 if (program === import.meta.filename) console.log(await installRelease(prefix ?? releases))

@@ -1,4 +1,4 @@
-// The files of the repository, for the checks of this folder, and how their findings are printed.
+// Lists and reads repository files for the checks in this folder, and prints their findings.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
@@ -9,7 +9,7 @@ export const repositoryRoot = fileURLToPath(new URL('..', import.meta.url))
 
 const skipped = new Set(['node_modules', 'dist', 'coverage', '.git', 'data', '.cache'])
 
-/** Paths of files below the given ones that end in one of `extensions`, relative, sorted. */
+/** The files under `paths` with one of `extensions`, sorted and relative to the repository root. */
 export function filesBelow(paths: readonly string[], extensions: readonly string[]): string[] {
   const found: string[] = []
   const visit = (absolute: string): void => {

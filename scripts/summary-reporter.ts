@@ -1,5 +1,5 @@
-// The closing line of every test run: `N passed, N failed[, N skipped]`, alone, after everything
-// else. A file that cannot be loaded and an error outside any test count as one failure each.
+// Prints `N passed, N failed[, N skipped]` as the last line of every test run. A file that fails to
+// load and an error outside any test each count as one failure.
 import { writeSync } from 'node:fs'
 import type { SerializedError } from 'vitest'
 import type { Reporter, TestModule } from 'vitest/node'
