@@ -1,6 +1,6 @@
-// The one command before every commit: format and lint, types, style, layers, unused code, unit
-// tests (`--no-tests`: without them). Stops at the first failure and shows its output. Prints
-// `check passed`, or which step failed, as the last line.
+// The checks to run before every commit: format and lint, types, style, layers, unused code and
+// unit tests (`--no-tests` skips the tests). Stops at the first failure and prints its output. The
+// last line is `check passed` or names the step that failed.
 
 import { spawnSync } from 'node:child_process'
 import { delimiter, join } from 'node:path'
@@ -12,22 +12,22 @@ interface Step {
   readonly args: readonly string[]
 }
 
-/** Cheap ones first. */
+/** The fastest steps run first. */
 const steps: readonly Step[] = [
   { name: 'biome', command: 'biome', args: ['ci', '--colors=off', '--error-on-warnings', '.'] },
   { name: 'types', command: 'tsc', args: ['-p', 'tsconfig.json'] },
   { name: 'pure types', command: 'tsc', args: ['-p', 'tsconfig.pure.json'] },
   { name: 'tidy', command: 'node', args: ['scripts/tidy.ts'] },
   { name: 'layers', command: 'node', args: ['scripts/layers.ts'] },
-  { name: 'knip', command: 'knip', args: ['--no-config-hints'] },
+  { name: 'knip', command: 'knip', args: [] },
   { name: 'unit tests', command: 'vitest', args: ['run', '--project', 'unit'] },
 ]
 
 const binaries = join(repositoryRoot, 'node_modules', '.bin')
-// The tools' own launchers ask PATH for node: it must be the locked one.
+// The tools' launchers look up node in PATH, and must find the version in the lockfile.
 const env = { ...process.env, PATH: `${binaries}${delimiter}${process.env.PATH ?? ''}` }
 
-/** The step's closing line, or undefined when it failed and its output was shown. */
+/** Returns the step's last line of output. On failure, prints all output and returns undefined. */
 function run({ command, args }: Step): string | undefined {
   const { status, error, stdout, stderr } = spawnSync(join(binaries, command), args, {
     cwd: repositoryRoot,
