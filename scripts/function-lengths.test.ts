@@ -15,47 +15,52 @@ const functions = [
   { what: 'an assertion', head: 'function f(a: unknown): asserts a is string' },
   { what: 'a return type with braces', head: 'function f(): { a: number; b: () => void }' },
   { what: 'a union over lines', head: 'function f(\n  a: number,\n): A | B<C>' },
-  { what: 'an anonymous function', head: 'call(function ()' },
+  { what: 'an anonymous function', head: 'call(function ()', tail: ')' },
+  { what: 'an anonymous generator', head: 'const f = function* ()' },
   { what: 'an arrow function', head: 'const f = (a: number): string =>' },
   { what: 'an async arrow function', head: 'const f = async a =>' },
-  { what: 'a method', head: '  async read(a: number): Promise<void>' },
-  { what: 'a private generator', head: '  *#walk(a: A): Generator<B, void, undefined>' },
-  { what: 'a getter', head: '  get size(): number' },
-  { what: 'a constructor', head: '  constructor(a: number)' },
-  { what: 'a method with a computed name', head: '  [Symbol.dispose](): void' },
+  { what: 'a method', head: 'class A { async read(a: number): Promise<void>', tail: '}' },
+  {
+    what: 'a private generator',
+    head: 'class A { *#walk(a: A): Generator<B, void, undefined>',
+    tail: '}',
+  },
+  { what: 'a getter', head: 'class A { get size(): number', tail: '}' },
+  { what: 'a constructor', head: 'class A { constructor(a: number)', tail: '}' },
+  { what: 'a method with a computed name', head: 'class A { [Symbol.dispose](): void', tail: '}' },
 ]
-for (const { what, head } of functions) {
+for (const { what, head, tail = '' } of functions) {
   test(`${what} is a function`, () => {
     const line = head.split('\n').length
-    expect(lengthsOf(`${head} {\n  one()\n}`)).toEqual([[line, 3, 3]])
+    expect(lengthsOf(`${head} {\n  one()\n}${tail}`)).toEqual([[line, 3, 3]])
   })
 }
 
 const others = [
-  { what: 'an if', head: 'if (a)' },
-  { what: 'an else', head: 'if (a) b()\nelse' },
-  { what: 'a loop', head: 'for (const a of b)' },
-  { what: 'a switch', head: 'switch (a)' },
-  { what: 'a catch', head: 'catch (error)' },
-  { what: 'a try', head: 'try' },
-  { what: 'a class', head: 'class A extends B implements C<D>' },
-  { what: 'an interface', head: 'interface A extends B' },
-  { what: 'an object', head: 'const a =' },
-  { what: 'a typed object', head: 'const a: Record<string, () => void> =' },
-  { what: 'an argument', head: 'f(' },
-  { what: 'a property', head: '  a:' },
+  { what: 'an if', text: 'if (a) {}' },
+  { what: 'an else', text: 'if (a) b()\nelse {}' },
+  { what: 'a loop', text: 'for (const a of b) {}' },
+  { what: 'an async loop', text: 'for await (const a of b) {}' },
+  { what: 'a switch', text: 'switch (a) {}' },
+  { what: 'a try or catch', text: 'try {} catch (error) {}' },
+  { what: 'a class', text: 'class A extends B implements C<D> {}' },
+  { what: 'an interface', text: 'interface A extends B {}' },
+  { what: 'an object', text: 'const a = {}' },
+  { what: 'a typed object', text: 'const a: Record<string, () => void> = {}' },
+  { what: 'an argument', text: 'f({})' },
+  { what: 'a property', text: 'f({ a: {} })' },
 ]
-for (const { what, head } of others) {
-  test(`${what} is no function`, () => {
-    expect(lengthsOf(`${head} {\n  one()\n}`)).toEqual([])
+for (const { what, text } of others) {
+  test(`${what} is not a function`, () => {
+    expect(lengthsOf(text)).toEqual([])
   })
 }
 
-test('a class after a function is still no function', () => {
+test('a class after a function is not a function', () => {
   expect(lengthsOf('function f(): void {\n}\nclass A {\n  b = 1\n}')).toEqual([[1, 2, 2]])
 })
 
-test('a function counts those inside it in full, and knows its own lines', () => {
+test('nested functions count towards lineCount but not ownLineCount', () => {
   const text = 'function f() {\n  g(() => {\n    one()\n  })\n  if (a) {\n    two()\n  }\n}'
   expect(lengthsOf(text)).toEqual([
     [1, 8, 5],

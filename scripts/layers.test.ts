@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest'
 import { importsOf, layerProblems } from './layers.ts'
-import { sourceFile } from './source-file.ts'
 
 function problemOf(path: string, specifier: string): string | undefined {
   return layerProblems(path, `import { a } from '${specifier}'\n`)[0]?.message
 }
 
-test('every way to import is seen, and nothing else', () => {
+test('finds every form of import and nothing else', () => {
   const text = [
     "import a from 'one'",
     "import type { b } from 'two'",
@@ -22,7 +21,7 @@ test('every way to import is seen, and nothing else', () => {
     "const bytes = Buffer.from('call')",
     "const from = 'name'",
   ].join('\n')
-  expect(importsOf(sourceFile('x.ts', text)).map(({ specifier }) => specifier)).toEqual([
+  expect(importsOf('x.ts', text).map(({ specifier }) => specifier)).toEqual([
     'one',
     'two',
     'three',
@@ -35,7 +34,22 @@ test('every way to import is seen, and nothing else', () => {
   ])
 })
 
-test('an import is told by its line', () => {
+for (const text of [
+  "export { a, b } from 'one'",
+  "export type * as a from 'one'",
+  "export {} from 'one'",
+  "import { a } from 'one'\nexport { a }",
+  "import a = require('one')",
+  "require.resolve('one')",
+  "import /* lazy */ ('one')",
+  "type A = typeof import('one')",
+]) {
+  test(`finds exactly one import in ${JSON.stringify(text)}`, () => {
+    expect(importsOf('x.ts', text)).toEqual([{ specifier: 'one', line: 1 }])
+  })
+}
+
+test('a violation is reported at the line of its specifier', () => {
   const text = "// One.\n\nimport {\n  a,\n} from '@klamm/broker'\n"
   expect(layerProblems('packages/base/src/node/x.ts', text)).toMatchObject([{ line: 5 }])
 })
@@ -57,14 +71,14 @@ const refused = [
   ['packages/newcomer/src/index.ts', '@klamm/base'],
   ['packages/broker/src/server/broker.ts', '../../base/src/heap.ts'],
   ['packages/broker/src/broker.test.ts', '../../protocol/src/reader.ts'],
-  // Examples are programs of users, each for itself.
+  // Examples are standalone applications.
   ['examples/embedded/main.ts', '@klamm/broker'],
   ['examples/embedded/main.ts', '../background-tasks/stop-signal.ts'],
   ['test/integration/examples.test.ts', '../../examples/embedded/main.ts'],
   ['packages/broker/src/server/broker.ts', '../../../test/simulation/checkers.ts'],
   ['packages/broker/src/server/broker.ts', '@klamm/bench'],
   ['scripts/check.ts', '../bench/src/main.ts'],
-  // What decides imports next to nothing.
+  // Pure code imports only pure code.
   [replica, '@klamm/base/env'],
   [replica, '@klamm/base/testing'],
   [replica, '@klamm/protocol'],
@@ -82,7 +96,7 @@ const refused = [
   ['packages/broker/src/storage/broker-stores.ts', '../server/broker-options.ts'],
   ['packages/broker/src/network/listener.ts', '../request/handler.ts'],
   ['packages/broker/src/newcomer/a.ts', '../limits.ts'],
-  // The machine is reached from few files.
+  // Only listed files import `node:*` or lmdb.
   ['packages/broker/src/network/listener.ts', 'node:net'],
   ['packages/broker/src/storage/segments/segment-store.ts', 'lmdb'],
   ['packages/broker/src/log/log-manager.ts', 'node:fs'],
@@ -93,7 +107,7 @@ const refused = [
   ['packages/client/src/producer.ts', 'node:timers/promises'],
 ] as const
 for (const [path, specifier] of refused) {
-  test(`refused: ${specifier} in ${path}`, () => {
+  test(`rejected: ${specifier} in ${path}`, () => {
     expect(problemOf(path, specifier)).toBeTypeOf('string')
   })
 }

@@ -1,18 +1,19 @@
-// Which part may import which, as data. A package imports only downwards:
+// Checks the import rules. A package imports only from the layers below it:
 //
 //   base ← protocol, raft ← broker, client ← cluster ← cli;  sim: base, protocol
 //   examples: client, cluster
 //
-// The folders of the broker have an order too. Pure code imports only pure code, and few files
+// The broker's folders are layered too. Pure code imports only pure code, and only listed files
 // import `node:*` or lmdb. `node scripts/layers.ts` prints every import that breaks a rule.
 
 import { dirname, join, matchesGlob } from 'node:path'
+import { type ESTree, Visitor } from 'rolldown/utils'
 import { isPure } from './pure.ts'
 import { filesBelow, readFile, report } from './repository.ts'
-import { lineAt, type Problem, type SourceFile, sourceFile } from './source-file.ts'
+import { lineAt, type Problem, parseModule } from './source-file.ts'
 
-/** What each package may import besides itself, with what lies below. */
-const below: Readonly<Record<string, readonly string[]>> = {
+/** The other packages that each package may import. */
+const packageLayers: Readonly<Record<string, readonly string[]>> = {
   base: [],
   protocol: ['base'],
   raft: ['base'],
@@ -23,11 +24,11 @@ const below: Readonly<Record<string, readonly string[]>> = {
   sim: ['base', 'protocol'],
 }
 
-/** What programs of users import. */
+/** The packages that applications import. */
 const publicPackages: readonly string[] = ['client', 'cluster']
 
-/** Files that are no part of a running broker. */
-const proof = ['**/*.test.ts', '**/*.fuzz.ts', '**/*.bench.ts', '**/testing/**']
+/** Tests and their helpers. */
+const testFiles = ['**/*.test.ts', '**/*.fuzz.ts', '**/testing/**']
 
 /** The entries of packages/broker/src. Each may import those before it, type imports included. */
 const brokerOrder: readonly string[] = [
@@ -60,10 +61,10 @@ const brokerOrder: readonly string[] = [
 
 const brokerSource = 'packages/broker/src/'
 
-/** What pure code may import from other packages. */
+/** The modules of other packages that pure code may import. */
 const pureModules = ['@klamm/base', '@klamm/protocol/errors', '@klamm/protocol/batch-header']
 
-/** Libraries that some pure code may import too. */
+/** Libraries, each with the pure files that may import it. */
 const pureLibraries: Readonly<Record<string, string>> = {
   'ipaddr.js': 'packages/broker/src/{config,metadata}/**',
   msgpackr: 'packages/raft/src/**',
@@ -74,10 +75,10 @@ interface Permission {
   readonly why: string
 }
 
-/** Who may import `node:*`: everything else reaches the world through Env. */
+/** The files that may import `node:*`. All other code does its I/O through Env. */
 const nodeImporters: readonly Permission[] = [
   { files: ['packages/base/src/node/**'], why: 'the real Env' },
-  { files: proof, why: 'tests and their tools' },
+  { files: testFiles, why: 'tests and their tools' },
   {
     files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs}.ts'],
     why: 'compression is deterministic',
@@ -106,30 +107,21 @@ const nodeImporters: readonly Permission[] = [
   },
   { files: ['packages/cluster/src/{members,directory/*}.ts'], why: 'data directories' },
   {
-    files: ['packages/cluster/src/metrics/{http,node-report,exposition}.ts'],
+    files: ['packages/cluster/src/metrics/{http,node-report}.ts'],
     why: 'process metrics and their HTTP listener',
   },
   {
-    files: [
-      'packages/cluster/src/provision/{passwords,journal,control,*-main,supervisor/*,upgrade/*}.ts',
-    ],
+    files: ['packages/cluster/src/provision/{passwords,journal,control,supervisor/*,upgrade/*}.ts'],
     why: 'the supervisor process, its journal and its control socket',
   },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
-    files: [
-      'packages/cli/src/**',
-      'scripts/**',
-      'bench/**',
-      'test/**',
-      'examples/**',
-      '*.config.ts',
-    ],
+    files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', 'examples/**'],
     why: 'programs and tools',
   },
 ]
 
-/** Node's modules that are data types, not the world; pure code does without them all the same. */
+/** Node modules without I/O. Any file may import them, except pure code. */
 const dataModules = ['node:buffer']
 
 const lmdbImporters = ['packages/broker/src/storage/engine/lmdb-environment.ts']
@@ -139,45 +131,69 @@ interface Import {
   readonly line: number
 }
 
-/** Every import, export from, dynamic import and require with a plain string. */
-export function importsOf(file: SourceFile): Import[] {
-  const imports: Import[] = []
-  for (const { start, text } of file.strings) {
-    const before = file.code.slice(Math.max(0, start - 200), start)
-    if (!/\b(?:from|import)\s*$|\b(?:import|require)(?:\.resolve)?\s*\(\s*$/.test(before)) continue
-    imports.push({ specifier: text, line: lineAt(file.text, start) })
+/** Text that may contain an import that the parser's module record does not list in full. */
+const needsSyntaxTree = /\brequire\b|\bimport\s*[(/]|\bexport\s*(?:type\s*)?\{\s*[}/]/
+
+/** Every import, re-export, dynamic import and `require` whose specifier is a string literal. */
+export function importsOf(path: string, text: string): Import[] {
+  const parsed = parseModule(path, text)
+  const { staticImports, staticExports } = parsed.module
+  // Keyed by offset, because a re-export has one entry per name.
+  const specifiers = new Map<number, string>()
+  for (const { moduleRequest } of [...staticImports, ...staticExports.flatMap(e => e.entries)]) {
+    if (moduleRequest !== null) specifiers.set(moduleRequest.start, moduleRequest.value)
   }
-  return imports
+  const add = (node: ESTree.Argument | null | undefined): void => {
+    if (node?.type !== 'Literal' || typeof node.value !== 'string') return
+    specifiers.set(node.start, node.value)
+  }
+  // Building the syntax tree of every file would double the run time.
+  if (needsSyntaxTree.test(text)) {
+    new Visitor({
+      ExportNamedDeclaration: ({ source }) => add(source),
+      ImportExpression: ({ source }) => add(source),
+      TSImportType: ({ source }) => add(source),
+      TSExternalModuleReference: ({ expression }) => add(expression),
+      CallExpression({ callee, arguments: [first] }) {
+        if (/\brequire(?:\.resolve)?$/.test(text.slice(callee.start, callee.end))) add(first)
+      },
+    }).visit(parsed.program)
+  }
+  return [...specifiers]
+    .sort(([a], [b]) => a - b)
+    .map(([start, specifier]) => ({ specifier, line: lineAt(text, start) }))
 }
 
-/** The imports of one file that are against the order; `path` is relative to the repository. */
+/** The imports of one file that break a rule. `path` is relative to the repository root. */
 export function layerProblems(path: string, text: string): Problem[] {
   const problems: Problem[] = []
-  for (const { specifier, line } of importsOf(sourceFile(path, text))) {
+  for (const { specifier, line } of importsOf(path, text)) {
     const message =
       problemWithPackage(path, specifier) ??
       problemWithPurity(path, specifier) ??
       problemWithBrokerOrder(path, specifier) ??
-      problemWithWorld(path, specifier)
+      problemWithIo(path, specifier)
     if (message !== undefined) problems.push({ path, line, message })
   }
   return problems
 }
 
-/** Between packages, and out of them. */
+/** Checks an import that crosses a package boundary. */
 function problemWithPackage(path: string, specifier: string): string | undefined {
   const from = packageOf(path)
   const to = specifier.startsWith('.')
     ? packageOf(join(dirname(path), specifier))
     : /^@klamm\/([\w-]+)/.exec(specifier)?.[1]
   if (to === undefined || from === to) return undefined
-  if (to === 'test' || to === 'bench' || to.startsWith('examples/')) return `nothing imports ${to}`
-  // Scripts, tests and benches stand beside the packages and may use all of them.
+  if (to === 'test' || to === 'bench' || to.startsWith('examples/'))
+    return `${to} must not be imported from outside`
+  // Scripts, tests and benchmarks may import any package.
   if (from === undefined || from === 'test' || from === 'bench') return undefined
-  if (specifier.startsWith('.')) return `${specifier} leaves the package: import it by its name`
-  const allowed = from.startsWith('examples/') ? publicPackages : below[from]
-  if (allowed === undefined) return `the package ${from} has no place in the order of layers`
-  if (allowed.includes(to) || (to === 'sim' && isIn(path, proof))) return undefined
+  if (specifier.startsWith('.'))
+    return `${specifier} is in another package: import it by package name`
+  const allowed = from.startsWith('examples/') ? publicPackages : packageLayers[from]
+  if (allowed === undefined) return `add the package ${from} to packageLayers in scripts/layers.ts`
+  if (allowed.includes(to) || (to === 'sim' && isIn(path, testFiles))) return undefined
   return `${from} may import ${list(allowed)}, not ${to}`
 }
 
@@ -190,7 +206,7 @@ function problemWithPurity(path: string, specifier: string): string | undefined 
 }
 
 function problemWithBrokerOrder(path: string, specifier: string): string | undefined {
-  if (!path.startsWith(brokerSource) || !specifier.startsWith('.') || isIn(path, proof)) {
+  if (!path.startsWith(brokerSource) || !specifier.startsWith('.') || isIn(path, testFiles)) {
     return undefined
   }
   const [from = '', to = ''] = [path, join(dirname(path), specifier)].map(
@@ -202,13 +218,13 @@ function problemWithBrokerOrder(path: string, specifier: string): string | undef
   return `${from} must not import ${to}, which is a higher layer of the broker`
 }
 
-function problemWithWorld(path: string, specifier: string): string | undefined {
-  if (specifier === 'lmdb' && !isIn(path, [...lmdbImporters, ...proof])) {
-    return `lmdb is imported only by ${list(lmdbImporters)}`
+function problemWithIo(path: string, specifier: string): string | undefined {
+  if (specifier === 'lmdb' && !isIn(path, [...lmdbImporters, ...testFiles])) {
+    return `lmdb may be imported only by ${list(lmdbImporters)}`
   }
   if (!specifier.startsWith('node:') || dataModules.includes(specifier)) return undefined
   if (nodeImporters.some(({ files }) => isIn(path, files))) return undefined
-  return `${specifier} reaches past Env`
+  return `${specifier} bypasses Env: use Env, or add this file to nodeImporters in scripts/layers.ts`
 }
 
 /** `broker` for packages/broker/…, `examples/x`, `test`, `bench`; undefined at the root. */

@@ -12,13 +12,13 @@ function messages(text: string, path = somewhere): string[] {
 interface Case {
   readonly code: string
   readonly message: RegExp
-  /** Where it is caught. */
+  /** A file in which the code is reported. */
   readonly path?: string
-  /** Where the same is allowed. */
+  /** A file in which the same code is allowed. */
   readonly allowed?: string
 }
 
-const time = /^2: .* reaches past Env/
+const time = /^2: .* bypasses Env/
 
 const caught: readonly Case[] = [
   { code: 'const a = Date.now()', message: time, allowed: 'packages/base/src/node/clock.ts' },
@@ -49,36 +49,40 @@ const caught: readonly Case[] = [
   },
   { code: 'export default f', message: /named exports/, allowed: 'vitest.config.ts' },
   { code: 'export { f as default }', message: /named exports/ },
-  { code: "test.only('a', f)", message: /every test runs/, path: 'packages/a/src/a.test.ts' },
-  { code: "describe.skip('a', f)", message: /every test runs/, path: 'packages/a/src/a.test.ts' },
-  { code: "test.concurrent.skip('a', f)", message: /every test runs/ },
-  { code: "it.todo('a')", message: /every test runs/ },
+  { code: "test.only('a', f)", message: /every test must run/, path: 'packages/a/src/a.test.ts' },
+  {
+    code: "describe.skip('a', f)",
+    message: /every test must run/,
+    path: 'packages/a/src/a.test.ts',
+  },
+  { code: "test.concurrent.skip('a', f)", message: /every test must run/ },
+  { code: "it.todo('a')", message: /every test must run/ },
   { code: 'try { f() } catch {}', message: /empty catch/ },
   { code: 'try { f() } catch (error) {\n  // It does not matter.\n}', message: /empty catch/ },
   {
     code: 'const a = b as unknown as C',
     message: /through unknown/,
-    allowed: 'packages/protocol/src/compile.ts',
+    allowed: 'test/integration/interop/java.ts',
   },
-  { code: 'const a = b as unknown\n  as C', message: /through unknown/ },
-  { code: 'enum A { B }', message: /no enum/ },
-  { code: 'export const enum A { B }', message: /no enum/ },
-  { code: 'namespace A {}', message: /no enum/ },
-  { code: 'declare namespace A {}', message: /no enum/ },
+  { code: 'const a = b as\n  unknown as C', message: /through unknown/ },
+  { code: 'enum A { B }', message: /enums and namespaces/ },
+  { code: 'export const enum A { B }', message: /enums and namespaces/ },
+  { code: 'namespace A {}', message: /enums and namespaces/ },
+  { code: 'declare namespace A {}', message: /enums and namespaces/ },
   { code: `// ${'TODO'}: later`, message: /^2: TODO/ },
   { code: `/* a\n ${'FIXME'} */`, message: /FIXME/ },
   { code: `f() // ${'XXX'}`, message: /XXX/ },
-  { code: `// @ts-${'ignore'}`, message: /look away/ },
-  { code: `const a = '${'/root'}/secret'`, message: /^2: a path of one machine/ },
-  { code: `// see ${'/home'}/me/notes`, message: /a path of one machine/ },
-  { code: `const a = ${'b + '.repeat(30)}b`, message: /^2: a line of 131 characters/ },
-  { code: `// ${'word '.repeat(21)}`, message: /^2: a line of/ },
-  { code: `const a = 1\n${'f()\n'.repeat(499)}`, message: /^501: a file of 501 lines/ },
-  { code: `function f() {\n${'  g()\n'.repeat(69)}}`, message: /^2: a function of 71 lines/ },
+  { code: `// @ts-${'ignore'}`, message: /suppresses type errors/ },
+  { code: `const a = '${'/root'}/secret'`, message: /^2: machine-specific path/ },
+  { code: `// see ${'/home'}/me/notes`, message: /machine-specific path/ },
+  { code: `const a = ${'b + '.repeat(30)}b`, message: /^2: line has 131 characters/ },
+  { code: `// ${'word '.repeat(21)}`, message: /^2: line has/ },
+  { code: `const a = 1\n${'f()\n'.repeat(499)}`, message: /^501: file has 501 lines/ },
+  { code: `function f() {\n${'  g()\n'.repeat(69)}}`, message: /^2: function has 71 lines/ },
 ]
 for (const { code, message, path, allowed } of caught) {
   const title = code.length > 60 ? `${code.slice(0, 60)}…` : code
-  test(`caught: ${title.replaceAll('\n', ' ')}`, () => {
+  test(`reports: ${title.replaceAll('\n', ' ')}`, () => {
     const found = messages(code, path)
     expect(found).toHaveLength(1)
     expect(found[0]).toMatch(message)
@@ -102,7 +106,7 @@ const fine = [
   'const enumerate = 1\nenumerate(a)',
   'const skip = a.skip()',
   'export { a as defaults }',
-  `test('a sentence so long that it does not fit but is one string ${'x'.repeat(60)}', () => {`,
+  `test('a sentence so long that it does not fit but is one string ${'x'.repeat(60)}', () => {})`,
   `function f() {\n${'  g()\n'.repeat(68)}}`,
   `const a = 1\n${'f()\n'.repeat(498)}`,
   "const a = '/workspaces/x'",
@@ -110,21 +114,21 @@ const fine = [
   "const todo = 'todo'",
 ]
 for (const code of fine) {
-  test(`fine: ${code.slice(0, 70).replaceAll('\n', ' ')}`, () => {
+  test(`accepts: ${code.slice(0, 70).replaceAll('\n', ' ')}`, () => {
     expect(messages(code)).toEqual([])
   })
 }
 
-test('a file begins with a comment of one to eight lines, tests excepted', () => {
+test('every file except a test needs a header comment of one to eight lines', () => {
   const headMessages = (text: string, path = somewhere) =>
     tidyProblems(path, text).map(({ message }) => message)
-  expect(headMessages('export const a = 1\n')[0]).toMatch(/no comment at the top/)
-  expect(headMessages('\n// Late.\n')[0]).toMatch(/no comment at the top/)
-  expect(headMessages('//\nexport const a = 1\n')[0]).toMatch(/no comment at the top/)
-  expect(headMessages('// a\n'.repeat(9))[0]).toMatch(/9 lines of comment/)
+  expect(headMessages('export const a = 1\n')[0]).toMatch(/missing header comment/)
+  expect(headMessages('\n// Late.\n')[0]).toMatch(/missing header comment/)
+  expect(headMessages('//\nexport const a = 1\n')[0]).toMatch(/missing header comment/)
+  expect(headMessages('// a\n'.repeat(9))[0]).toMatch(/header comment has 9 lines/)
   expect(headMessages('// a\n'.repeat(8))).toEqual([])
   expect(headMessages(`// a\n${'//   key | value\n'.repeat(15)}`)).toEqual([])
-  expect(headMessages('//   drawing\n')[0]).toMatch(/no comment at the top/)
+  expect(headMessages('//   drawing\n')[0]).toMatch(/missing header comment/)
   expect(headMessages('#!/usr/bin/env node\n// a\n')).toEqual([])
   expect(headMessages('/**\n * a\n */\n')).toEqual([])
   expect(headMessages('export const a = 1\n', 'packages/a/src/a.test.ts')).toEqual([])
@@ -136,12 +140,16 @@ test('in tests a suite may be long, a single test may not', () => {
   expect(messages(suite, 'packages/base/src/testing/storage-contract.ts')).toEqual([])
   expect(messages(suite)).toHaveLength(1)
   const long = `test('a', () => {\n${step.repeat(70)}})`
-  expect(messages(long, 'packages/a/src/a.test.ts')[0]).toMatch(/a function of 72 lines/)
+  expect(messages(long, 'packages/a/src/a.test.ts')[0]).toMatch(/function has 72 lines/)
 })
 
-test('documents are looked at for paths of one machine only', () => {
+test('documents are checked only for machine-specific paths', () => {
   const text = `${'word '.repeat(40)}\nsee ${'/work'}/main\n`
   expect(tidyProblems('README.md', text)).toEqual([
-    { path: 'README.md', line: 2, message: `a path of one machine (${'/work'}/main)` },
+    {
+      path: 'README.md',
+      line: 2,
+      message: `machine-specific path: use a relative path (${'/work'}/main)`,
+    },
   ])
 })

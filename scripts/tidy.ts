@@ -1,5 +1,5 @@
-// Style as errors with file and line: what the compiler and the linter do not see. Run by the check
-// command; `node scripts/tidy.ts packages/base` looks at one folder.
+// Checks the style rules that the compiler and the linter do not cover. Part of `npm run check`;
+// `node scripts/tidy.ts packages/base` checks one folder.
 
 import { matchesGlob } from 'node:path'
 import { functionLengths } from './function-lengths.ts'
@@ -8,12 +8,12 @@ import { filesBelow, readFile, report } from './repository.ts'
 import { lineAt, matchesIn, type Problem, type SourceFile, sourceFile } from './source-file.ts'
 
 interface Rule {
-  /** Finds each place where the rule is broken. The flag g is needed. */
+  /** Matches each violation. Must have the `g` flag. */
   readonly pattern: RegExp
   readonly message: string
   /** Default: every file. */
   readonly appliesTo?: (path: string) => boolean
-  /** Files to which it does not apply. */
+  /** Globs of exempt files. */
   readonly except?: readonly string[]
 }
 
@@ -22,9 +22,9 @@ const maxFileLines = 500
 const maxFunctionLines = 70
 const maxHeadLines = 8
 
-const tests = ['**/*.test.ts', '**/*.fuzz.ts', '**/*.bench.ts']
+const tests = ['**/*.test.ts', '**/*.fuzz.ts']
 
-/** Programs and tools at the edge of the system: they live in real time. */
+/** Entry points, tools and the real Env, which may use real time and randomness. */
 const realTime = [
   'packages/base/src/node/**',
   'scripts/**',
@@ -32,28 +32,21 @@ const realTime = [
   'test/{integration,compatibility,chaos,history}/**',
   'examples/**',
   '**/*.fuzz.ts',
-  '**/*.bench.ts',
   '**/main.ts',
 ]
 
-/** Files that may be longer than the rules allow, each with its reason. */
-const longFiles: Readonly<Record<string, string>> = {}
-
-/** Files with lines beyond the limit, each with its reason. */
-const longLines: Readonly<Record<string, string>> = {}
-
 const bannedGlobals: readonly Rule[] = [
   banned('Date.now', 'Clock.wallMs'),
-  // KafkaJS's log entries have times as text, and only a Date makes it of a Clock's.
+  // KafkaJS log entries and the JWT library need a Date, which is built from the Clock's time.
   banned('new Date(', 'Clock.wallMs', [
     'packages/client/src/kafkajs/logger.ts',
     'packages/cluster/src/oauth/bearer-tokens.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),
-  // A socket has a method of that name.
+  // The exempt file implements the socket method of that name.
   banned('setTimeout', 'Clock or Timers', ['packages/cluster/src/clients/process-socket.ts']),
   banned('setInterval', 'Clock or Timers'),
-  // To go on when all promises have settled needs one, in the simulator's clock as in tests.
+  // The simulator's scheduler and tests use it to wait until pending promises have settled.
   banned('setImmediate', 'the scheduler of a Clock', [
     'packages/sim/src/scheduler.ts',
     '**/*.test.ts',
@@ -70,56 +63,58 @@ const bannedGlobals: readonly Rule[] = [
 const otherRules: readonly Rule[] = [
   {
     pattern: /\b(?:async|await|Promise)\b/g,
-    message: 'pure code is synchronous',
+    message: 'pure code must be synchronous',
     appliesTo: isPure,
   },
   {
     pattern: /\bexport\s+default\b|\bexport\s*\{[^}]*\bas\s+default\b/g,
-    message: 'named exports only',
-    // Their loaders ask for a default export.
-    except: ['*.config.ts', 'packages/*/*.config.ts', 'scripts/summary-reporter.ts'],
+    message: 'use named exports, not a default export',
+    // Vitest requires a default export from these files.
+    except: ['*.config.ts', 'scripts/summary-reporter.ts'],
   },
   {
     pattern: /\b(?:test|it|describe|suite|bench)(?:\.\w+)*\.(?:only|skip|todo|fails)\b/g,
-    message: 'every test runs: assert what is true today instead',
+    message: 'every test must run: remove the modifier and assert the current behaviour',
   },
   {
     pattern: /\bcatch\s*(?:\([^)]*\)\s*)?\{\s*\}/g,
-    message: 'an empty catch hides bugs: name the kinds it handles and rethrow the rest',
+    message: 'an empty catch hides bugs: handle the expected errors and rethrow the rest',
   },
   {
     pattern: /\bas\s+unknown\s+as\b/g,
-    message: 'a cast through unknown',
-    except: [...tests, 'packages/base/src/**', 'packages/protocol/src/compile.ts', 'test/**'],
+    message: 'a cast through unknown bypasses type checking: narrow the type instead',
+    except: [...tests, 'test/**'],
   },
   {
     pattern: /(?:^|[;{}\n])\s*(?:export\s+|declare\s+|const\s+)*(?:enum|namespace)\s+\w/g,
-    message: 'no enum and no namespace: they cannot be erased; use a table',
+    message: 'Node cannot strip enums and namespaces: use a const object or a module',
   },
 ]
 
 function banned(name: string, instead: string, except: readonly string[] = []): Rule {
   const escaped = name.replaceAll('.', '\\s*\\.\\s*').replace('new Date(', 'new\\s+Date\\s*\\(')
-  // A method of some object may have the name of a global one; `globalThis.` does not excuse it.
+  // A method with the same name as a global is allowed, unless it is called on `globalThis`.
   const isPlain = /^\w+$/.test(name) && name !== 'randomUUID'
   const prefix = isPlain ? '(?:(?<![\\w$#.])|(?<=\\bglobalThis\\.))' : '(?<![\\w$#])'
   const suffix = name.endsWith('(') ? '' : '\\b'
   return {
     pattern: new RegExp(`${prefix}${escaped}${suffix}`, 'g'),
-    message: `${name.replace('(', '')} reaches past Env: use ${instead}`,
+    message: `${name.replace('(', '')} bypasses Env: use ${instead}`,
     except: [...realTime, ...except],
   }
 }
 
-/** What is wrong with one file; `path` is relative to the repository. */
+/** The style violations in one file. `path` is relative to the repository root. */
 export function tidyProblems(path: string, text: string): Problem[] {
   const problems: Problem[] = machinePaths(path, text)
   if (!path.endsWith('.ts')) return problems
   const file = sourceFile(path, text)
   for (const rule of [...bannedGlobals, ...otherRules]) {
-    if (rule.appliesTo?.(path) === false) continue
+    const matches = matchesIn(file, rule.pattern)
+    // Globs are slower than patterns, and most files have no match.
+    if (matches.length === 0 || rule.appliesTo?.(path) === false) continue
     if (rule.except !== undefined && isIn(path, rule.except)) continue
-    for (const { line, text: found } of matchesIn(file, rule.pattern)) {
+    for (const { line, text: found } of matches) {
       const excerpt = found.replaceAll(/\s+/g, ' ').slice(0, 40)
       problems.push({ path, line, message: `${rule.message} (${excerpt})` })
     }
@@ -131,35 +126,33 @@ export function tidyProblems(path: string, text: string): Problem[] {
 function lengthProblems({ path, text }: SourceFile): Problem[] {
   const problems: Problem[] = []
   const lines = text.split('\n')
-  if (longLines[path] === undefined) {
-    lines.forEach((line, index) => {
-      if (line.length <= maxLineLength || isOneString(line)) return
-      const message = `a line of ${line.length} characters, more than ${maxLineLength}`
-      problems.push({ path, line: index + 1, message })
-    })
-  }
+  lines.forEach((line, index) => {
+    if (line.length <= maxLineLength || isOneString(line)) return
+    const message = `line has ${line.length} characters; the limit is ${maxLineLength}`
+    problems.push({ path, line: index + 1, message })
+  })
   const lineCount = text.endsWith('\n') ? lines.length - 1 : lines.length
-  if (lineCount > maxFileLines && longFiles[path] === undefined) {
-    const message = `a file of ${lineCount} lines, more than ${maxFileLines}`
+  if (lineCount > maxFileLines) {
+    const message = `file has ${lineCount} lines; the limit is ${maxFileLines}`
     problems.push({ path, line: lineCount, message })
   }
   return problems
 }
 
-/** Too long because of a string: a sentence or a path, which no formatter can break. */
+/** Whether the line contains a long literal, which the formatter cannot wrap. */
 function isOneString(line: string): boolean {
   return !/^\s*(?:\/\/|\/?\*)/.test(line) && /(['"`/]).{40,}\1/.test(line)
 }
 
 function functionProblems(file: SourceFile): Problem[] {
   const { path } = file
-  // A suite is a function around functions; each of those counts by itself.
+  // A test suite is a function that contains tests, so nested functions are counted separately.
   const isSuite = isIn(path, [...tests, '**/testing/**', 'test/**'])
   const problems: Problem[] = []
   for (const { line, lineCount, ownLineCount } of functionLengths(file)) {
     const counted = isSuite ? ownLineCount : lineCount
     if (counted <= maxFunctionLines) continue
-    const message = `a function of ${counted} lines, more than ${maxFunctionLines}`
+    const message = `function has ${counted} lines; the limit is ${maxFunctionLines}`
     problems.push({ path, line, message })
   }
   return problems
@@ -168,31 +161,45 @@ function functionProblems(file: SourceFile): Problem[] {
 function commentProblems(file: SourceFile): Problem[] {
   const { path, text, comments } = file
   const problems: Problem[] = []
-  for (const { start, text: comment } of comments) {
+  for (const { start, end } of comments) {
+    const comment = text.slice(start, end)
     const line = lineAt(text, start)
     const leftover = /\b(?:TODO|FIXME|XXX)\b/.exec(comment)?.[0]
-    if (leftover !== undefined) problems.push({ path, line, message: `${leftover} in a comment` })
+    if (leftover !== undefined)
+      problems.push({
+        path,
+        line,
+        message: `${leftover} in a comment: resolve it or file an issue`,
+      })
     const directive = /@ts-(?:ignore|nocheck|expect-error)\b/.exec(comment)?.[0]
-    // In tests of types the last one stands before what must not compile.
+    // Type tests use this directive to assert that code does not compile.
     const isExpected = directive === '@ts-expect-error' && path.endsWith('/types.test.ts')
     if (directive !== undefined && !isExpected) {
-      problems.push({ path, line, message: 'the compiler is told to look away' })
+      problems.push({
+        path,
+        line,
+        message: `${directive} suppresses type errors: fix the types instead`,
+      })
     }
   }
   if (isIn(path, tests)) return problems
   const head = headLines(text)
   if (head === 0) {
-    problems.push({ path, line: 1, message: 'no comment at the top says what the file is for' })
+    problems.push({
+      path,
+      line: 1,
+      message: 'missing header comment: describe the purpose of the file',
+    })
   } else if (head > maxHeadLines) {
-    const message = `${head} lines of comment at the top, more than ${maxHeadLines}`
+    const message = `header comment has ${head} lines; the limit is ${maxHeadLines}`
     problems.push({ path, line: 1, message })
   }
   return problems
 }
 
 /**
- * Lines of prose in the comment that the file begins with: neither empty ones nor drawings and
- * examples, which stand three spaces in.
+ * Counts the lines of prose in the header comment. Empty lines do not count, nor do diagrams and
+ * examples, which are indented by three spaces.
  */
 function headLines(text: string): number {
   let count = 0
@@ -203,13 +210,13 @@ function headLines(text: string): number {
   return count
 }
 
-/** Paths of somebody's machine, in code, comments or documents. */
+/** Finds absolute paths that are specific to one machine, in code, comments or documents. */
 function machinePaths(path: string, text: string): Problem[] {
   const pattern = /(?<![\w.~-])\/(?:work|root|home|Users)\/[\w.-]+|\b[A-Z]:\\\\?Users\b/g
   return [...text.matchAll(pattern)].map(match => ({
     path,
     line: lineAt(text, match.index),
-    message: `a path of one machine (${match[0]})`,
+    message: `machine-specific path: use a relative path (${match[0]})`,
   }))
 }
 
