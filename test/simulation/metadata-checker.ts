@@ -139,11 +139,14 @@ export class MetadataChecker {
         }
         this.#mustBeCounted(topic.id, index, partition)
         const checker = this.#options.partition(topic.id, index)
-        // An eligible incarnation may be elected before anybody knows that it went with its disk.
-        const wasEligible = before?.eligible.includes(image.cluster.broker(leader)?.epoch ?? -1)
         for (const id of isr) {
+          // The controller may admit or elect an incarnation that has just lost its disk: it cannot
+          // know that before the next incarnation registers.
+          const isGone =
+            this.#options.broker(id)?.partitions.brokerEpoch !== image.cluster.broker(id)?.epoch
+          const wasEligible = before?.eligible.includes(image.cluster.broker(id)?.epoch ?? -1)
           const wasCounted = before?.isr.includes(id) || (id === leader && wasEligible)
-          if (wasCounted === true) checker?.mustHoldOnDisk('REP-8', id)
+          if (isGone || wasCounted === true) checker?.mustHoldOnDisk('REP-8', id)
           else checker?.mustHoldAnew('REP-8', id)
         }
         for (const id of [...elr, ...lastKnownElr]) checker?.mustHoldOnDisk('REP-8', id)

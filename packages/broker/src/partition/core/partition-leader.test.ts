@@ -392,3 +392,20 @@ seededTest('the high watermark is durable on the maximal ISR and never falls', 4
   const machine = new RandomLeader(random)
   for (let step = 0; step < 300; step++) machine.step()
 })
+
+test('a follower joins the ISR only after it has deleted what the leader has', () => {
+  const offsets = { logStartOffset: 4, highWatermark: 6, durableEndOffset: 6, logEndOffset: 6 }
+  const machine = leader({ isr: [1, 2], offsets })
+  const fetch = {
+    replicaId: 3,
+    brokerEpoch: 300,
+    currentLeaderEpoch: 5,
+    fetchOffset: 6,
+    lastFetchedEpoch: -1,
+    nowMs: 1,
+  }
+  machine.followerFetched({ ...fetch, logStartOffset: 1 })
+  expect(machine.takeEffects()).toEqual([])
+  machine.followerFetched({ ...fetch, logStartOffset: 4 })
+  expect(proposalIn(machine).isr.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3])
+})

@@ -368,13 +368,15 @@ export class PartitionLeader {
   /**
    * A follower may join once it has fetched in this epoch at or above both the high watermark and
    * the epoch's start offset. Only then does it hold all records that earlier leaders may have
-   * committed, which this leader may not yet know to be committed.
+   * committed, which this leader may not yet know to be committed. It must also have deleted what
+   * this leader has: an ISR member can be elected at any moment, and would serve those records.
    */
   #mayJoin(follower: FollowerProgress): boolean {
     return (
       follower.hasFetched &&
       follower.logEndOffset >= this.#highWatermark &&
       follower.logEndOffset >= this.leaderEpochStartOffset &&
+      follower.logStartOffset >= this.#logStartOffset &&
       this.#nowMs - follower.lastFetchMs <= this.#replicaLagTimeMaxMs &&
       (follower.hasRoom || this.#isMissed(follower)) &&
       this.#isEligible(follower)
