@@ -113,21 +113,37 @@ async function problems(
       }
     })
   }
-  found.push(...(await fullDisks(admin, limit())))
-  return found
+  const probed = await Promise.all([quorumProblems(admin, limit()), brokerProblems(admin, limit())])
+  return [...found, ...probed.flat()]
 }
 
-/** Skips offline brokers, which are reported separately. */
-async function fullDisks(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
+/** Without a quorum no broker is fenced and no ISR shrinks, so the metadata looks healthy. */
+async function quorumProblems(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
+  try {
+    await admin.describeQuorum(limit)
+    return []
+  } catch (error) {
+    // Imported lazily, like the client itself: other commands do not need it.
+    const { KafkaError } = await import('@klamm/client')
+    if (!KafkaError.is(error)) throw error
+    // Other errors, such as a missing permission, say nothing about the quorum.
+    if (!error.retriable) return []
+    return ['the metadata quorum does not respond: a majority of the voters may be down']
+  }
+}
+
+/** Unreachable brokers and full disks. Skips fenced brokers, which are reported separately. */
+async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
   const answers = await admin.describeLogDirs({ partitions: [] }, { ...limit, failures: 'return' })
-  return answers.flatMap(({ value }) =>
-    (value?.logDirs ?? [])
+  return answers.flatMap(({ key, value, error }) => {
+    if (error?.retriable) return [`broker ${key} does not respond`]
+    return (value?.logDirs ?? [])
       .filter(({ isCordoned }) => isCordoned)
       .map(({ usableBytes, path }) => {
         const free = `${Math.floor(usableBytes / 1024 / 1024)} MiB are free in ${path}`
         return `the disk of broker ${value?.brokerId} is full: ${free}`
-      }),
-  )
+      })
+  })
 }
 
 /** Crash reasons by broker id, from the health endpoint. Only the supervisor knows them. */

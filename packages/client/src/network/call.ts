@@ -166,7 +166,7 @@ export class Call {
     this.fail(
       new KafkaError(
         'ERR_REQUEST_TIMEOUT',
-        `${this.#what}: ${what} within ${this.#timeoutMs} ms`,
+        `${this.#what}: ${what} within ${Math.round(this.#timeoutMs)} ms`,
         this.#where,
       ),
     )
