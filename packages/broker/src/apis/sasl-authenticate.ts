@@ -1,15 +1,20 @@
 // SaslAuthenticate (36, KIP-152): exchanges one SASL token. v1 adds the session lifetime (KIP-368).
 
 import { errorCodes, SaslAuthenticate } from '@klamm/protocol'
-import { type Handler, handler } from '../request/handler.ts'
+import { CloseConnection, type Handler, handler } from '../request/handler.ts'
 
 export const saslAuthenticate: Handler<unknown, typeof SaslAuthenticate> = handler({
   schema: SaslAuthenticate,
   versions: [0, 2],
-  handle: (_needs: unknown, { sasl, signal }, { authBytes }) =>
-    sasl === undefined
-      ? refused(errorCodes.ILLEGAL_SASL_STATE)
-      : sasl.authenticate(authBytes, signal),
+  async handle(_needs: unknown, { sasl, signal }, { authBytes }) {
+    if (sasl === undefined) return refused(errorCodes.ILLEGAL_SASL_STATE)
+    const response = await sasl.authenticate(authBytes, signal)
+    // Clients treat an authentication error as fatal, but they retry after a closed connection.
+    if (response.errorCode !== errorCodes.NONE && !sasl.hadCurrentUsers) {
+      throw new CloseConnection('authentication failed before the broker had loaded the metadata')
+    }
+    return response
+  },
   refuse: (_request, errorCode) => refused(errorCode),
 })
 

@@ -179,6 +179,8 @@ export class BrokerParts implements AsyncDisposable {
         secrets,
         checksOfTokens: new Map(listeners.map(({ name, checkToken }) => [name, checkToken])),
         users: () => this.quorum.image.users,
+        // Metadata that contains this incarnation's registration contains all earlier users.
+        hasCurrentUsers: () => this.partitions.brokerEpoch >= 0,
       }),
       layers: () => this.layers(),
       clientRequestBytes: clientRequestBytes(config),

@@ -19,6 +19,7 @@ export interface LoginsOptions extends ExchangeNeeds {
   /** The broker's static configs. */
   readonly config: ReadonlyMap<string, string>
   readonly log: Logger
+  readonly hasCurrentUsers?: SaslSessionOptions['hasCurrentUsers']
 }
 
 type Begin = (needs: ExchangeNeeds) => Exchange
@@ -48,7 +49,7 @@ export class Logins {
   }
 
   #settingsOf(listener: string): Omit<SaslSessionOptions, 'remoteAddress'> {
-    const { config, clock, log } = this.#options
+    const { config, clock, log, hasCurrentUsers } = this.#options
     const value = (name: string): string => listenerValue(config, listener, name) ?? ''
     const needs = { ...this.#options, checkToken: this.#options.checksOfTokens.get(listener) }
     const mechanisms = new Map<string, () => Exchange>()
@@ -61,6 +62,7 @@ export class Logins {
       maxReauthMs: Number(value('connections.max.reauth.ms')) || Number.POSITIVE_INFINITY,
       failureDelayMs: Number(value('connection.failed.authentication.delay.ms')),
       maxRequestBytes: Number(value('sasl.server.max.receive.size')),
+      hasCurrentUsers,
       clock,
       log,
     }

@@ -18,6 +18,8 @@ export interface SaslSessionOptions {
   readonly maxReauthMs: number
   /** The delay before responding to a failed authentication, in ms. */
   readonly failureDelayMs: number
+  /** False while a starting broker may still lack users or passwords. Default: true. */
+  readonly hasCurrentUsers?: (() => boolean) | undefined
   readonly clock: Clock
   readonly log: Logger
   readonly remoteAddress: string
@@ -33,6 +35,7 @@ export class SaslSession {
   #mechanism = ''
   #exchange: Exchange | undefined
   #hasBareTokens = false
+  #hadCurrentUsers = true
 
   constructor(options: SaslSessionOptions) {
     this.#options = options
@@ -61,6 +64,11 @@ export class SaslSession {
     return this.#machine.phase === 'over'
   }
 
+  /** Whether the exchange began after the broker had caught up with the users of the cluster. */
+  get hadCurrentUsers(): boolean {
+    return this.#hadCurrentUsers
+  }
+
   /** Whether the next frame and its response are raw SASL tokens. */
   get expectsBareToken(): boolean {
     return this.#hasBareTokens && this.#machine.phase === 'exchange'
@@ -85,6 +93,7 @@ export class SaslSession {
       this.#logRefusal('the mechanism changed during reauthentication')
       return { errorCode: errorCodes.ILLEGAL_SASL_STATE, mechanisms }
     }
+    this.#hadCurrentUsers = this.#options.hasCurrentUsers?.() ?? true
     this.#exchange = begin()
     return { errorCode: errorCodes.NONE, mechanisms }
   }
@@ -103,7 +112,8 @@ export class SaslSession {
       this.#logRefusal('the principal changed during reauthentication')
     } else {
       this.#machine.refused()
-      this.#logRefusal('invalid credentials')
+      const doubt = this.#hadCurrentUsers ? '' : ', or the broker has not loaded them yet'
+      this.#logRefusal(`invalid credentials${doubt}`)
     }
     if (failureDelayMs > 0) await clock.sleep(failureDelayMs, signal)
     const errorMessage =
