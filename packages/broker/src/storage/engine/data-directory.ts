@@ -12,6 +12,7 @@
 import { existsSync, mkdirSync, promises, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Durability, type Logger, StorageError, silentLogger } from '@klamm/base/env'
+import { systemCode } from '@klamm/base/node'
 import { freeBytes, sync, syncFile } from '../disk/disk-files.ts'
 import { segmentIdOf } from '../segments/segments.ts'
 import { currentBootId, lock } from './directory-lock.ts'
@@ -38,6 +39,7 @@ export class DataDirectory {
   readonly #lock: Disposable
   readonly #spares: SpareFiles
   readonly #use: UsageCache = new Map()
+  #lastUsedBytes = 0
   /** The segment of the newest flush point. */
   #flushedSegment = ''
   #marking: Promise<void> = Promise.resolve()
@@ -194,7 +196,15 @@ export class DataDirectory {
     if (this.#spares.areTooMuch) {
       this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
     }
-    return usageOf(this.path, this.names(), this.#use)
+    try {
+      const usage = usageOf(this.path, this.names(), this.#use)
+      this.#lastUsedBytes = usage.usedBytes
+      return usage
+    } catch (error) {
+      // Client connections can take all file descriptors, which must not stop the broker.
+      if (!['EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
+      return { freeBytes: freeBytes(this.path), usedBytes: this.#lastUsedBytes }
+    }
   }
 
   /** Releases the lock. `isClean` (all is flushed and closed) also removes the unsynced marker. */
