@@ -26,65 +26,99 @@ const address = z.string().transform((text, context): TcpAddress => {
 })
 
 const listener = z.strictObject({
-  /** The address to bind. */
-  listen: address,
-  /** The address that others connect to. Default: `listen`. */
-  advertise: address.optional(),
+  listen: address.describe('The address to bind, as `host:port`.'),
+  advertise: address.optional().describe('The address that others connect to. Default: `listen`.'),
 })
 
-/** Mutual TLS between brokers: only holders of a certificate signed by the CA are accepted. */
+const nonEmpty = z.string().min(1)
+
 const peerTls = z.strictObject({
-  /** A file with the private key and the certificate of this broker: PEM, PKCS12 or JKS. */
-  keystore: z.string().min(1),
-  keystorePassword: z.string().min(1).optional(),
-  /** The password of the private key, when it is not that of the key store. */
-  keyPassword: z.string().min(1).optional(),
-  /** A file with the CA, which must sign certificates only for the brokers of this cluster. */
-  truststore: z.string().min(1),
-  truststorePassword: z.string().min(1).optional(),
-  /**
-   * The full subject name in each broker's certificate, such as `CN=broker-{id},O=Example`. If
-   * omitted, any certificate signed by the CA may claim any broker id.
-   */
-  name: z.string().includes('{id}', { error: 'must contain {id}' }).optional(),
+  keystore: nonEmpty.describe(
+    'A file with the private key and the certificate of this broker: PEM, PKCS12 or JKS.',
+  ),
+  keystorePassword: nonEmpty.optional().describe('The password of the key store.'),
+  keyPassword: nonEmpty
+    .optional()
+    .describe('The password of the private key, if it is not that of the key store.'),
+  truststore: nonEmpty.describe(
+    'A file with the CA, which must sign certificates only for the brokers of this cluster.',
+  ),
+  truststorePassword: nonEmpty.optional().describe('The password of the trust store.'),
+  name: z
+    .string()
+    .includes('{id}', { error: 'must contain {id}' })
+    .optional()
+    .describe(
+      "The full subject of each broker's certificate, such as `CN=broker-{id},O=Example`. " +
+        'If omitted, any certificate signed by the CA may claim any broker id.',
+    ),
 })
 
-/** `protocol` defaults to SASL_PLAINTEXT if `users` are configured, otherwise to PLAINTEXT. */
-const clientListener = listener.extend({ protocol: z.enum(securityProtocols).optional() })
-const peerListener = listener.extend({ tls: peerTls.optional() })
+const clientListener = listener.extend({
+  protocol: z
+    .enum(securityProtocols)
+    .optional()
+    .describe('Default: `SASL_PLAINTEXT` if there are `users`, otherwise `PLAINTEXT`.'),
+})
+const peerListener = listener.extend({
+  tls: peerTls.optional().describe('Mutual TLS between brokers.'),
+})
+
+const user = z.strictObject({
+  name: nonEmpty.describe('The SASL user name.'),
+  password: nonEmpty.describe('The password; only its SCRAM credentials are stored.'),
+})
 
 const brokerFile = z.strictObject({
-  id: z.number().int().min(0).max(2_147_483_647),
-  /** 22 characters, the same for all brokers. `klamm cluster new-id` generates one. */
+  id: z.number().int().min(0).max(2_147_483_647).describe('The broker id, unique in the cluster.'),
   cluster: z
     .string()
-    .regex(/^[A-Za-z0-9_-]{22}$/, "must be an id of 22 characters from 'klamm cluster new-id'"),
-  /** The failure domain: a rack, a host or a data centre. Replicas are spread over zones. */
-  zone: z.string().min(1),
-  data: z.string().min(1),
-  /** A single client listener. For several, set `listeners` and the related keys in `config`. */
-  clients: clientListener.optional(),
-  peers: peerListener,
-  /** The initial voters of the metadata quorum: their peer addresses by broker id. */
-  voters: z.record(z.string().regex(/^\d+$/, 'must be a broker id'), address),
-  durability: z.enum(['fsync', 'os']).default('fsync'),
-  logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
-  /** The address of the metrics and health endpoints. Default: 127.0.0.1:9404, if it is free. */
-  metrics: address.optional(),
-  /** The token that requests to those endpoints must carry: `Authorization: Bearer …`. */
-  metricsToken: z.string().min(16).optional(),
-  /** Client requests that take longer are logged. */
-  slowRequestMs: z.number().positive().default(1_000),
-  /** The initial users of a new cluster. Must be the same on all voters. */
+    .regex(/^[A-Za-z0-9_-]{22}$/, "must be an id of 22 characters from 'klamm cluster new-id'")
+    .describe('The cluster id from `klamm cluster new-id`, the same for all brokers.'),
+  zone: nonEmpty.describe(
+    'The failure domain: a rack, a host or a data centre. Replicas are spread over zones.',
+  ),
+  data: nonEmpty.describe('The data directory.'),
+  clients: clientListener
+    .optional()
+    .describe('A single client listener. For several, set `listeners` in `config` instead.'),
+  peers: peerListener.describe('The inter-broker listener.'),
+  voters: z
+    .record(z.string().regex(/^\d+$/, 'must be a broker id'), address)
+    .describe('The initial voters of the metadata quorum: their peer addresses by broker id.'),
+  durability: z
+    .enum(['fsync', 'os'])
+    .default('fsync')
+    .describe('Whether records are acknowledged after the flush or from the page cache.'),
+  logLevel: z
+    .enum(['debug', 'info', 'warn', 'error', 'silent'])
+    .default('info')
+    .describe('The lowest level that is logged.'),
+  metrics: address
+    .optional()
+    .describe('The address of the metrics and health endpoints. Default: 127.0.0.1:9404, if free.'),
+  metricsToken: z
+    .string()
+    .min(16)
+    .optional()
+    .describe('The bearer token that requests to those endpoints need; at least 16 characters.'),
+  slowRequestMs: z
+    .number()
+    .positive()
+    .default(1_000)
+    .describe('Client requests that take longer are logged.'),
   users: z
-    .array(z.strictObject({ name: z.string().min(1), password: z.string().min(1) }))
-    .default([]),
-  /**
-   * Allows non-loopback listeners without authentication, so that any host that reaches them can
-   * read and write all data. `metrics` allows this for the metrics endpoint only.
-   */
-  allowUnauthenticated: z.union([z.boolean(), z.literal('metrics')]).default(false),
-  config: configs,
+    .array(user)
+    .default([])
+    .describe('The initial users of a new cluster. Must be the same on all voters.'),
+  allowUnauthenticated: z
+    .union([z.boolean(), z.literal('metrics')])
+    .default(false)
+    .describe(
+      'Allows non-loopback listeners without authentication, so that any host that reaches them ' +
+        'can read and write all data. `metrics` allows this for the metrics endpoint only.',
+    ),
+  config: configs.describe('Broker configs, by their Kafka names.'),
 })
 
 export interface BrokerSettings {

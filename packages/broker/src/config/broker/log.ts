@@ -41,15 +41,31 @@ export const logConfigs = {
     rejected: rejections.cordon,
     update: 'storedOnly',
   },
-  'log.cleaner.backoff.ms': { type: 'long', default: '15000', min: 0, update: 'clusterWide' },
-  'log.cleaner.dedupe.buffer.size': { type: 'long', default: '134217728', update: 'clusterWide' },
+  'log.cleaner.backoff.ms': {
+    type: 'long',
+    default: '15000',
+    min: 0,
+    update: 'clusterWide',
+    doc: 'How long the log cleaner waits when there is nothing to compact.',
+  },
+  'log.cleaner.dedupe.buffer.size': {
+    type: 'long',
+    default: '134217728',
+    update: 'clusterWide',
+    doc: 'Memory for the keys of one compaction pass, in bytes.',
+  },
   'log.cleaner.delete.retention.ms': {
     type: 'long',
     default: '86400000',
     min: 0,
     update: 'clusterWide',
   },
-  'log.cleaner.enable': { type: 'boolean', default: 'true', update: 'clusterWide' },
+  'log.cleaner.enable': {
+    type: 'boolean',
+    default: 'true',
+    update: 'clusterWide',
+    doc: 'Whether compaction runs.',
+  },
   'log.cleaner.io.buffer.load.factor': {
     type: 'double',
     default: '0.9',
@@ -67,6 +83,7 @@ export const logConfigs = {
     type: 'double',
     default: '1.7976931348623157E308',
     update: 'clusterWide',
+    doc: 'Maximum I/O rate of compaction.',
   },
   'log.cleaner.max.compaction.lag.ms': {
     type: 'long',
@@ -213,6 +230,7 @@ export const logConfigs = {
     default: '300000',
     min: 1,
     update: 'clusterWide',
+    doc: 'How often retention looks for records to delete.',
   },
   'log.retention.hours': { type: 'int', default: '168' },
   'log.retention.minutes': { type: 'int' },
@@ -250,6 +268,7 @@ export const logConfigs = {
     default: '86400000',
     min: 1,
     update: 'clusterWide',
+    doc: 'How long a partition keeps the state of an idle idempotent producer.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

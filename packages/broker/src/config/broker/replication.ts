@@ -17,7 +17,11 @@ export const replicationConfigs = {
     min: 1,
     ignored: true,
   },
-  'auto.leader.rebalance.enable': { type: 'boolean', default: 'true' },
+  'auto.leader.rebalance.enable': {
+    type: 'boolean',
+    default: 'true',
+    doc: 'Whether leadership returns to preferred leaders automatically.',
+  },
   'default.replication.factor': {
     type: 'int',
     default: '1',
@@ -53,11 +57,25 @@ export const replicationConfigs = {
     update: 'storedOnly',
   },
   'replica.fetch.backoff.ms': { type: 'int', default: '1000', min: 0, ignored: true },
-  'replica.fetch.max.bytes': { type: 'int', default: '1048576', min: 0 },
+  'replica.fetch.max.bytes': {
+    type: 'int',
+    default: '1048576',
+    min: 0,
+    doc: 'Bytes per partition that a follower requests in one fetch.',
+  },
   'replica.fetch.min.bytes': { type: 'int', default: '1', ignored: true },
-  'replica.fetch.response.max.bytes': { type: 'int', default: '10485760', min: 0 },
+  'replica.fetch.response.max.bytes': {
+    type: 'int',
+    default: '10485760',
+    min: 0,
+    doc: 'Total bytes that a follower requests in one fetch.',
+  },
   'replica.fetch.wait.max.ms': { type: 'int', default: '500', ignored: true },
-  'replica.high.watermark.checkpoint.interval.ms': { type: 'long', default: '5000' },
+  'replica.high.watermark.checkpoint.interval.ms': {
+    type: 'long',
+    default: '5000',
+    doc: 'How often high watermarks are written to disk.',
+  },
   'replica.lag.time.max.ms': {
     type: 'long',
     default: '30000',
@@ -66,6 +84,16 @@ export const replicationConfigs = {
   'replica.selector.class': { type: 'string', ignored: true },
   'replica.socket.receive.buffer.bytes': { type: 'int', default: '65536', ignored: true },
   'replica.socket.timeout.ms': { type: 'int', default: '30000', ignored: true },
-  'replication.quota.window.num': { type: 'int', default: '11', min: 1 },
-  'replication.quota.window.size.seconds': { type: 'int', default: '1', min: 1 },
+  'replication.quota.window.num': {
+    type: 'int',
+    default: '11',
+    min: 1,
+    doc: 'Number of windows of the replication throttle.',
+  },
+  'replication.quota.window.size.seconds': {
+    type: 'int',
+    default: '1',
+    min: 1,
+    doc: 'Length of one window of the replication throttle.',
+  },
 } as const satisfies ConfigTable

@@ -8,7 +8,10 @@ import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'
 
 export const serverConfigs = {
-  'advertised.listeners': { type: 'list' },
+  'advertised.listeners': {
+    type: 'list',
+    doc: 'The addresses that clients are given, if they differ from listeners.',
+  },
   'alter.config.policy.class.name': { type: 'class', rejected: rejections.policy },
   'auto.create.topics.enable': {
     type: 'boolean',
@@ -37,9 +40,23 @@ export const serverConfigs = {
     rejected: rejections.configProviders,
     update: 'storedOnly',
   },
-  'connection.failed.authentication.delay.ms': { type: 'int', default: '100', min: 0 },
-  'connections.max.idle.ms': { type: 'long', default: '600000', update: 'clusterWide' },
-  'connections.max.reauth.ms': { type: 'long', default: '0' },
+  'connection.failed.authentication.delay.ms': {
+    type: 'int',
+    default: '100',
+    min: 0,
+    doc: 'Delay before the response to a failed authentication.',
+  },
+  'connections.max.idle.ms': {
+    type: 'long',
+    default: '600000',
+    update: 'clusterWide',
+    doc: 'An idle connection is closed after this time; negative means never.',
+  },
+  'connections.max.reauth.ms': {
+    type: 'long',
+    default: '0',
+    doc: 'SASL clients must authenticate again after this time; 0 means never.',
+  },
   'create.topic.policy.class.name': { type: 'class', rejected: rejections.policy },
   'delete.records.purgatory.purge.interval.requests': { type: 'int', default: '1', ignored: true },
   'delete.topic.enable': {
@@ -49,24 +66,53 @@ export const serverConfigs = {
     update: 'clusterOnly',
   },
   'early.start.listeners': { type: 'list', ignored: true },
-  'fetch.max.bytes': { type: 'int', default: '57671680', min: 1024 },
+  'fetch.max.bytes': {
+    type: 'int',
+    default: '57671680',
+    min: 1024,
+    doc: 'Maximum bytes of records in one fetch response.',
+  },
   'fetch.purgatory.purge.interval.requests': { type: 'int', default: '1000', ignored: true },
   'listener.security.protocol.map': {
     type: 'string',
     default: 'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     update: 'unchangedOnly',
+    doc: 'The security protocol of each listener name.',
   },
-  listeners: { type: 'list', default: 'PLAINTEXT://:9092', update: 'unchangedOnly' },
+  listeners: {
+    type: 'list',
+    default: 'PLAINTEXT://:9092',
+    update: 'unchangedOnly',
+    doc: 'The client listeners, as NAME://host:port.',
+  },
   // Kafka allows 0 for both; here no client could then connect to revert it.
   'max.connection.creation.rate': {
     type: 'int',
     default: '2147483647',
     min: 1,
     update: 'clusterWide',
+    doc: 'Maximum number of new client connections per second.',
   },
-  'max.connections': { type: 'int', default: '2147483647', min: 1, update: 'clusterWide' },
-  'max.connections.per.ip': { type: 'int', default: '2147483647', min: 0, update: 'clusterWide' },
-  'max.connections.per.ip.overrides': { type: 'string', default: '', update: 'clusterWide' },
+  'max.connections': {
+    type: 'int',
+    default: '2147483647',
+    min: 1,
+    update: 'clusterWide',
+    doc: 'Maximum number of client connections.',
+  },
+  'max.connections.per.ip': {
+    type: 'int',
+    default: '2147483647',
+    min: 0,
+    update: 'clusterWide',
+    doc: 'Maximum number of connections from one address.',
+  },
+  'max.connections.per.ip.overrides': {
+    type: 'string',
+    default: '',
+    update: 'clusterWide',
+    doc: 'Connection limits of single addresses, as address:count.',
+  },
   'max.egress.bytes.per.second': {
     type: 'long',
     default: '-1',
@@ -74,7 +120,12 @@ export const serverConfigs = {
     update: 'clusterWide',
     doc: 'Total rate at which clients may read from the broker before they are throttled.',
   },
-  'max.incremental.fetch.session.cache.slots': { type: 'int', default: '1000', min: 0 },
+  'max.incremental.fetch.session.cache.slots': {
+    type: 'int',
+    default: '1000',
+    min: 0,
+    doc: 'Maximum number of fetch sessions.',
+  },
   'max.ingress.bytes.per.second': {
     type: 'long',
     default: '-1',
@@ -94,6 +145,7 @@ export const serverConfigs = {
     default: '2000',
     min: 1,
     update: 'clusterWide',
+    doc: 'Maximum number of partitions in a DescribeTopicPartitions response.',
   },
   'metric.reporters': {
     type: 'list',
@@ -107,16 +159,35 @@ export const serverConfigs = {
   'num.io.threads': { type: 'int', default: '8', min: 1, ignored: true, update: 'storedOnly' },
   'num.network.threads': { type: 'int', default: '3', min: 1, ignored: true, update: 'storedOnly' },
   'producer.purgatory.purge.interval.requests': { type: 'int', default: '1000', ignored: true },
-  'queued.max.request.bytes': { type: 'long', default: '-1' },
+  'queued.max.request.bytes': {
+    type: 'long',
+    default: '-1',
+    doc: 'Memory for client requests in progress; -1 selects the built-in limit.',
+  },
   'queued.max.requests': { type: 'int', default: '500', min: 1, ignored: true },
-  'quota.window.num': { type: 'int', default: '11', min: 1 },
-  'quota.window.size.seconds': { type: 'int', default: '1', min: 1 },
+  'quota.window.num': {
+    type: 'int',
+    default: '11',
+    min: 1,
+    doc: 'Number of windows of client quotas.',
+  },
+  'quota.window.size.seconds': {
+    type: 'int',
+    default: '1',
+    min: 1,
+    doc: 'Length of one window of client quotas.',
+  },
   'request.timeout.ms': { type: 'int', default: '30000', ignored: true },
   'socket.connection.setup.timeout.max.ms': { type: 'long', default: '30000', ignored: true },
   'socket.connection.setup.timeout.ms': { type: 'long', default: '10000', ignored: true },
   'socket.listen.backlog.size': { type: 'int', default: '50', min: 1, ignored: true },
   'socket.receive.buffer.bytes': { type: 'int', default: '102400', ignored: true },
-  'socket.request.max.bytes': { type: 'int', default: '104857600', min: 1 },
+  'socket.request.max.bytes': {
+    type: 'int',
+    default: '104857600',
+    min: 1,
+    doc: 'Maximum size of a client request.',
+  },
   'socket.send.buffer.bytes': { type: 'int', default: '102400', ignored: true },
   'telemetry.max.bytes': { type: 'int', default: '1048576', min: 1, ignored: true },
 } as const satisfies ConfigTable

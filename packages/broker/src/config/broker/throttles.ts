@@ -10,12 +10,14 @@ export const throttleConfigs = {
     default: longestMax,
     min: 0,
     update: 'clusterWide',
+    doc: 'Bytes per second that throttled followers on the broker may fetch.',
   },
   'leader.replication.throttled.rate': {
     type: 'long',
     default: longestMax,
     min: 0,
     update: 'clusterWide',
+    doc: 'Bytes per second that throttled leaders on the broker may send.',
   },
   'replica.alter.log.dirs.io.max.bytes.per.second': {
     type: 'long',

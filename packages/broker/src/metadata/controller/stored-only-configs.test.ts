@@ -73,7 +73,8 @@ test('a config that is in effect, or that Klamm fills in, is not marked', () => 
     'ssl.keystore.location',
     'log.dirs',
   ]) {
-    expect(described(c, '1', name)).toMatchObject({ name, doc: undefined })
+    const doc = expect.not.stringContaining(noEffectNote)
+    expect(described(c, '1', name)).toMatchObject({ name, doc })
   }
 })
 
