@@ -34,6 +34,15 @@ test('every relative link leads to a file and a heading', () => {
   expect(broken).toEqual([])
 })
 
+test('every runbook of an alert is a section of the operations page', () => {
+  const page = 'docs/operations.md'
+  const alerts = readFile('docs/observability/alerts.yaml')
+  const links = [...alerts.matchAll(/runbook: (\S+)/g)].map(([, link = '']) => link)
+  expect(links).not.toEqual([])
+  const sections = anchorsOf(page).map(anchor => `${page}#${anchor}`)
+  expect(links.filter(link => !sections.includes(link))).toEqual([])
+})
+
 test('every source file that a page names exists', () => {
   const sources = filesBelow(['.'], ['.ts']).map(path => `/${path}`)
   const named = pages.flatMap(page =>

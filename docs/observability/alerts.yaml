@@ -1,4 +1,5 @@
 # Alert rules for Prometheus: `rule_files: [alerts.yaml]`. Each summary states the problem and its impact.
+# `runbook` is a path in Klamm's repository.
 groups:
   - name: klamm
     rules:
@@ -8,6 +9,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions are offline: they have no leader, so produce and fetch requests fail"
+          runbook: docs/operations.md#checking-health
 
       - alert: KafkaUnderMinIsr
         expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
@@ -15,6 +17,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all are rejected"
+          runbook: docs/operations.md#checking-health
 
       - alert: KafkaNoController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
@@ -22,6 +25,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "There are {{ $value }} active controllers instead of 1: topic and broker metadata cannot change"
+          runbook: docs/operations.md#loss-of-quorum
 
       - alert: KafkaUncleanLeaderElection
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0
@@ -35,6 +39,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "All replicas of broker {{ $labels.broker }} are offline: its data was lost"
+          runbook: docs/operations.md#replacing-a-broker
 
       - alert: KafkaBrokerAway
         expr: sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
@@ -42,6 +47,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} brokers are fenced: they are registered but not serving clients"
+          runbook: docs/operations.md#restarting-after-a-crash-or-power-loss
 
       - alert: KafkaBrokerRestarts
         expr: increase(klamm_broker_restarts_total[30m]) > 2
@@ -55,6 +61,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} partitions are under-replicated: fault tolerance is reduced"
+          runbook: docs/operations.md#checking-health
 
       - alert: KafkaDiskAlmostFull
         expr: klamm_disk_free_bytes / (klamm_disk_free_bytes + klamm_disk_used_bytes) < 0.15
@@ -62,6 +69,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of broker {{ $labels.broker }} has {{ $value | humanizePercentage }} free space left"
+          runbook: docs/operations.md#full-disk
 
       - alert: KafkaConsumerLag
         expr: min_over_time(kafka_consumergroup_lag_sum[10m]) > 10000
