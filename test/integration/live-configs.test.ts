@@ -240,7 +240,8 @@ test('every other changeable config is for logs, a default of topics, or without
     ({ isReadOnly, documentation }) => !isReadOnly && !documentation?.startsWith('No effect'),
   )
   const names = changeable.map(({ name }) => name).filter(name => !name.startsWith('log.'))
-  // Passwords of stores are read at start, and marked once they are set at run time.
-  const others = names.filter(name => !known.includes(name) && !name.endsWith('.password'))
+  // Types and passwords of stores are read at start, and marked once they are set at run time.
+  const isOfStore = (name: string) => /\.password$|store\.type$/.test(name)
+  const others = names.filter(name => !known.includes(name) && !isOfStore(name))
   expect(others).toEqual(shownElsewhere)
 })
