@@ -98,7 +98,9 @@ test('a user may do what was allowed and nothing else', async () => {
 test('the command creates, lists and deletes them', async () => {
   const about = ['--user', 'alice', '--topic', 'orders-*']
   expect((await klamm('acl', 'create', ...about)).code).toBe(2)
-  expect((await klamm('acl', 'create', ...about, '--allow', 'eat')).err).toContain("'eat' is none")
+  expect((await klamm('acl', 'create', ...about, '--allow', 'eat')).err).toContain(
+    "argument 'eat' is invalid",
+  )
   const options = [
     '--group',
     'billing',

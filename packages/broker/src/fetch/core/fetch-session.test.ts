@@ -322,3 +322,14 @@ test('clients that name ever more partitions go on without a session', () => {
   expect(machine.begin({ ...more, sessionEpoch: 2 }, 0).error).toBe('FETCH_SESSION_ID_NOT_FOUND')
   expect(machine.get(sessionId)).toBeUndefined()
 })
+
+test('a follower is sent the log start offset until it has adopted it', () => {
+  const machine = cache()
+  const answer = { ...quiet, logStartOffset: 4 }
+  const at = (logStartOffset: number) => [{ ...partition('a', 5), logStartOffset }]
+  const respond = (request: Partial<SessionRequest>) =>
+    machine.begin(ask({ isFollower: true, ...request }), 0).respond([answer], 0)
+  const { sessionId } = respond({ partitions: at(0) })
+  expect(respond({ sessionId, sessionEpoch: 1 }).included).toEqual([0])
+  expect(respond({ sessionId, sessionEpoch: 2, partitions: at(4) }).included).toEqual([])
+})

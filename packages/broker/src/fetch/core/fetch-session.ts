@@ -68,7 +68,11 @@ class CachedPartition {
 
   /** Whether an incremental response must include the partition. Records the values as sent. */
   tell(answer: PartitionAnswer): boolean {
+    // A follower that discarded a response, as after a leader epoch change, must still learn the
+    // log start offset: it cannot join the ISR without it. Consumers send -1.
+    const { logStartOffset } = this.request
     const hasNews =
+      (logStartOffset >= 0 && logStartOffset < answer.logStartOffset) ||
       answer.sizeInBytes > 0 ||
       answer.highWatermark !== this.#highWatermark ||
       answer.lastStableOffset !== this.#lastStableOffset ||
