@@ -1,6 +1,7 @@
 // Everything that the code offers to programs and scripts: exports and options, commands and flags,
 // exit codes, keys of the broker file, configs, HTTP routes, metrics and Kafka API versions.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { startCluster } from '@klamm/cluster'
 import { ApiVersions } from '@klamm/protocol'
 import type { Command } from 'commander'
@@ -13,7 +14,7 @@ import { newProgram } from '../../packages/cli/src/program.ts'
 import { brokerFileSchema } from '../../packages/cluster/src/hosts/broker-file.ts'
 import { paths } from '../../packages/cluster/src/metrics/routes.ts'
 import { RawClient } from '../integration/raw-client.ts'
-import { leaves, type Surface } from './surface.ts'
+import { leaves, missingFrom, type Surface } from './surface.ts'
 import { typedSurface } from './typed-surface.ts'
 
 /** `released` guides the listing of types: see `typedSurface`. */
@@ -25,7 +26,7 @@ export async function currentSurface(released?: Surface): Promise<Surface> {
     ['broker file', schemaSurface(brokerFileSchema())],
     ['broker configs', leaves(staticConfigNames())],
     ['topic configs', leaves(topicConfigNames())],
-    ...(await servedSurface()),
+    ...(await servedSurface(released?.get('metrics'))),
   ])
 }
 
@@ -56,7 +57,7 @@ function schemaSurface(schema: object): Surface {
 }
 
 /** As a running cluster with a topic and a consumer group serves them. */
-async function servedSurface(): Promise<Surface> {
+async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surface> {
   await using cluster = await startCluster({ mode: 'inline', metricsPort: 0, logLevel: 'error' })
   await cluster.ready()
   await using admin = cluster.client().admin()
@@ -76,9 +77,15 @@ async function servedSurface(): Promise<Surface> {
     const versions = Array.from({ length: maxVersion - minVersion + 1 }, (_, i) => minVersion + i)
     return [`key ${apiKey}`, leaves(versions.map(version => `v${version}`))] as const
   })
+  // Some series appear only after their first sample, such as those of the event loop.
+  let metrics = metricsSurface(await cluster.metrics())
+  for (let i = 0; i < 100 && missingFrom(metrics, releasedMetrics).length > 0; i++) {
+    await sleep(200)
+    metrics = metricsSurface(await cluster.metrics())
+  }
   return new Map([
     ['routes', leaves(routes)],
-    ['metrics', metricsSurface(await cluster.metrics())],
+    ['metrics', metrics],
     ['Kafka APIs', new Map(apis)],
   ])
 }
