@@ -51,7 +51,8 @@ export class LmdbPages implements Disposable {
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
-    for (let number = this.metas[0]?.root; number !== undefined && pages.length < maxDepth; ) {
+    let number: number | undefined = this.metas.at(0)?.root
+    while (number !== undefined && pages.length < maxDepth) {
       const page = this.#page(number)
       if (page === undefined) break
       pages.push(page)
