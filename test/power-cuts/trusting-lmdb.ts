@@ -12,7 +12,7 @@ const changes = [
 registerHooks({
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context)
-    if (!url.endsWith('/storage/lmdb-environment.ts')) return loaded
+    if (!url.endsWith('/lmdb-environment.ts')) return loaded
     let source = `${loaded.source}`
     for (const [safe, harmful] of changes) {
       if (!source.includes(safe)) throw new Error(`LMDB is not opened with ${safe}`)
