@@ -333,3 +333,13 @@ test('a follower is sent the log start offset until it has adopted it', () => {
   expect(respond({ sessionId, sessionEpoch: 1 }).included).toEqual([0])
   expect(respond({ sessionId, sessionEpoch: 2, partitions: at(4) }).included).toEqual([])
 })
+
+test('unchanged offsets are sent once more in a new leader epoch', () => {
+  const machine = cache()
+  const sessionId = opened(machine, ['a'])
+  const respond = (sessionEpoch: number, partitions: FetchPartition[]) =>
+    machine.begin(ask({ sessionId, sessionEpoch, partitions }), 0).respond([quiet], 0).included
+  expect(respond(1, [])).toEqual([])
+  expect(respond(2, [{ ...partition('a'), currentLeaderEpoch: 2 }])).toEqual([0])
+  expect(respond(3, [])).toEqual([])
+})

@@ -61,6 +61,7 @@ class CachedPartition {
   #highWatermark = -1
   #lastStableOffset = -1
   #logStartOffset = -1
+  #leaderEpoch = -1
 
   constructor(request: FetchPartition) {
     this.request = request
@@ -68,10 +69,11 @@ class CachedPartition {
 
   /** Whether an incremental response must include the partition. Records the values as sent. */
   tell(answer: PartitionAnswer): boolean {
-    // A follower that discarded a response, as after a leader epoch change, must still learn the
-    // log start offset: it cannot join the ISR without it. Consumers send -1.
-    const { logStartOffset } = this.request
+    // A follower discards a response to a fetch of an earlier leader epoch, so the offsets are sent
+    // again in a new one. It cannot join the ISR without the log start offset. Consumers send -1.
+    const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
+      currentLeaderEpoch !== this.#leaderEpoch ||
       (logStartOffset >= 0 && logStartOffset < answer.logStartOffset) ||
       answer.sizeInBytes > 0 ||
       answer.highWatermark !== this.#highWatermark ||
@@ -84,6 +86,7 @@ class CachedPartition {
     this.#highWatermark = answer.error === 'NONE' ? answer.highWatermark : -1
     this.#lastStableOffset = answer.lastStableOffset
     this.#logStartOffset = answer.logStartOffset
+    this.#leaderEpoch = currentLeaderEpoch
     return hasNews
   }
 }
