@@ -56,8 +56,8 @@ export class PartitionChecker {
   #clientHighWatermark = 0
   /** A leader that stopped at the same moment has said that all before it is committed. */
   #unseenEnd = 0
-  /** Acknowledged by it. */
-  #unseenAcks: AckedRecord[] = []
+  /** Checks of what that leader acknowledged or served. They run once the records can be read. */
+  #deferred: (() => void)[] = []
   /** How many of the committed batches disks were seen to hold. */
   readonly #heldOnDisk = new Map<StoredBatches, number>()
 
@@ -230,7 +230,7 @@ export class PartitionChecker {
   /** Whatever was acknowledged must be committed by now. */
   mustHaveSeenAll(): void {
     this.#unseenEnd = 0
-    for (const record of this.#unseenAcks.splice(0)) this.acked(record)
+    for (const check of this.#deferred.splice(0)) check()
   }
 
   /** An acknowledgement names the offset at which the record is committed. */
@@ -238,7 +238,7 @@ export class PartitionChecker {
     const { value, offset } = record
     const committedAt = this.#offsetOf.get(value)
     if (committedAt === undefined && this.#committed.end < this.#unseenEnd) {
-      this.#unseenAcks.push(record)
+      this.#deferred.push(() => this.acked(record))
       return
     }
     demand('REP-1', committedAt !== undefined, () => `${value} was acknowledged, not committed`)
@@ -255,6 +255,10 @@ export class PartitionChecker {
 
   /** What a consumer was given at an offset. */
   consumed(offset: number, value: string): void {
+    if (offset >= this.#committed.end && offset < this.#unseenEnd) {
+      this.#deferred.push(() => this.consumed(offset, value))
+      return
+    }
     demand('REP-12', offset < this.#committed.end, () => {
       return `a consumer of ${this.#options.name} got ${value} at ${offset}, not committed`
     })

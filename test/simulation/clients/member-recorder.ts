@@ -77,7 +77,9 @@ export class MemberRecorder {
       let { next } = reading
       for (const message of messages) {
         const { offset } = message
-        const isNext = offset >= next && checkers.isNeedless(topicId, partition, next, offset)
+        const isNext =
+          offset === next ||
+          (offset > next && checkers.isNeedless(topicId, partition, next, offset))
         demand('REP-12', isNext, () => `${name} is given ${offset} of ${where}, not ${next}`)
         checkers.consumed(topicId, partition, offset, idOf(message))
         next = offset + 1
