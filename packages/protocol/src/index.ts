@@ -62,6 +62,16 @@ export {
   type BrokerRegistrationResponse,
 } from './apis/broker-registration.ts'
 export {
+  ConsumerGroupDescribe,
+  type ConsumerGroupDescribeRequest,
+  type ConsumerGroupDescribeResponse,
+} from './apis/consumer-group-describe.ts'
+export {
+  ConsumerGroupHeartbeat,
+  type ConsumerGroupHeartbeatRequest,
+  type ConsumerGroupHeartbeatResponse,
+} from './apis/consumer-group-heartbeat.ts'
+export {
   CreateAcls,
   type CreateAclsRequest,
   type CreateAclsResponse,

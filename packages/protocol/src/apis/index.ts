@@ -13,6 +13,8 @@ import { ApiVersions } from './api-versions.ts'
 import { AssignReplicasToDirs } from './assign-replicas-to-dirs.ts'
 import { BrokerHeartbeat } from './broker-heartbeat.ts'
 import { BrokerRegistration } from './broker-registration.ts'
+import { ConsumerGroupDescribe } from './consumer-group-describe.ts'
+import { ConsumerGroupHeartbeat } from './consumer-group-heartbeat.ts'
 import { CreateAcls } from './create-acls.ts'
 import { CreatePartitions } from './create-partitions.ts'
 import { CreateTopics } from './create-topics.ts'
@@ -106,6 +108,8 @@ export const apiSchemas: readonly ApiSchema[] = [
   BrokerHeartbeat,
   UnregisterBroker,
   AllocateProducerIds,
+  ConsumerGroupHeartbeat,
+  ConsumerGroupDescribe,
   AssignReplicasToDirs,
   ListConfigResources,
   DescribeTopicPartitions,
