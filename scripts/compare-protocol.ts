@@ -82,10 +82,19 @@ const deliberateTypes = new Map<string, string>([
   ['Produce.response.responses.partitionResponses.logAppendTimeMs', 'int64Rounded'],
   ['DescribeProducers.response.topics.partitions.activeProducers.lastTimestamp', 'int64Rounded'],
   ['DeleteRecords.request.topics.partitions.offset', 'int64Clamped'],
+  ['ListTransactions.request.producerIdFilters', 'int64Clamped'],
+  ['ListTransactions.request.durationFilter', 'int64Clamped'],
+  ['DescribeProducers.response.topics.partitions.activeProducers.producerId', 'int64Rounded'],
+  ['DescribeLogDirs.response.results.totalBytes', 'int64Clamped'],
+  ['DescribeLogDirs.response.results.usableBytes', 'int64Clamped'],
 ])
 
 /** Fields that Kafka does not have. */
-const ownFields: ReadonlySet<string> = new Set(['GroupMetadataValue.members.protocols'])
+const ownFields: ReadonlySet<string> = new Set([
+  'GroupMetadataValue.members.protocols',
+  'GroupMetadataValue.members.runId',
+  'OffsetCommitValue.taggedExpireTimestamp',
+])
 
 /** Every difference that is not deliberate. The error codes are compared when `tables` is given. */
 export function compareProtocol(

@@ -2,6 +2,16 @@
 
 export { type ApiName, apiKeys, apiNameOf, isFlexible } from './api-keys.ts'
 export {
+  AddOffsetsToTxn,
+  type AddOffsetsToTxnRequest,
+  type AddOffsetsToTxnResponse,
+} from './apis/add-offsets-to-txn.ts'
+export {
+  AddPartitionsToTxn,
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
+} from './apis/add-partitions-to-txn.ts'
+export {
   AddRaftVoter,
   type AddRaftVoterRequest,
   type AddRaftVoterResponse,
@@ -152,6 +162,11 @@ export {
   type DescribeTopicPartitionsResponse,
 } from './apis/describe-topic-partitions.ts'
 export {
+  DescribeTransactions,
+  type DescribeTransactionsRequest,
+  type DescribeTransactionsResponse,
+} from './apis/describe-transactions.ts'
+export {
   DescribeUserScramCredentials,
   type DescribeUserScramCredentialsRequest,
   type DescribeUserScramCredentialsResponse,
@@ -161,6 +176,7 @@ export {
   type ElectLeadersRequest,
   type ElectLeadersResponse,
 } from './apis/elect-leaders.ts'
+export { EndTxn, type EndTxnRequest, type EndTxnResponse } from './apis/end-txn.ts'
 export { Envelope, type EnvelopeRequest, type EnvelopeResponse } from './apis/envelope.ts'
 export { Fetch, type FetchRequest, type FetchResponse } from './apis/fetch.ts'
 export {
@@ -198,6 +214,11 @@ export {
   type ListPartitionReassignmentsRequest,
   type ListPartitionReassignmentsResponse,
 } from './apis/list-partition-reassignments.ts'
+export {
+  ListTransactions,
+  type ListTransactionsRequest,
+  type ListTransactionsResponse,
+} from './apis/list-transactions.ts'
 export { Metadata, type MetadataRequest, type MetadataResponse } from './apis/metadata.ts'
 export {
   OffsetCommit,
@@ -237,6 +258,11 @@ export {
 } from './apis/sasl-handshake.ts'
 export { SyncGroup, type SyncGroupRequest, type SyncGroupResponse } from './apis/sync-group.ts'
 export {
+  TxnOffsetCommit,
+  type TxnOffsetCommitRequest,
+  type TxnOffsetCommitResponse,
+} from './apis/txn-offset-commit.ts'
+export {
   UnregisterBroker,
   type UnregisterBrokerRequest,
   type UnregisterBrokerResponse,
@@ -246,6 +272,11 @@ export {
   type UpdateFeaturesRequest,
   type UpdateFeaturesResponse,
 } from './apis/update-features.ts'
+export {
+  WriteTxnMarkers,
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
+} from './apis/write-txn-markers.ts'
 export type { Codec } from './codec.ts'
 export { codecOf, compile } from './compile.ts'
 export {

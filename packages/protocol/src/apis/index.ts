@@ -1,6 +1,8 @@
 // All API schemas in key order, for tools, tests and the fake broker to iterate over.
 
 import type { ApiSchema } from '../schema.ts'
+import { AddOffsetsToTxn } from './add-offsets-to-txn.ts'
+import { AddPartitionsToTxn } from './add-partitions-to-txn.ts'
 import { AddRaftVoter } from './add-raft-voter.ts'
 import { AllocateProducerIds } from './allocate-producer-ids.ts'
 import { AlterClientQuotas } from './alter-client-quotas.ts'
@@ -31,8 +33,10 @@ import { DescribeLogDirs } from './describe-log-dirs.ts'
 import { DescribeProducers } from './describe-producers.ts'
 import { DescribeQuorum } from './describe-quorum.ts'
 import { DescribeTopicPartitions } from './describe-topic-partitions.ts'
+import { DescribeTransactions } from './describe-transactions.ts'
 import { DescribeUserScramCredentials } from './describe-user-scram-credentials.ts'
 import { ElectLeaders } from './elect-leaders.ts'
+import { EndTxn } from './end-txn.ts'
 import { Envelope } from './envelope.ts'
 import { Fetch } from './fetch.ts'
 import { FindCoordinator } from './find-coordinator.ts'
@@ -45,6 +49,7 @@ import { ListConfigResources } from './list-config-resources.ts'
 import { ListGroups } from './list-groups.ts'
 import { ListOffsets } from './list-offsets.ts'
 import { ListPartitionReassignments } from './list-partition-reassignments.ts'
+import { ListTransactions } from './list-transactions.ts'
 import { Metadata } from './metadata.ts'
 import { OffsetCommit } from './offset-commit.ts'
 import { OffsetDelete } from './offset-delete.ts'
@@ -55,8 +60,10 @@ import { RemoveRaftVoter } from './remove-raft-voter.ts'
 import { SaslAuthenticate } from './sasl-authenticate.ts'
 import { SaslHandshake } from './sasl-handshake.ts'
 import { SyncGroup } from './sync-group.ts'
+import { TxnOffsetCommit } from './txn-offset-commit.ts'
 import { UnregisterBroker } from './unregister-broker.ts'
 import { UpdateFeatures } from './update-features.ts'
+import { WriteTxnMarkers } from './write-txn-markers.ts'
 
 export const apiSchemas: readonly ApiSchema[] = [
   Produce,
@@ -79,6 +86,11 @@ export const apiSchemas: readonly ApiSchema[] = [
   DeleteRecords,
   InitProducerId,
   OffsetForLeaderEpoch,
+  AddPartitionsToTxn,
+  AddOffsetsToTxn,
+  EndTxn,
+  WriteTxnMarkers,
+  TxnOffsetCommit,
   DescribeAcls,
   CreateAcls,
   DeleteAcls,
@@ -107,6 +119,8 @@ export const apiSchemas: readonly ApiSchema[] = [
   BrokerRegistration,
   BrokerHeartbeat,
   UnregisterBroker,
+  DescribeTransactions,
+  ListTransactions,
   AllocateProducerIds,
   ConsumerGroupHeartbeat,
   ConsumerGroupDescribe,

@@ -1,0 +1,49 @@
+// ListTransactions (key 66): requests and responses in every version.
+
+import {
+  apiSchema,
+  array,
+  int16,
+  int32,
+  int64,
+  int64Clamped,
+  type Message,
+  nullableString,
+  string,
+} from '../schema.ts'
+
+/**
+ * Lists the transactional ids that one broker coordinates (KIP-664).
+ *
+ * v1 adds durationFilter (KIP-994), v2 transactionalIdPattern (KIP-1152).
+ */
+export const ListTransactions = apiSchema({
+  key: 66,
+  name: 'ListTransactions',
+  versions: [0, 2],
+  flexibleSince: 0,
+  request: {
+    /** Empty matches every state. */
+    stateFilters: array(string()),
+    /** Empty matches every producer id. */
+    producerIdFilters: array(int64Clamped()),
+    /** Only transactions that have run for longer than this, in ms; negative for all. */
+    durationFilter: int64Clamped({ since: 1, default: -1 }),
+    /** An RE2 expression that must match the whole id; null or empty for all. */
+    transactionalIdPattern: nullableString({ since: 2 }),
+  },
+  response: {
+    /** How long the client is throttled because of a quota violation, in ms. */
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    unknownStateFilters: array(string()),
+    transactionStates: array({
+      transactionalId: string(),
+      producerId: int64(),
+      transactionState: string(),
+    }),
+  },
+})
+
+export interface ListTransactionsRequest extends Message<typeof ListTransactions.request> {}
+export interface ListTransactionsResponse extends Message<typeof ListTransactions.response> {}
