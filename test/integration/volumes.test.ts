@@ -44,14 +44,14 @@ test('a volume grows to its maximum unnoticed; then producers are told, and read
   // Twice what the volume had at first: it has grown before that is there.
   for (let sent = 0; sent < 50; sent++) {
     await producer.send({ topic: 'orders', messages: [message] })
-    await volumes.look()
+    await volumes.check()
   }
   const steps = journal.operations.flatMap(({ steps: all }) => all.map(({ what }) => what))
   expect(steps).toEqual(['volumes grow to 60 MiB', 'volumes grow to 80 MiB'])
 
   const hasty = stack.use(cluster.client().producer({ deliveryTimeoutMs: 1_000 }))
   const refused = await eventually(async () => {
-    await volumes.look()
+    await volumes.check()
     const sending = hasty.send({ topic: 'orders', messages: [message] })
     return sending.then(
       () => undefined,

@@ -26,7 +26,7 @@ export function checkDerivedState(
     return `${where}: the epoch cache is not that of the log, from ${log.logStartOffset}: ${found}`
   })
   const producers = new ProducerStates()
-  for (const batch of [...log.remembered(), ...batches]) {
+  for (const batch of [...log.retainedHeaders(), ...batches]) {
     if (batch.producerId >= 0) producers.applied({ ...batch, isTransactional: false }, 0)
   }
   const expected = producers.producers().flatMap(entry => {

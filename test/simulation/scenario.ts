@@ -2,11 +2,14 @@
 // when. A seed stands for one; a failing one can be made smaller and kept (see shrink.ts).
 
 import { seededRandom } from '@klamm/base'
-import { type Harm, harmOf } from '../../packages/cluster/src/simulation/faults.ts'
+import {
+  type FaultAction,
+  randomFaultAction,
+} from '../../packages/cluster/src/simulation/faults.ts'
 import { stalledLinks } from './stalled-links.ts'
 import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
 
-export interface Scenario extends Harm {
+export interface Scenario extends FaultAction {
   /** Of everything that is drawn while it runs. */
   readonly seed: number
   /** Simulated time with faults. */
@@ -20,7 +23,12 @@ export function scenarioOf(seed: number, durationMs: number): Scenario {
   const random = seededRandom(`${seed}`)
   const swarm = swarmOptions(random.fork('swarm'), brokerIds.length)
   const clients = programsOf(swarm).map(({ name }) => name)
-  const harm = harmOf(random.fork('harm'), { settings: swarm, brokerIds, clients, durationMs })
+  const harm = randomFaultAction(random.fork('harm'), {
+    settings: swarm,
+    brokerIds,
+    clients,
+    durationMs,
+  })
   const stalled = programsOf(swarm)
     .filter(({ kind }) => kind === 'producer' && swarm.hasStalledLinks)
     .map(({ name }) => name)

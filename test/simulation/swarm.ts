@@ -5,12 +5,12 @@ import type { Random } from '@klamm/base'
 import type { AssignorName } from '@klamm/client'
 import {
   type Conditions,
-  type HarmSettings,
+  type FaultSettings,
   withFlips,
 } from '../../packages/cluster/src/simulation/faults.ts'
 import { type Rarities, rarities } from './rarities.ts'
 
-export interface SwarmOptions extends HarmSettings, Conditions {
+export interface SwarmOptions extends FaultSettings, Conditions {
   readonly partitionCount: number
   /** Machines with programs that send. */
   readonly producerCount: number

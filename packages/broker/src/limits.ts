@@ -161,4 +161,4 @@ export const maxDescribedGroups = 1_000
  * The maxBytes that a follower with a full disk requests, which signals to the leader that it
  * cannot catch up. The leader still returns one batch.
  */
-export const noRoomBytes = 1
+export const diskFullFetchBytes = 1

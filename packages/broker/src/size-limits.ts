@@ -2,7 +2,7 @@
 
 import { brokerValue, staticLayers } from './config/effective.ts'
 import { numberOf } from './config/topic-config.ts'
-import { maxConfiguredFrameBytes, noRoomBytes } from './limits.ts'
+import { diskFullFetchBytes, maxConfiguredFrameBytes } from './limits.ts'
 
 export interface SizeLimits {
   /** The limit for one client request. */
@@ -18,7 +18,7 @@ export function sizeLimits(config: ReadonlyMap<string, string>): SizeLimits {
   const number = (name: string): number => numberOf(brokerValue(name, staticLayers(config)) ?? '')
   const bytes = (name: string): number => Math.min(number(name), maxConfiguredFrameBytes)
   // Leaders take a request for noRoomBytes as a sign that the disk of the follower is full.
-  const replicaBytes = (name: string): number => Math.max(bytes(name), noRoomBytes + 1)
+  const replicaBytes = (name: string): number => Math.max(bytes(name), diskFullFetchBytes + 1)
   return {
     requestBytes: bytes('socket.request.max.bytes'),
     fetchBytes: bytes('fetch.max.bytes'),

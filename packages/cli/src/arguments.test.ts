@@ -1,7 +1,7 @@
 // What people write, and what is told of what cannot be read.
 
 import { expect, test, vi } from 'vitest'
-import { pair, place, positive, time, whole, wholes } from './arguments.ts'
+import { integerList, nonNegativeInteger, pair, place, positive, time } from './arguments.ts'
 
 const nowMs = Date.UTC(2026, 0, 31, 12)
 
@@ -18,9 +18,9 @@ test.each([
 test('what is no time, number or pair is refused with what is wanted', () => {
   expect(() => time('soon', nowMs)).toThrow('must be a time')
   for (const text of ['', '-1', '1.5', 'x'])
-    expect(() => whole(text)).toThrow('non-negative integer')
+    expect(() => nonNegativeInteger(text)).toThrow('non-negative integer')
   expect(() => positive('0')).toThrow('greater than 0')
-  expect(() => wholes('1,,2')).toThrow('non-negative integer')
+  expect(() => integerList('1,,2')).toThrow('non-negative integer')
   for (const text of ['a', '=1']) expect(() => pair(text)).toThrow('name=value')
 })
 

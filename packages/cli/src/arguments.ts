@@ -3,9 +3,9 @@
 
 import { durationMs } from '@klamm/base'
 import { InvalidArgumentError } from 'commander'
-import { say } from './output.ts'
+import { printStatus } from './output.ts'
 
-export function whole(text: string): number {
+export function nonNegativeInteger(text: string): number {
   const value = Number(text)
   if (text.trim() === '' || !Number.isSafeInteger(value) || value < 0) {
     throw new InvalidArgumentError('must be a non-negative integer')
@@ -15,7 +15,7 @@ export function whole(text: string): number {
 
 /** An integer greater than 0. */
 export function positive(text: string): number {
-  const value = whole(text)
+  const value = nonNegativeInteger(text)
   if (value > 0) return value
   throw new InvalidArgumentError('must be greater than 0')
 }
@@ -28,8 +28,8 @@ export function duration(text: string): number {
 }
 
 /** A comma-separated list of non-negative integers: `1,2,3`. */
-export function wholes(text: string): readonly number[] {
-  return text.split(',').map(whole)
+export function integerList(text: string): readonly number[] {
+  return text.split(',').map(nonNegativeInteger)
 }
 
 /** Collects the values of a repeatable `name=value` option. */
@@ -89,8 +89,10 @@ export function time(text: string, nowMs: number): number {
 /** Warns about a number that is probably in another unit: before 1973, or after the year 5000. */
 function epochMs(value: number): number {
   const read = `${value} is read as milliseconds since 1970`
-  if (value >= 1e14) say(`${read}, which is in the far future; for microseconds drop three digits`)
-  else if (value >= 1e8 && value < 1e11) say(`${read}; if you meant seconds, write ${value}000`)
-  else if (value > 0 && value < 1e8) say(`${read}, not as an offset or a date`)
+  if (value >= 1e14)
+    printStatus(`${read}, which is in the far future; for microseconds drop three digits`)
+  else if (value >= 1e8 && value < 1e11)
+    printStatus(`${read}; if you meant seconds, write ${value}000`)
+  else if (value > 0 && value < 1e8) printStatus(`${read}, not as an offset or a date`)
   return value
 }

@@ -8,7 +8,7 @@ import { identityOptions, negotiationOptions, trustOptions } from '@klamm/cluste
 import { type Properties, readClientProperties } from './client-properties.ts'
 import { jaasOptions } from './jaas-config.ts'
 
-type Login = Pick<KafkaOptions, 'ssl' | 'sasl'>
+type SecurityOptions = Pick<KafkaOptions, 'ssl' | 'sasl'>
 
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 const mechanisms = 'PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER'
@@ -26,14 +26,14 @@ const sources: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Throws ConfigError that names the key, never a secret. */
-export function readCommandConfig(path: string): Login {
+export function readCommandConfig(path: string): SecurityOptions {
   const properties = readClientProperties(path)
   try {
     const given = properties.get('security.protocol') ?? 'PLAINTEXT'
     const protocol = given.toUpperCase()
     if (!protocols.includes(protocol)) {
       const expected = `one of ${protocols.join(', ')}`
-      throw new ConfigError(`security.protocol must be ${expected}, got ${shown(given)}`)
+      throw new ConfigError(`security.protocol must be ${expected}, got ${firstWord(given)}`)
     }
     return {
       ...(protocol.endsWith('SSL') ? { ssl: sslOf(properties) } : {}),
@@ -46,7 +46,7 @@ export function readCommandConfig(path: string): Login {
 }
 
 /** The first word only: a stray backslash may have joined the next line, with its password. */
-function shown(value: string): string {
+function firstWord(value: string): string {
   const [word = ''] = /^[^\s=:]{0,40}/.exec(value) ?? []
   return word === value ? `'${word}'` : `'${word}' followed by other text`
 }
@@ -98,6 +98,8 @@ function saslOf(properties: Properties): NonNullable<KafkaOptions['sasl']> {
         `sasl.mechanism must be set to ${mechanisms}; Kafka's default, GSSAPI, is not supported`,
       )
     default:
-      throw new ConfigError(`sasl.mechanism must be ${mechanisms}, got ${shown(mechanism ?? '')}`)
+      throw new ConfigError(
+        `sasl.mechanism must be ${mechanisms}, got ${firstWord(mechanism ?? '')}`,
+      )
   }
 }

@@ -2,7 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'
-import { say } from './output.ts'
+import { printStatus } from './output.ts'
 
 /** Windows editors save "ANSI" as Windows-1252, so that is assumed where a file is not UTF-8. */
 export function readConfigFile(path: string): string {
@@ -21,5 +21,5 @@ export function parseConfigFile<T>(path: string, parse: (text: string) => T): T 
 }
 
 export function warn(warning: string): void {
-  say(`klamm: warning: ${warning}`)
+  printStatus(`klamm: warning: ${warning}`)
 }

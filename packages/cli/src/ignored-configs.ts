@@ -2,7 +2,7 @@
 // set configs report this, so that the user does not rely on one.
 
 import type { Admin, ConfigResourceType } from '@klamm/client'
-import { say } from './output.ts'
+import { printStatus } from './output.ts'
 
 /** The change has succeeded by then, so the notice is skipped rather than waited for, in ms. */
 const timeoutMs = 3_000
@@ -20,6 +20,6 @@ export async function noticeIgnoredConfigs(
   const [outcome] = await admin.describeConfigs(query, { failures: 'return', timeoutMs })
   for (const name of names) {
     const documentation = outcome?.value?.configs.get(name)?.documentation
-    if (documentation?.startsWith(noEffectNote)) say(`${name}: ${documentation}`)
+    if (documentation?.startsWith(noEffectNote)) printStatus(`${name}: ${documentation}`)
   }
 }

@@ -1,7 +1,7 @@
 // What people see of names that somebody has made to be seen.
 
 import { expect, test, vi } from 'vitest'
-import { printJson, printRows, say } from './output.ts'
+import { printJson, printRows, printStatus } from './output.ts'
 
 function printed(print: () => void): string {
   const chunks: string[] = []
@@ -24,7 +24,7 @@ test('no name does anything to the terminal, nor looks like another line', () =>
   const columns = [{ title: 'GROUP', cell: (row: string) => row }]
   const table = printed(() => printRows({ format: 'table' }, [name], columns))
   expect(table).toContain(`${shown}\\u000ab`)
-  expect(printed(() => say(name))).toBe(`${shown}\nb\n`)
+  expect(printed(() => printStatus(name))).toBe(`${shown}\nb\n`)
   const json = printed(() => printJson({ name }))
   expect(json).not.toMatch(/(?!\n)\p{Cc}/u)
   expect(JSON.parse(json)).toEqual({ name })

@@ -16,7 +16,7 @@ export interface Column<Row> {
   readonly cell: (row: Row) => Cell
 }
 
-export function isForPeople({ format }: Pick<GlobalOptions, 'format'>): boolean {
+export function isHumanReadable({ format }: Pick<GlobalOptions, 'format'>): boolean {
   return format === undefined ? process.stdout.isTTY === true : format === 'table'
 }
 
@@ -26,12 +26,12 @@ export function printRows<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
 ): void {
-  if (!isForPeople(options)) {
+  if (!isHumanReadable(options)) {
     printJson(rows)
     return
   }
   if (rows.length === 0) {
-    say('no results')
+    printStatus('no results')
     return
   }
   const table = new Table({
@@ -44,11 +44,11 @@ export function printRows<Row>(
 }
 
 /** Prints a single object, one field per line. */
-export function printFacts(
+export function printFields(
   options: Pick<GlobalOptions, 'format'>,
   facts: Readonly<Record<string, Cell | readonly Cell[]>>,
 ): void {
-  if (!isForPeople(options)) {
+  if (!isHumanReadable(options)) {
     printJson(facts)
     return
   }
@@ -74,14 +74,14 @@ export function write(line: string): void {
 }
 
 /** Writes to standard error: progress, hints and confirmations. */
-export function say(line: string): void {
+export function printStatus(line: string): void {
   process.stderr.write(`${printable(line)}\n`)
 }
 
 /** Prints each outcome, then throws Exit if any of them failed. */
-export function sayEach(outcomes: readonly Outcome<string, unknown>[], done: string): void {
+export function printOutcomes(outcomes: readonly Outcome<string, unknown>[], done: string): void {
   for (const { key, error } of outcomes) {
-    say(error === undefined ? `${key} ${done}` : `klamm: ${error.message}`)
+    printStatus(error === undefined ? `${key} ${done}` : `klamm: ${error.message}`)
   }
   const failed = outcomes.find(({ error }) => error !== undefined)?.error
   if (failed !== undefined) throw new Exit(exitOf(failed.code))

@@ -1,6 +1,6 @@
 // Progress of a long operation: a bar on a terminal, no output otherwise.
 
-import { say } from './output.ts'
+import { printStatus } from './output.ts'
 
 export interface Progress extends Disposable {
   /** Reports that `done` of `total` items are complete. */
@@ -26,7 +26,7 @@ export function progressOf(what: string, afterwards?: string): Progress {
   }
   const leave = (): void => {
     clear()
-    if (afterwards !== undefined) say(afterwards)
+    if (afterwards !== undefined) printStatus(afterwards)
     process.exit(interrupted)
   }
   process.once('SIGINT', leave)

@@ -3,7 +3,7 @@
 import { ConfigError } from '@klamm/base/env'
 import { CommanderError, InvalidArgumentError } from 'commander'
 import { Exit, exitCodes, exitOf } from './exit-codes.ts'
-import { say } from './output.ts'
+import { printStatus } from './output.ts'
 import { newProgram } from './program.ts'
 
 export async function run(args: readonly string[]): Promise<number> {
@@ -14,27 +14,27 @@ export async function run(args: readonly string[]): Promise<number> {
   } catch (error) {
     // Thrown by a command's action. Commander has already printed the errors it raises itself.
     if (error instanceof InvalidArgumentError) {
-      say(`klamm: ${error.message}`)
+      printStatus(`klamm: ${error.message}`)
       return exitCodes.usage
     }
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.done : exitCodes.usage
     if (error instanceof Exit) return error.code
     if (error instanceof ConfigError) {
-      say(`klamm: ${error.message}`)
+      printStatus(`klamm: ${error.message}`)
       return exitCodes.failed
     }
     if (isFileSystemError(error)) {
-      say(`klamm: ${error.message}`)
+      printStatus(`klamm: ${error.message}`)
       return exitCodes.failed
     }
     const { KafkaError } = await import('@klamm/client')
     if (!KafkaError.is(error)) throw error
     for (const each of error.errors.length > 0 ? error.errors : [error])
-      say(`klamm: ${each.message}`)
+      printStatus(`klamm: ${each.message}`)
     // The message names client options, which the CLI reads from the --command-config file.
     if (/`s(?:as|s)l`|does not use TLS|certificate/.test(error.message))
-      say(
+      printStatus(
         'klamm: set TLS and SASL options in the --command-config file: security.protocol, ssl.truststore.location, …',
       )
     return exitCodes[exitOf(error.code)]

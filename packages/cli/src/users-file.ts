@@ -52,7 +52,7 @@ export function parseUsersFile(text: string, path: string): UsersFile {
         `${at}: user '${name}' has a different password on line ${earlier.lineNumber}; remove one`,
       )
     }
-    const doubt = doubtAbout(rawLine.slice(rawLine.indexOf(':') + 1))
+    const doubt = passwordWarning(rawLine.slice(rawLine.indexOf(':') + 1))
     if (doubt !== undefined) warnings.push(`${at}: ${doubt}`)
   }
   // Without users the cluster would accept every client, the opposite of what --users asks for.
@@ -74,7 +74,7 @@ function parseUser(line: string, at: string): User {
 }
 
 /** `written` is everything after the colon. */
-function doubtAbout(written: string): string | undefined {
+function passwordWarning(written: string): string | undefined {
   const password = written.trim()
   if (/\s#/.test(password)) {
     return 'the text from # on is part of the password; a comment must be on a line of its own'

@@ -24,7 +24,7 @@ export interface ClientOwner {
 }
 
 /** Throws ERR_CLOSED if the owner is closed. */
-export function demandOpenOwner(owner: ClientOwner | undefined): void {
+export function requireOpenOwner(owner: ClientOwner | undefined): void {
   if (owner?.isClosed !== true) return
   const message = 'cannot create a client: its cluster was closed; start a new cluster'
   throw new KafkaError('ERR_CLOSED', message, { fatal: true })

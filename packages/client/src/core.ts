@@ -36,9 +36,9 @@ export function openCore(given: KafkaOptions, observer?: RequestObserver): Clien
   const scope = new TaskScope((task, error) =>
     env.log.error('background task failed', { task, error }),
   )
-  const onDoubt = (): void => metadata.invalidate()
-  const onSilent = (): void => metadata.look()
-  const brokers = new Brokers({ env, ...options, onDoubt, onSilent, observer })
+  const onStaleMetadata = (): void => metadata.invalidate()
+  const onSilent = (): void => metadata.refreshSoon()
+  const brokers = new Brokers({ env, ...options, onStaleMetadata, onSilent, observer })
   const metadata: Metadata = new Metadata({
     env,
     brokers,

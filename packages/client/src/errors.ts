@@ -48,7 +48,7 @@ export interface KafkaErrorOptions extends ErrorOptions {
 /** Recognises errors of another copy of this package, where `instanceof` does not. */
 const brand = Symbol.for('klamm.client.error')
 
-const retriableHere: ReadonlySet<string> = new Set([
+const retriableClientErrors: ReadonlySet<string> = new Set([
   'ERR_CONNECTION',
   'ERR_REQUEST_TIMEOUT',
   'ERR_BUFFER_FULL',
@@ -81,7 +81,7 @@ export class KafkaError extends Error {
     this.code = code
     this.errno = isErrorName(code) ? errorCodes[code] : undefined
     this.retriable =
-      options.retriable ?? (isErrorName(code) ? isRetriable(code) : retriableHere.has(code))
+      options.retriable ?? (isErrorName(code) ? isRetriable(code) : retriableClientErrors.has(code))
     this.fatal = options.fatal ?? false
     this.brokerId = options.brokerId
     this.topic = options.topic

@@ -2,7 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { Admin } from './admin/admin.ts'
-import { type ClientOwner, demandOpenOwner, ownedClient } from './client-owner.ts'
+import { type ClientOwner, ownedClient, requireOpenOwner } from './client-owner.ts'
 import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { type ClientCore, openCore } from './core.ts'
@@ -63,7 +63,7 @@ export class Kafka {
   }
 
   #openCore(): ClientCore {
-    demandOpenOwner(this.#owner)
+    requireOpenOwner(this.#owner)
     return openCore(this.#options)
   }
 }

@@ -24,7 +24,7 @@ export const silentMs = 2_000
 /**
  * Interval of metadata refreshes while a broker stays silent, in ms: each may reveal a new leader.
  */
-export const lookMs = 500
+export const silentBrokerRefreshMs = 500
 
 /** Maximum response size, without the length prefix: a Fetch may return 50 MiB plus one batch. */
 export const maxResponseBytes = 256 * 1024 * 1024

@@ -12,9 +12,9 @@ import { Faults } from './faults/faults.ts'
 import type { MovableClock } from './faults/movable-clock.ts'
 import type { Launcher, NodeHandle } from './launch/launcher.ts'
 import type { Members } from './members.ts'
-import { askState } from './metrics/ask-state.ts'
 import type { NodeState } from './metrics/health.ts'
 import type { ObserveServer } from './metrics/http.ts'
+import { requestNodeState } from './metrics/node-state.ts'
 import { emptyBroker, forgetBroker, spreadPartitions } from './moves/move-partitions.ts'
 import type { NodeOptions } from './node/node-options.ts'
 import { type ClusterSpec, checkSpec } from './spec.ts'
@@ -139,7 +139,7 @@ export class Cluster implements AsyncDisposable {
     const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
     // With every broker down, the client waits for one to be restarted.
     const brokers = this.#nodes.size > 0 ? this.bootstrapServers : [...this.#places.keys()]
-    const env = { network: this.#within, ...options.env }
+    const env = { network: this.#inProcessNetwork, ...options.env }
     return new client.Kafka({ ...options, brokers, env }, this.#clients)
   }
 
@@ -149,7 +149,7 @@ export class Cluster implements AsyncDisposable {
    * of `@klamm/client/kafkajs`.
    */
   socketFactory(): SocketFactory {
-    return Object.assign(socketFactoryOn(this.#within), { clientOwner: this.#clients })
+    return Object.assign(socketFactoryOn(this.#inProcessNetwork), { clientOwner: this.#clients })
   }
 
   /**
@@ -407,7 +407,7 @@ export class Cluster implements AsyncDisposable {
     // The failure is already recorded, so errors during cleanup are ignored.
     const ended = node.kill().catch(() => undefined)
     this.#ending.set(brokerId, ended)
-    this.#supervisor?.broke(brokerId, error)
+    this.#supervisor?.recordCrash(brokerId, error)
   }
 
   async #waitUntilReady(brokerId: number): Promise<void> {
@@ -427,17 +427,17 @@ export class Cluster implements AsyncDisposable {
 
   #states(): Promise<readonly NodeState[]> {
     const ask = async (brokerId: number): Promise<NodeState> => {
-      const state = await askState(brokerId, this.#nodes.get(brokerId), nodeClock)
+      const state = await requestNodeState(brokerId, this.#nodes.get(brokerId), nodeClock)
       const supervisor = this.#supervisor
       if (supervisor === undefined) return state
-      const breaks = supervisor.breaksOf(brokerId)
+      const breaks = supervisor.crashCount(brokerId)
       const report = state.report && { ...state.report, breaks }
-      return { brokerId, report, trouble: supervisor.troubleOf(brokerId) }
+      return { brokerId, report, trouble: supervisor.crashReason(brokerId) }
     }
     return Promise.all(this.brokerIds.map(ask))
   }
 
-  get #within(): Network {
+  get #inProcessNetwork(): Network {
     return new InProcessNetwork(this.#launcher.clients, address => this.#brokerIdAt(address))
   }
 

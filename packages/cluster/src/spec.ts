@@ -86,7 +86,7 @@ export interface CheckedSpec {
 /** Throws ConfigError with a message that names the invalid option and the valid form. */
 export function checkSpec(spec: ClusterSpec): CheckedSpec {
   const parsed = specSchema.safeParse(spec)
-  if (!parsed.success) throw new ConfigError(sentence(parsed.error))
+  if (!parsed.success) throw new ConfigError(describeIssues(parsed.error))
   const { data } = parsed
   const zones = typeof data.zones === 'number' ? zoneNames(data.zones) : data.zones
   if (new Set(zones).size !== zones.length) throw new ConfigError('zones: the names must be unique')
@@ -174,7 +174,7 @@ function zoneNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `zone-${String.fromCharCode(97 + i)}`)
 }
 
-function sentence(error: z.ZodError): string {
+function describeIssues(error: z.ZodError): string {
   return error.issues
     .map(({ path, message }) => `${path.length === 0 ? 'spec' : path.join('.')}: ${message}`)
     .join('; ')

@@ -115,7 +115,7 @@ export class RaftCore {
   }
 
   get durableIndex(): LogIndex {
-    return this.writes.durableIndex(this.log.handedIndex)
+    return this.writes.durableIndex(this.log.issuedIndex)
   }
 
   /** The reason to return when rejecting a leader-only operation. */

@@ -49,7 +49,7 @@ export function becomeLeader(core: RaftCore): void {
 function firstEntry(core: RaftCore): EntryBody {
   const { membership } = core
   if (membership.index > 0) return { kind: 'noop' }
-  return { kind: 'config', configuration: membership.inForce }
+  return { kind: 'config', configuration: membership.effective }
 }
 
 export function onAppendAccepted(core: RaftCore, from: VoterId, message: AppendAccepted): void {

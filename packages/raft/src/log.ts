@@ -21,7 +21,7 @@ export class RaftLog {
   #snapshot: Snapshot
   #entries: Entry[]
   #commitIndex: LogIndex
-  #handedIndex: LogIndex
+  #issuedIndex: LogIndex
   #changedFrom = Number.POSITIVE_INFINITY
   #bytesSinceSnapshot = 0
 
@@ -30,7 +30,7 @@ export class RaftLog {
     this.#snapshot = state.snapshot
     this.#entries = [...state.entries]
     this.#commitIndex = state.snapshot.index
-    this.#handedIndex = this.lastIndex
+    this.#issuedIndex = this.lastIndex
     this.#countBytes()
   }
 
@@ -56,8 +56,8 @@ export class RaftLog {
   }
 
   /** Entries up to this index are stored, or are in a write already passed to the driver. */
-  get handedIndex(): LogIndex {
-    return this.#handedIndex
+  get issuedIndex(): LogIndex {
+    return this.#issuedIndex
   }
 
   get bytesSinceSnapshot(): number {
@@ -120,7 +120,7 @@ export class RaftLog {
       'truncation must be within the log',
     )
     this.#entries.length = index - this.#start.index - 1
-    this.#handedIndex = Math.min(this.#handedIndex, index - 1)
+    this.#issuedIndex = Math.min(this.#issuedIndex, index - 1)
     this.#changedFrom = Math.min(this.#changedFrom, index)
     this.#countBytes()
   }
@@ -158,7 +158,7 @@ export class RaftLog {
     this.#start = { term: snapshot.term, index: snapshot.index }
     this.#entries = []
     this.#commitIndex = snapshot.index
-    this.#handedIndex = snapshot.index
+    this.#issuedIndex = snapshot.index
     this.#bytesSinceSnapshot = 0
   }
 
@@ -167,9 +167,9 @@ export class RaftLog {
    * content changes (infinity if none).
    */
   takeUnwritten(): { readonly entries: readonly Entry[]; readonly changedFrom: LogIndex } {
-    const entries = this.#entries.slice(Math.max(0, this.#handedIndex - this.#start.index))
+    const entries = this.#entries.slice(Math.max(0, this.#issuedIndex - this.#start.index))
     const changedFrom = this.#changedFrom
-    this.#handedIndex = this.lastIndex
+    this.#issuedIndex = this.lastIndex
     this.#changedFrom = Number.POSITIVE_INFINITY
     return { entries, changedFrom }
   }

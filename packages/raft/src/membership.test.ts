@@ -15,7 +15,7 @@ describe('the configuration in force', () => {
   test('is the last one in the log, from the moment it is appended', () => {
     const membership = new Membership(bootstrapState(voters(1, 2, 3)))
     membership.appended(change(5, voters(1, 2)))
-    expect(membership.inForce).toEqual(voters(1, 2))
+    expect(membership.effective).toEqual(voters(1, 2))
     expect(membership.index).toBe(5)
     expect(membership.at(4)).toEqual(voters(1, 2, 3))
   })
@@ -24,7 +24,7 @@ describe('the configuration in force', () => {
     const membership = new Membership(bootstrapState(voters(1, 2, 3)))
     membership.appended(change(5, voters(1, 2)))
     membership.truncatedFrom(5)
-    expect(membership.inForce).toEqual(voters(1, 2, 3))
+    expect(membership.effective).toEqual(voters(1, 2, 3))
   })
 
   test('survives the compaction of its entry', () => {
@@ -34,12 +34,12 @@ describe('the configuration in force', () => {
     membership.compactedTo(7)
     expect(membership.at(7)).toEqual(voters(1, 2))
     membership.truncatedFrom(8)
-    expect(membership.inForce).toEqual(voters(1, 2))
+    expect(membership.effective).toEqual(voters(1, 2))
   })
 
   test('is read from the log after the snapshot when a node starts', () => {
     const state = { ...bootstrapState(voters(1, 2, 3)), entries: [change(1, voters(1, 2))] }
-    expect(new Membership(state).inForce).toEqual(voters(1, 2))
+    expect(new Membership(state).effective).toEqual(voters(1, 2))
   })
 
   test('is followed by a voter that it removes as long as that is not certain', () => {

@@ -27,7 +27,7 @@ export class Membership {
     for (const entry of entries) if (entry.index > snapshot.index) this.appended(entry)
   }
 
-  get inForce(): Configuration {
+  get effective(): Configuration {
     return this.#last.configuration
   }
 

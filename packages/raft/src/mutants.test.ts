@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { raftConfig } from './config.ts'
 import type { Packet } from './message.ts'
 import { RaftNode } from './raft-node.ts'
-import { type Rules, soundRules } from './rules.ts'
+import { type Rules, standardRules } from './rules.ts'
 import { testVoter } from './testing/ids.ts'
 import { failureOf, type Mutant, mutants } from './testing/mutants.ts'
 import { bootstrapState, type Entry, type PersistedState } from './types.ts'
@@ -33,9 +33,9 @@ function firstFailure(mutant: Mutant): Error | undefined {
 }
 
 test('a follower commits only what the message proves, not all that its leader committed', () => {
-  expect(commitAfterShortAppend(soundRules)).toBe(2)
+  expect(commitAfterShortAppend(standardRules)).toBe(2)
   const careless = {
-    ...soundRules,
+    ...standardRules,
     followerCommit: (leader: number, _proven: number, last: number) => Math.min(leader, last),
   }
   expect(commitAfterShortAppend(careless)).toBe(3)

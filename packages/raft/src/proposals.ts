@@ -34,7 +34,7 @@ export function proposeConfigChange(core: RaftCore, change: ConfigChange): Confi
   if (!rules.mayChangeConfiguration(hasCommittedInTerm, isPending)) {
     return refused(core, isPending ? 'changePending' : 'notReady')
   }
-  const configuration = changedConfiguration(membership.inForce, change)
+  const configuration = changedConfiguration(membership.effective, change)
   if (typeof configuration === 'string') return refused(core, configuration)
   if (change.kind === 'addVoter' && !isCaughtUp(core, change.voter)) {
     return refused(core, 'notCaughtUp')

@@ -20,7 +20,7 @@ import type {
   TransferResult,
 } from './results.ts'
 import { passiveRole, resetElectionTimer } from './roles.ts'
-import { type Rules, soundRules } from './rules.ts'
+import { type Rules, standardRules } from './rules.ts'
 import { stateProblem } from './state-check.ts'
 import { type Status, statusOf } from './status.ts'
 import { step } from './step.ts'
@@ -87,7 +87,7 @@ export class RaftNode {
   }
 
   /** `rules` are replaced only by the tests of this package. */
-  constructor(options: RaftNodeOptions, rules: Rules = soundRules) {
+  constructor(options: RaftNodeOptions, rules: Rules = standardRules) {
     const { state } = options
     const readable = 'unreadable' in state ? undefined : state
     this.#unreadable = 'unreadable' in state ? state.unreadable : stateProblem(state)

@@ -51,7 +51,7 @@ export interface Rules {
   mayRelease(held: HeldMessage, persistedId: number, diskEndIndex: LogIndex): boolean
 
   /** The end of the log prefix that is durable whether or not the in-flight writes complete. */
-  durableIndex(handedIndex: LogIndex, diskEndIndex: LogIndex, firstChange: LogIndex): LogIndex
+  durableIndex(issuedIndex: LogIndex, diskEndIndex: LogIndex, firstChange: LogIndex): LogIndex
 
   /**
    * Whether a response with `messageTerm` is stale. It refers to a request from an earlier term,
@@ -101,7 +101,7 @@ export interface HeldMessage {
   readonly writeId: number
 }
 
-export const soundRules: Rules = {
+export const standardRules: Rules = {
   mayCommit: (entryTerm, currentTerm) => entryTerm === currentTerm,
   ownMatch: durableIndex => durableIndex,
   counted: membership => membership.voters,
@@ -113,8 +113,8 @@ export const soundRules: Rules = {
     durable.term === term && sameVoter(durable.votedFor, self),
   mustHold: (message, durableTerm) => message.term > durableTerm || durableKinds.has(message.kind),
   mayRelease: (held, persistedId) => persistedId >= held.writeId,
-  durableIndex: (handedIndex, diskEndIndex, firstChange) =>
-    Math.min(handedIndex, diskEndIndex, firstChange - 1),
+  durableIndex: (issuedIndex, diskEndIndex, firstChange) =>
+    Math.min(issuedIndex, diskEndIndex, firstChange - 1),
   isOutdated: (messageTerm, term) => messageTerm < term,
   followerCommit: (leaderCommit, provenIndex) => Math.min(leaderCommit, provenIndex),
   heartbeatCommit: (commitIndex, matchIndex) => Math.min(commitIndex, matchIndex),

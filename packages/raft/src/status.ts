@@ -75,7 +75,7 @@ export function statusOf(core: RaftCore, unreadableReason: string | undefined): 
     snapshotIndex: log.snapshot.index,
     logStartIndex: log.start.index,
     bytesSinceSnapshot: log.bytesSinceSnapshot,
-    configuration: membership.inForce,
+    configuration: membership.effective,
     configurationIndex: membership.index,
     isVoter: core.role !== 'unreadable' && membership.isVoter(core.id),
     hasCommittedInTerm: core.hasCommittedInTerm,

@@ -40,15 +40,15 @@ export function takeReady(core: RaftCore, id: number): Ready {
 
 function hasUnwritten(core: RaftCore): boolean {
   return (
-    core.log.handedIndex < core.log.lastIndex ||
+    core.log.issuedIndex < core.log.lastIndex ||
     core.unwrittenSnapshot !== undefined ||
     changedHardState(core) !== undefined
   )
 }
 
 function changedHardState(core: RaftCore): HardState | undefined {
-  const { handed } = core.writes
-  if (core.term === handed.term && sameVoter(core.votedFor, handed.votedFor)) return undefined
+  const { issued } = core.writes
+  if (core.term === issued.term && sameVoter(core.votedFor, issued.votedFor)) return undefined
   return { term: core.term, votedFor: core.votedFor }
 }
 
@@ -59,7 +59,7 @@ function takeWrite(core: RaftCore, id: number): Write | undefined {
   const snapshot = core.unwrittenSnapshot
   const write: Write = {
     hardState,
-    truncateFrom: changedFrom <= core.writes.handedEndIndex ? changedFrom : undefined,
+    truncateFrom: changedFrom <= core.writes.issuedEndIndex ? changedFrom : undefined,
     snapshot,
     logStart: core.startMoved ? core.log.start : undefined,
     entries,
@@ -67,7 +67,7 @@ function takeWrite(core: RaftCore, id: number): Write | undefined {
   core.unwrittenSnapshot = undefined
   core.startMoved = false
   const restored = snapshot !== undefined && snapshot === core.restoring ? snapshot : undefined
-  core.writes.handedOut(id, write, changedFrom, restored)
+  core.writes.recordIssued(id, write, changedFrom, restored)
   return write
 }
 

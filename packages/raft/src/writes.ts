@@ -28,14 +28,14 @@ export class WriteQueue {
   #held: HeldPacket[] = []
   #released: Packet[] = []
   #durable: HardState
-  #handed: HardState
+  #issued: HardState
   #diskEndIndex: LogIndex
   #latestId = 0
 
   constructor(rules: Rules, hardState: HardState, lastIndex: LogIndex) {
     this.#rules = rules
     this.#durable = hardState
-    this.#handed = hardState
+    this.#issued = hardState
     this.#diskEndIndex = lastIndex
   }
 
@@ -45,12 +45,12 @@ export class WriteQueue {
   }
 
   /** The hard state once all issued writes complete. */
-  get handed(): HardState {
-    return this.#handed
+  get issued(): HardState {
+    return this.#issued
   }
 
   /** The last stored index once all issued writes complete. */
-  get handedEndIndex(): LogIndex {
+  get issuedEndIndex(): LogIndex {
     return this.#pending.at(-1)?.endIndex ?? this.#diskEndIndex
   }
 
@@ -58,17 +58,22 @@ export class WriteQueue {
     return this.#released.length > 0
   }
 
-  durableIndex(handedIndex: LogIndex): LogIndex {
+  durableIndex(issuedIndex: LogIndex): LogIndex {
     let firstChange = Number.POSITIVE_INFINITY
     for (const write of this.#pending) firstChange = Math.min(firstChange, write.changedFrom)
-    return this.#rules.durableIndex(handedIndex, this.#diskEndIndex, firstChange)
+    return this.#rules.durableIndex(issuedIndex, this.#diskEndIndex, firstChange)
   }
 
   /** Records that `write` was issued in the `Ready` with this `id`. */
-  handedOut(id: number, write: Write, changedFrom: LogIndex, restored: Snapshot | undefined): void {
-    const endIndex = write.entries.at(-1)?.index ?? restored?.index ?? this.handedEndIndex
-    const hardState = write.hardState ?? this.#handed
-    this.#handed = hardState
+  recordIssued(
+    id: number,
+    write: Write,
+    changedFrom: LogIndex,
+    restored: Snapshot | undefined,
+  ): void {
+    const endIndex = write.entries.at(-1)?.index ?? restored?.index ?? this.issuedEndIndex
+    const hardState = write.hardState ?? this.#issued
+    this.#issued = hardState
     this.#latestId = id
     this.#pending.push({ id, changedFrom, endIndex, hardState, restored })
   }
@@ -121,7 +126,7 @@ export class WriteQueue {
       hardState,
     ])
     const held = this.#held.map(({ packet, writeId }) => [writeId - baseId, packet])
-    return [pending, held, this.#released, this.#durable, this.#handed, this.#diskEndIndex]
+    return [pending, held, this.#released, this.#durable, this.#issued, this.#diskEndIndex]
   }
 
   #release(id: number): void {

@@ -50,16 +50,16 @@ export interface PendingCommit {
  * `visibleCount` pending commits applied.
  */
 export class DiskFile {
-  readonly #onHardened: (commit: PendingCommit) => void
+  readonly #onDurable: (commit: PendingCommit) => void
   visible = new SortedBytes()
   durable = new SortedBytes()
   pending: PendingCommit[] = []
   visibleCount = 0
   /** The number of commits made durable so far. Pending commits are numbered after it. */
-  hardenedCount = 0
+  durableCount = 0
 
   constructor(onHardened: (commit: PendingCommit) => void) {
-    this.#onHardened = onHardened
+    this.#onDurable = onHardened
   }
 
   /** Makes the next pending commit visible. */
@@ -71,14 +71,14 @@ export class DiskFile {
   }
 
   /** Makes the first `count` pending commits durable. */
-  harden(count: number): void {
+  makeDurable(count: number): void {
     while (this.visibleCount < count) this.reveal()
     for (const commit of this.pending.splice(0, count)) {
       apply(this.durable, commit)
-      this.#onHardened(commit)
+      this.#onDurable(commit)
     }
     this.visibleCount -= count
-    this.hardenedCount += count
+    this.durableCount += count
   }
 
   /** Discards all commits that are not durable. */
@@ -108,7 +108,7 @@ export class SimDisk {
   #options: DiskOptions
   #failingFlushes = 0
   #stalledUntilMs = 0
-  #isLying = false
+  #dropsFlushes = false
   /** Space used by other programs on the machine. */
   #foreignBytes = 0
   #owner: Gate | undefined
@@ -193,8 +193,8 @@ export class SimDisk {
   }
 
   /** While set, flushes report success without making data durable, so a power cut loses it. */
-  lie(isLying: boolean): void {
-    this.#isLying = isLying
+  dropFlushes(isLying: boolean): void {
+    this.#dropsFlushes = isLying
   }
 
   /** The latency of a flush of `bytes` that starts now, in ms. */
@@ -216,7 +216,7 @@ export class SimDisk {
       this.#failingFlushes -= 1
       return 'failed'
     }
-    return this.#isLying ? 'lost' : 'done'
+    return this.#dropsFlushes ? 'lost' : 'done'
   }
 
   /**
@@ -238,7 +238,7 @@ export class SimDisk {
       const least = kind === 'process' ? resolved : 0
       const kept = least + this.random.below(file.pending.length - least + 1)
       isAfterGap ||= durability === 'os' && kept < resolved
-      file.harden(kept)
+      file.makeDurable(kept)
       file.forgetPending()
       if (durability === 'memory') this.#files.delete(name)
     }

@@ -95,7 +95,7 @@ export class SimNetwork {
       if (stream.node !== name) continue
       const keep = this.#random.below(stream.segmentsInFlight + 1)
       const noticeMs = kind === 'power' ? this.#random.float() * this.#options.powerNoticeMs : 0
-      stream.vanish(keep, noticeMs)
+      stream.processDied(keep, noticeMs)
     }
   }
 

@@ -209,7 +209,7 @@ test('a disk that lies about flushes loses acknowledged commits in a power cut',
     const world = new SimWorld({ seed })
     const node = world.node('machine')
     const log = node.start().storage.open('log')
-    node.disk.lie(true)
+    node.disk.dropFlushes(true)
     for (let i = 0; i < 2; i++) await world.scheduler.settle(log.commit([put(pad(i), 'x')]))
     node.crash('power')
     counts.add(keys(node.start().storage.open('log')).length)

@@ -190,7 +190,7 @@ class SimEnvironment implements Environment {
 
   /** The sequence number of the latest commit. */
   get #lastCommit(): number {
-    return this.#file.hardenedCount + this.#file.pending.length
+    return this.#file.durableCount + this.#file.pending.length
   }
 
   #throwIfUnusable(): void {
@@ -259,8 +259,8 @@ class SimEnvironment implements Environment {
       this.#fail(new StorageError('io', `flushing ${this.name}: input/output error`))
       return
     }
-    if (outcome === 'done') this.#file.harden(upTo - this.#file.hardenedCount)
-    const resolvedCount = upTo - this.#file.hardenedCount
+    if (outcome === 'done') this.#file.makeDurable(upTo - this.#file.durableCount)
+    const resolvedCount = upTo - this.#file.durableCount
     for (const commit of this.#file.pending.slice(0, resolvedCount)) commit.isResolved = true
     while (this.#file.visibleCount < resolvedCount) this.#revealOne()
     for (;;) {

@@ -138,7 +138,7 @@ export class SimStream implements ByteStream {
     this.#close(error)
   }
 
-  /** The number of segments in flight, which is the most that `vanish` can keep. */
+  /** The number of segments in flight, which is the most that `processDied` can keep. */
   get segmentsInFlight(): number {
     return this.#inFlight.length
   }
@@ -147,7 +147,7 @@ export class SimStream implements ByteStream {
    * Handles the death of this end's process. The first `keepSegments` in-flight segments may still
    * arrive. The peer receives a reset after `noticeMs`.
    */
-  vanish(keepSegments: number, noticeMs: number): void {
+  processDied(keepSegments: number, noticeMs: number): void {
     if (this.#state === 'closed') return
     this.#inFlight.length = Math.min(this.#inFlight.length, keepSegments)
     const noticedAtMs = this.#options.scheduler.nowMs + noticeMs

@@ -21,7 +21,7 @@ export const accessMutations: readonly Mutation[] = [
     what: 'DENY ACLs are ignored when an ALLOW ACL matches',
     hunt,
     apply: () =>
-      method(AclsImage.prototype, 'about', original => {
+      method(AclsImage.prototype, 'matching', original => {
         return function* (resourceType, name) {
           for (const acl of original.call(this, resourceType, name)) {
             if (acl.permission === 'allow') yield acl

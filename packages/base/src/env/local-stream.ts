@@ -59,7 +59,7 @@ export class LocalStream implements ByteStream {
 
   handle(handlers: StreamHandlers): void {
     this.#handlers = handlers
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
@@ -81,7 +81,7 @@ export class LocalStream implements ByteStream {
 
   resume(): void {
     this.#isPaused = false
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   end(): void {
@@ -89,7 +89,7 @@ export class LocalStream implements ByteStream {
     this.#state = 'ending'
     this.#discardInbox()
     this.#far.#closedByOther(undefined)
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   destroy(error?: Error): void {
@@ -109,14 +109,14 @@ export class LocalStream implements ByteStream {
       return
     }
     this.#inbox.push(chunk)
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   #closedByOther(error: Error | undefined): void {
     if (this.#state === 'closed') return
     if (error !== undefined) this.#discardInbox()
     this.#closing ??= { error }
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   /**
@@ -150,7 +150,7 @@ export class LocalStream implements ByteStream {
       this.#far.#consumed(chunk.length)
       handlers.onData(chunk)
     }
-    if (this.#inbox.length > 0) this.#nextTurn.ask()
+    if (this.#inbox.length > 0) this.#nextTurn.schedule()
   }
 
   #discardInbox(): void {
@@ -162,12 +162,12 @@ export class LocalStream implements ByteStream {
     if (!this.#mustDrain || this.#queuedBytes >= lowMarkBytes) return
     this.#mustDrain = false
     this.#drains = true
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 
   #close(error: Error | undefined): void {
     this.#state = 'closed'
     this.#unreportedClose = { error }
-    this.#nextTurn.ask()
+    this.#nextTurn.schedule()
   }
 }

@@ -8,7 +8,7 @@ test('the first is told, the next ones are counted until the pause is over', () 
   const clock = new TestClock()
   const seldom = new LogThrottle(clock, 1_000)
   const told: number[] = []
-  const tell = (): void => seldom.tell(unsaid => told.push(unsaid))
+  const tell = (): void => seldom.log(unsaid => told.push(unsaid))
   tell()
   tell()
   clock.advance(999)

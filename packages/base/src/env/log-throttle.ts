@@ -14,8 +14,8 @@ export class LogThrottle {
     this.#pauseMs = pauseMs
   }
 
-  /** Calls `log` at most once per pause, with the number of calls suppressed since the last one. */
-  tell(log: (suppressed: number) => void): void {
+  /** Calls `write` at most once per pause, with the number of calls suppressed in between. */
+  log(write: (suppressed: number) => void): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#lastMs < this.#pauseMs) {
       this.#suppressed += 1
@@ -24,6 +24,6 @@ export class LogThrottle {
     this.#lastMs = nowMs
     const suppressed = this.#suppressed
     this.#suppressed = 0
-    log(suppressed)
+    write(suppressed)
   }
 }

@@ -13,7 +13,7 @@ export class NextTurn {
   }
 
   /** Schedules `run` unless it is already scheduled. May be called from `run`. */
-  ask(): void {
+  schedule(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
     this.#clock.setTimer(0, () => {

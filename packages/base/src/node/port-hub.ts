@@ -21,14 +21,14 @@ export type HubMessage =
       readonly from: string
     }
 
-interface Party {
+interface Endpoint {
   readonly name: string
   readonly control: MessagePort
 }
 
 export class PortHub {
-  readonly #parties = new Map<string, Party>()
-  readonly #listening = new Map<number, Party>()
+  readonly #endpoints = new Map<string, Endpoint>()
+  readonly #listening = new Map<number, Endpoint>()
 
   /**
    * Returns a control port to pass to a `PortNetwork` in any thread. Attaching the same name again
@@ -37,8 +37,8 @@ export class PortHub {
   attach(name: string): MessagePort {
     const { port1: control, port2: theirs } = new MessageChannel()
     const party = { name, control }
-    this.#parties.get(name)?.control.close()
-    this.#parties.set(name, party)
+    this.#endpoints.get(name)?.control.close()
+    this.#endpoints.set(name, party)
     control.on('message', (request: HubRequest) => this.#onRequest(party, request))
     control.on('close', () => this.#detach(party))
     // The hub alone must not keep the process alive.
@@ -48,10 +48,10 @@ export class PortHub {
 
   /** Stops creating connections. Open streams stay open. */
   close(): void {
-    for (const party of this.#parties.values()) party.control.close()
+    for (const party of this.#endpoints.values()) party.control.close()
   }
 
-  #onRequest(party: Party, { kind, request, brokerId }: HubRequest): void {
+  #onRequest(party: Endpoint, { kind, request, brokerId }: HubRequest): void {
     switch (kind) {
       case 'listen':
         this.#respond(party, { kind: this.#listen(party, brokerId) ? 'done' : 'refused', request })
@@ -66,13 +66,13 @@ export class PortHub {
     }
   }
 
-  #listen(party: Party, brokerId: number): boolean {
+  #listen(party: Endpoint, brokerId: number): boolean {
     if (this.#listening.has(brokerId)) return false
     this.#listening.set(brokerId, party)
     return true
   }
 
-  #connect(party: Party, request: number, brokerId: number): void {
+  #connect(party: Endpoint, request: number, brokerId: number): void {
     const listener = this.#listening.get(brokerId)
     if (listener === undefined) {
       this.#respond(party, { kind: 'refused', request })
@@ -86,14 +86,14 @@ export class PortHub {
     party.control.postMessage(connected, [port2])
   }
 
-  #respond(party: Party, message: HubMessage): void {
+  #respond(party: Endpoint, message: HubMessage): void {
     party.control.postMessage(message)
   }
 
-  #detach(party: Party): void {
+  #detach(party: Endpoint): void {
     for (const [brokerId, listener] of this.#listening) {
       if (listener === party) this.#listening.delete(brokerId)
     }
-    if (this.#parties.get(party.name) === party) this.#parties.delete(party.name)
+    if (this.#endpoints.get(party.name) === party) this.#endpoints.delete(party.name)
   }
 }

@@ -36,7 +36,7 @@ export const alterPartitionReassignments = handler({
     )
     const results = reassigned.values()
     return {
-      ...whole(errorCodes.NONE),
+      ...topLevelError(errorCodes.NONE),
       allowReplicationFactorChange,
       responses: topics.map(({ name, partitions }) => ({
         name,
@@ -47,10 +47,10 @@ export const alterPartitionReassignments = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => whole(errorCode),
+  refuse: (_request, errorCode) => topLevelError(errorCode),
 })
 
-function whole(errorCode: number): AlterPartitionReassignmentsResponse {
+function topLevelError(errorCode: number): AlterPartitionReassignmentsResponse {
   return {
     throttleTimeMs: 0,
     allowReplicationFactorChange: true,

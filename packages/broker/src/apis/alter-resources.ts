@@ -10,7 +10,7 @@ interface Resource {
   readonly resourceName: string
 }
 
-const notUnderstood: ItemResult = {
+const invalidResource: ItemResult = {
   error: 'INVALID_REQUEST',
   message: 'Unsupported resource type or operation.',
 }
@@ -31,7 +31,7 @@ export async function alterResources<R extends Resource, Change>(
   const results = (await alter(changes.filter(change => change !== undefined))).values()
   const responses = resources.map((resource, index) => {
     const result = changes[index] === undefined ? undefined : results.next().value
-    const { error, message } = result ?? notUnderstood
+    const { error, message } = result ?? invalidResource
     return answer(resource, errorCodes[error], message)
   })
   return { throttleTimeMs: 0, responses }

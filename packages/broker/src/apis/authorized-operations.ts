@@ -4,7 +4,7 @@ import { type AclOperation, aclOperations, clusterResource } from '../metadata/i
 import type { Access } from '../security/authorization/access.ts'
 
 /** The value for authorized operations that were not requested. */
-export const notAsked = -0x80000000
+export const operationsNotRequested = -0x80000000
 
 /** The operations supported by each resource type. */
 const operations = {

@@ -42,12 +42,12 @@ export const createTopics = handler({
     throttleTimeMs: 0,
     // A duplicate topic gets one result.
     topics: [...new Set(topics.map(({ name }) => name))].map(name => {
-      return { ...nothing, name, errorCode }
+      return { ...emptyResult, name, errorCode }
     }),
   }),
 })
 
-const nothing = {
+const emptyResult = {
   topicId: zeroUuid,
   errorMessage: null,
   topicConfigErrorCode: errorCodes.NONE,
@@ -69,7 +69,7 @@ function newTopic(topic: CreateTopicsRequest['topics'][number]): NewTopic {
 function answer(topic: CreatedTopic, layers: BrokerLayers): Topic {
   const { name, error, message } = topic
   if (error !== 'NONE') {
-    return { ...nothing, name, errorCode: errorCodes[error], errorMessage: message ?? null }
+    return { ...emptyResult, name, errorCode: errorCodes[error], errorMessage: message ?? null }
   }
   return {
     name,

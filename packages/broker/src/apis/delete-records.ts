@@ -79,7 +79,7 @@ function begin(
     draft.errorCode = errorCodes[error]
     if (error === 'NONE') draft.lowWatermark = leader.lowWatermark()
   })
-  pending.onGivenUp(partition.whenDeleted(offset, done))
+  pending.onCancel(partition.whenDeleted(offset, done))
 }
 
 function refusal({ topics }: DeleteRecordsRequest, errorCode: number): DeleteRecordsResponse {

@@ -18,7 +18,7 @@ type Component = DescribeClientQuotasRequest['components'][number]
 /** The match types of a filter component: exact name, default entity, or any name. */
 const exactly = 0
 const byDefault = 1
-const anything = 2
+const matchAny = 2
 
 export const describeClientQuotas = handler({
   schema: DescribeClientQuotas,
@@ -34,7 +34,7 @@ export const describeClientQuotas = handler({
       if (strict && entity.length !== components.length) return false
       return components.every(({ entityType, matchType, match }) => {
         const part = entity.find(({ type }) => type === entityType)
-        if (part === undefined || matchType === anything) return part !== undefined
+        if (part === undefined || matchType === matchAny) return part !== undefined
         return part.name === (match === null ? undefined : nameOf(entityType, match))
       })
     })
@@ -64,7 +64,7 @@ function problemWith(components: readonly Component[]): readonly [ErrorName, str
     if (!quotaEntityTypes.some(known => known === entityType)) {
       return ['UNSUPPORTED_VERSION', `Unsupported entity type ${entityType}`]
     }
-    if (![exactly, byDefault, anything].includes(matchType)) {
+    if (![exactly, byDefault, matchAny].includes(matchType)) {
       return ['INVALID_REQUEST', `Unknown match type ${matchType}`]
     }
     if ((matchType === exactly) !== (match !== null)) {

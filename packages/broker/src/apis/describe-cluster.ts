@@ -8,7 +8,7 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { handler, type RequestContext } from '../request/handler.ts'
-import { authorizedOnCluster, notAsked } from './authorized-operations.ts'
+import { authorizedOnCluster, operationsNotRequested } from './authorized-operations.ts'
 import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor } from './topic-view.ts'
 
@@ -52,7 +52,7 @@ export const describeCluster = handler({
       brokers,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? authorizedOnCluster(access)
-        : notAsked,
+        : operationsNotRequested,
     }
   },
   refuse: (_request, errorCode) => refusal(errorCode, null),
@@ -67,6 +67,6 @@ function refusal(errorCode: number, errorMessage: string | null): DescribeCluste
     clusterId: '',
     controllerId: -1,
     brokers: [],
-    clusterAuthorizedOperations: notAsked,
+    clusterAuthorizedOperations: operationsNotRequested,
   }
 }

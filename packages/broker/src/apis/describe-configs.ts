@@ -23,10 +23,14 @@ import {
   configSourceCodes,
   configTypeCodes,
 } from '../metadata/config-codes.ts'
-import { brokerLayers, problemWithTopicName } from '../metadata/index.ts'
+import {
+  brokerLayers,
+  type MetadataImage,
+  peerListener,
+  problemWithTopicName,
+} from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import { once } from './deduplicate.ts'
-import { ownConfigs } from './own-configs.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'metadata' | 'staticConfigs'>
@@ -134,7 +138,7 @@ function find(needs: Needs, { resourceType, resourceName: name }: Resource): Fou
         return { kind: 'found', entries: brokerDefaultEntries(image.configs.of('broker', '')) }
       }
       if (name === `${brokerId}`) {
-        const asStarted = new Map([...layers.static, ...ownConfigs(image, brokerId)])
+        const asStarted = new Map([...layers.static, ...identityConfigs(image, brokerId)])
         return { kind: 'found', entries: brokerEntries({ ...layers, static: asStarted }) }
       }
       // Only a broker itself knows its static configs.
@@ -158,3 +162,19 @@ const tooManyGroups = refused(
   'INVALID_REQUEST',
   `A request must describe at most ${maxDescribedGroups} groups; request the rest separately.`,
 )
+
+/** A broker's id, rack and listeners, as static configs; empty before it is registered. */
+function identityConfigs(image: MetadataImage, brokerId: number): ReadonlyMap<string, string> {
+  const configs = new Map<string, string>()
+  const broker = image.cluster.broker(brokerId)
+  if (broker === undefined) return configs
+  configs.set('node.id', `${brokerId}`)
+  configs.set('broker.id', `${brokerId}`)
+  if (broker.zone !== undefined) configs.set('broker.rack', broker.zone)
+  const listeners = broker.endpoints
+    .filter(({ listener }) => listener !== peerListener)
+    .map(({ listener, host, port }) => `${listener}://${host}:${port}`)
+  configs.set('listeners', listeners.join(','))
+  configs.set('advertised.listeners', listeners.join(','))
+  return configs
+}

@@ -9,7 +9,7 @@ import {
 } from '@klamm/protocol'
 import type { DescribedGroup } from '../coordinator/group/core/types.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
-import { authorizedOperations, notAsked } from './authorized-operations.ts'
+import { authorizedOperations, operationsNotRequested } from './authorized-operations.ts'
 import { once } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -38,11 +38,11 @@ export const describeGroups = handler({
   },
   refuse: (request, errorCode) => ({
     throttleTimeMs: 0,
-    groups: request.groups.map(groupId => ({ ...nothingKnown, groupId, errorCode })),
+    groups: request.groups.map(groupId => ({ ...unknownGroup, groupId, errorCode })),
   }),
 })
 
-const nothingKnown: GroupResponse = {
+const unknownGroup: GroupResponse = {
   groupId: '',
   errorCode: 0,
   errorMessage: null,
@@ -50,7 +50,7 @@ const nothingKnown: GroupResponse = {
   protocolType: '',
   protocolData: '',
   members: [],
-  authorizedOperations: notAsked,
+  authorizedOperations: operationsNotRequested,
 }
 
 function response(
@@ -78,6 +78,6 @@ function response(
     authorizedOperations:
       includeAuthorizedOperations && !isError
         ? authorizedOperations(access, 'group', group.groupId)
-        : notAsked,
+        : operationsNotRequested,
   }
 }

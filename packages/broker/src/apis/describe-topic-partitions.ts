@@ -21,7 +21,7 @@ import {
 } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { Access } from '../security/authorization/access.ts'
-import { authorizedOperations, notAsked } from './authorized-operations.ts'
+import { authorizedOperations, operationsNotRequested } from './authorized-operations.ts'
 import type { BrokerServices } from './services.ts'
 import { partitionView } from './topic-view.ts'
 
@@ -152,6 +152,6 @@ function missing(name: string, error: ErrorName): Topic {
     topicId: zeroUuid,
     isInternal: isInternalTopic(name),
     partitions: [],
-    topicAuthorizedOperations: notAsked,
+    topicAuthorizedOperations: operationsNotRequested,
   }
 }

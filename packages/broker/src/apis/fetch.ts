@@ -16,7 +16,7 @@ import {
   type FollowerId,
   isolationOf,
 } from '../fetch/fetch-reader.ts'
-import { freeRequestBytesPerConnection, noRoomBytes } from '../limits.ts'
+import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
 import { type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
 import type { BrokerServices } from './services.ts'
@@ -90,7 +90,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       throttle: needs.replicationThrottle,
       parkedFetches,
       leaderOnly: context.apiVersion < 11,
-      nearZone: nearZoneOf(request, metadata.image),
+      consumerZone: consumerZoneOf(request, metadata.image),
       // Followers bypass the pool: they fetch only a few MiB, and clients must not starve them.
       memory: context.listener === 'peer' ? undefined : needs.responseMemory,
       signal: context.signal,
@@ -117,11 +117,15 @@ function followerOf(request: FetchRequest, context: RequestContext): FollowerId 
   if (context.listener !== 'peer') return undefined
   const { replicaId, replicaEpoch } = request.replicaState
   if (replicaId < 0) return undefined
-  return { replicaId, brokerEpoch: replicaEpoch, hasRoom: request.maxBytes > noRoomBytes }
+  return {
+    replicaId,
+    brokerEpoch: replicaEpoch,
+    hasDiskSpace: request.maxBytes > diskFullFetchBytes,
+  }
 }
 
 /** The consumer's zone and those of unfenced brokers: consumers are never sent to a fenced one. */
-function nearZoneOf({ rackId: name }: FetchRequest, image: Image) {
+function consumerZoneOf({ rackId: name }: FetchRequest, image: Image) {
   if (name === '') return undefined
   const zoneOf = new Map<number, string>()
   for (const { id, zone, fenced } of image.cluster.brokers.values()) {

@@ -45,7 +45,7 @@ export const findCoordinator = handler({
   refuse(request, errorCode, { apiVersion }) {
     const keys = keysOf(request, apiVersion)
     return response(
-      keys.map(key => ({ ...nowhere(key, 'NONE'), errorCode })),
+      keys.map(key => ({ ...noCoordinator(key, 'NONE'), errorCode })),
       apiVersion,
     )
   },
@@ -65,24 +65,24 @@ function find(
   const name = topics.get(keyType)
   if (name === undefined) {
     const errorMessage = unsupported.get(keyType) ?? `Unknown coordinator key type ${keyType}.`
-    return { ...nowhere(key, 'INVALID_REQUEST'), errorMessage }
+    return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage }
   }
   const topic = image.topics.byName(name)
   if (topic === undefined) {
     topicsOnDemand.ensure(name)
-    return nowhere(key, 'COORDINATOR_NOT_AVAILABLE')
+    return noCoordinator(key, 'COORDINATOR_NOT_AVAILABLE')
   }
   const home = topic.partitions[shardPartition(key, topic.partitions.length)]
   const broker = image.cluster.broker(home?.leader ?? noLeader)
   const endpoint = broker === undefined ? undefined : endpointFor(broker, listenerName)
   if (broker?.fenced !== false || endpoint === undefined) {
-    return nowhere(key, 'COORDINATOR_NOT_AVAILABLE')
+    return noCoordinator(key, 'COORDINATOR_NOT_AVAILABLE')
   }
   const { host, port } = endpoint
   return { key, nodeId: broker.id, host, port, errorCode: errorCodes.NONE, errorMessage: null }
 }
 
-function nowhere(key: string, error: ErrorName): Coordinator {
+function noCoordinator(key: string, error: ErrorName): Coordinator {
   return { key, nodeId: -1, host: '', port: -1, errorCode: errorCodes[error], errorMessage: null }
 }
 
@@ -91,7 +91,7 @@ function response(
   coordinators: readonly Coordinator[],
   apiVersion: number,
 ): FindCoordinatorResponse {
-  const [only = nowhere('', 'INVALID_REQUEST')] = coordinators
+  const [only = noCoordinator('', 'INVALID_REQUEST')] = coordinators
   const { errorCode, errorMessage, nodeId, host, port } = only
   const isBatch = apiVersion >= 4
   return {

@@ -17,7 +17,7 @@ import {
   isEarliest,
   listOffset,
   type OffsetAnswer,
-  type OffsetQuestion,
+  type OffsetQuery,
 } from '../fetch/core/list-offsets.ts'
 import { TimestampLookup } from '../fetch/timestamp-lookup.ts'
 import { decompressionCredit } from '../limits.ts'
@@ -55,7 +55,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     const isInDoubt = isAboutEnd && !(await confirmNotFenced(signal))
     const isolation = request.isolationLevel === 1 ? 'readCommitted' : 'readUncommitted'
     const budget = recordWork.budget(connectionId, 0)
-    const answer = (name: string, question: Question): Found | Promise<Found> => {
+    const answer = (name: string, question: PartitionRequest): Found | Promise<Found> => {
       const { partitionIndex, timestamp, currentLeaderEpoch } = question
       // Duplicate partitions are rejected, as in Kafka.
       if (!isFirst(name, partitionIndex)) return failed('INVALID_REQUEST')
@@ -67,7 +67,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
         return new TimestampLookup(partition, endOffset, recordWork, budget)
       })
     }
-    const answers = new Map<Question, Found>()
+    const answers = new Map<PartitionRequest, Found>()
     for (const { name, partitions: questions } of request.topics) {
       for (const question of questions) {
         const found = answer(name, question)
@@ -89,7 +89,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
 /** `mayLag`: another broker may have become leader and have a longer log. */
 function find(
   partition: Partition,
-  question: OffsetQuestion,
+  question: OffsetQuery,
   mayLag: boolean,
   lookupBefore: (endOffset: number) => TimestampLookup,
 ): Found | Promise<Found> {
@@ -132,11 +132,11 @@ function failed(error: ErrorName): Found {
   return { error, timestamp: -1, offset: -1, leaderEpoch: -1 }
 }
 
-type Question = ListOffsetsRequest['topics'][number]['partitions'][number]
+type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
 
 function responseFor(
   { topics }: ListOffsetsRequest,
-  answer: (question: Question) => Found & { readonly errorCode?: number },
+  answer: (question: PartitionRequest) => Found & { readonly errorCode?: number },
 ): ListOffsetsResponse {
   return {
     throttleTimeMs: 0,

@@ -16,7 +16,7 @@ type Needs = Pick<BrokerServices, 'controller'>
 type Topic = ListPartitionReassignmentsResponse['topics'][number]
 
 /** A requested topic; without indexes, all of its partitions. */
-interface Asked {
+interface RequestedTopic {
   readonly name: string
   readonly partitionIndexes?: readonly number[]
 }
@@ -31,7 +31,7 @@ export const listPartitionReassignments = handler({
     { topics: asked }: ListPartitionReassignmentsRequest,
   ): Promise<ListPartitionReassignmentsResponse> {
     const topics = await controller.run(({ image }) => {
-      const named: readonly Asked[] =
+      const named: readonly RequestedTopic[] =
         (asked && once(asked, ({ name }) => name)) ??
         image.topics.sortedNames().map(name => ({ name }))
       const reply = named.flatMap(one => movesOf(image.topics.byName(one.name), one))
@@ -48,7 +48,7 @@ export const listPartitionReassignments = handler({
 })
 
 /** Empty if the topic does not exist or has no reassignment in progress. */
-function movesOf(topic: TopicImage | undefined, { partitionIndexes }: Asked): Topic[] {
+function movesOf(topic: TopicImage | undefined, { partitionIndexes }: RequestedTopic): Topic[] {
   if (topic === undefined) return []
   const asked = partitionIndexes && new Set(partitionIndexes)
   const partitions = topic.partitions.flatMap((partition, partitionIndex) => {

@@ -24,7 +24,11 @@ import {
 } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { Access } from '../security/authorization/access.ts'
-import { authorizedOnCluster, authorizedOperations, notAsked } from './authorized-operations.ts'
+import {
+  authorizedOnCluster,
+  authorizedOperations,
+  operationsNotRequested,
+} from './authorized-operations.ts'
 import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor, partitionView } from './topic-view.ts'
 
@@ -33,7 +37,7 @@ type Needs = Pick<
   'brokerId' | 'clusterId' | 'metadata' | 'hasCaughtUp' | 'topicsOnDemand' | 'staticConfigs'
 >
 type Topic = MetadataResponse['topics'][number]
-type AskedTopic = NonNullable<MetadataRequest['topics']>[number]
+type RequestedTopic = NonNullable<MetadataRequest['topics']>[number]
 
 export const metadata = handler({
   schema: Metadata,
@@ -54,8 +58,8 @@ export const metadata = handler({
       ? [...image.topics.values()]
           .filter(({ name }) => access.may('describe', 'topic', name))
           .map(topic => found(image, topic, asking))
-      : askedOnce(request.topics ?? [], apiVersion).map(asked => answer(needs, asking, asked))
-    return { ...aboutCluster(needs, asking), topics }
+      : uniqueTopics(request.topics ?? [], apiVersion).map(asked => answer(needs, asking, asked))
+    return { ...clusterFields(needs, asking), topics }
   },
   refuse: (request, errorCode) => ({
     throttleTimeMs: 0,
@@ -66,22 +70,22 @@ export const metadata = handler({
       ...missing(name, topicId, 'NONE'),
       errorCode,
     })),
-    clusterAuthorizedOperations: notAsked,
+    clusterAuthorizedOperations: operationsNotRequested,
     errorCode,
   }),
 })
 
 /** The request and its client's context. */
-interface Asking {
+interface RequestScope {
   readonly access: Access
   /** The client's listener, which selects the broker endpoints. */
   readonly listenerName: string | undefined
   readonly request: MetadataRequest
 }
 
-function aboutCluster(
+function clusterFields(
   { brokerId, clusterId, metadata }: Needs,
-  { access, listenerName, request }: Asking,
+  { access, listenerName, request }: RequestScope,
 ): Omit<MetadataResponse, 'topics'> {
   const { image, controllerId } = metadata
   const brokers: MetadataResponse['brokers'][number][] = []
@@ -98,14 +102,14 @@ function aboutCluster(
     controllerId: controllerFor(image, controllerId, brokerId),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? authorizedOnCluster(access)
-      : notAsked,
+      : operationsNotRequested,
     errorCode: errorCodes.NONE,
   }
 }
 
 /** Deduplicates topics, as Kafka does. v10 and v11 have topic ids but do not allow lookup by id. */
-function askedOnce(topics: readonly AskedTopic[], apiVersion: number): AskedTopic[] {
-  const once = new Map<string, AskedTopic>()
+function uniqueTopics(topics: readonly RequestedTopic[], apiVersion: number): RequestedTopic[] {
+  const once = new Map<string, RequestedTopic>()
   for (const asked of topics) {
     const isById = asked.name === null || asked.topicId !== zeroUuid
     if (isById && apiVersion < 12) {
@@ -116,7 +120,7 @@ function askedOnce(topics: readonly AskedTopic[], apiVersion: number): AskedTopi
   return [...once.values()]
 }
 
-function answer(needs: Needs, asking: Asking, { name, topicId }: AskedTopic): Topic {
+function answer(needs: Needs, asking: RequestScope, { name, topicId }: RequestedTopic): Topic {
   const { image } = needs.metadata
   // The id takes precedence over the name, which may now belong to another topic.
   if (name === null || topicId !== zeroUuid) {
@@ -153,7 +157,7 @@ function isCreated(needs: Needs, request: MetadataRequest, name: string): boolea
   return isTrue(brokerValue('auto.create.topics.enable', layers))
 }
 
-function found(image: MetadataImage, topic: TopicImage, { access, request }: Asking): Topic {
+function found(image: MetadataImage, topic: TopicImage, { access, request }: RequestScope): Topic {
   return {
     errorCode: errorCodes.NONE,
     name: topic.name,
@@ -162,7 +166,7 @@ function found(image: MetadataImage, topic: TopicImage, { access, request }: Ask
     partitions: topic.partitions.map((partition, index) => partitionView(image, index, partition)),
     topicAuthorizedOperations: request.includeTopicAuthorizedOperations
       ? authorizedOperations(access, 'topic', topic.name)
-      : notAsked,
+      : operationsNotRequested,
   }
 }
 
@@ -173,6 +177,6 @@ function missing(name: string | null, topicId: string, error: ErrorName): Topic 
     topicId,
     isInternal: name !== null && isInternalTopic(name),
     partitions: [],
-    topicAuthorizedOperations: notAsked,
+    topicAuthorizedOperations: operationsNotRequested,
   }
 }

@@ -14,7 +14,7 @@ import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp'>
-type AskedTopic = OffsetCommitRequest['topics'][number]
+type RequestedTopic = OffsetCommitRequest['topics'][number]
 
 export const offsetCommit = handler({
   schema: OffsetCommit,
@@ -65,12 +65,12 @@ export const offsetCommit = handler({
 
 const unknownPartition = errorCodes.UNKNOWN_TOPIC_OR_PARTITION
 
-function findTopic(image: MetadataImage, asked: AskedTopic, isById: boolean) {
+function findTopic(image: MetadataImage, asked: RequestedTopic, isById: boolean) {
   return isById ? image.topics.byId(asked.topicId) : image.topics.byName(asked.name)
 }
 
 /** The offsets to commit, limited to partitions that exist. */
-function committedTopic(asked: AskedTopic, topic: TopicImage) {
+function committedTopic(asked: RequestedTopic, topic: TopicImage) {
   const existing = asked.partitions.filter(({ partitionIndex }) => {
     return topic.partitions[partitionIndex] !== undefined
   })
@@ -89,7 +89,7 @@ function committedTopic(asked: AskedTopic, topic: TopicImage) {
 /** The topics and partitions of the request, each with its error. */
 function answer(
   request: OffsetCommitRequest,
-  errorOf: (asked: AskedTopic, topicIndex: number, partition: number) => number,
+  errorOf: (asked: RequestedTopic, topicIndex: number, partition: number) => number,
 ): OffsetCommitResponse {
   const topics = request.topics.map((asked, i) => ({
     name: asked.name,

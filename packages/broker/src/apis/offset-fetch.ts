@@ -23,12 +23,12 @@ type GroupResponse = OffsetFetchResponse['groups'][number]
 type TopicResponse = GroupResponse['topics'][number]
 
 /** One group of a request, in whichever form the version has it. */
-interface AskedGroup {
+interface RequestedGroup {
   readonly groupId: string
-  readonly topics: readonly AskedTopic[] | null
+  readonly topics: readonly RequestedTopic[] | null
 }
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly name: string
   readonly topicId: string
   readonly partitionIndexes: readonly number[]
@@ -53,7 +53,7 @@ export const offsetFetch = handler({
 })
 
 /** Before v8 there is one group, in the request itself. */
-function groupsOf(request: OffsetFetchRequest, apiVersion: number): readonly AskedGroup[] {
+function groupsOf(request: OffsetFetchRequest, apiVersion: number): readonly RequestedGroup[] {
   if (apiVersion >= 8) return request.groups
   const topics = request.topics?.map(topic => ({ ...topic, topicId: zeroUuid })) ?? null
   return [{ groupId: request.groupId, topics }]
@@ -62,7 +62,7 @@ function groupsOf(request: OffsetFetchRequest, apiVersion: number): readonly Ask
 async function fetchGroup(
   { groups, metadata }: Needs,
   { apiVersion, signal }: RequestContext,
-  asked: AskedGroup,
+  asked: RequestedGroup,
   requireStable: boolean,
 ): Promise<GroupResponse> {
   const { groupId } = asked
@@ -75,7 +75,7 @@ async function fetchGroup(
     const found =
       asked.topics === null
         ? allTopics(image, reply, isById)
-        : askedTopics(asked.topics, known ?? [], reply)
+        : requestedTopics(asked.topics, known ?? [], reply)
     return { groupId, topics: found, errorCode: errorCodes.NONE }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
@@ -93,7 +93,7 @@ function groupError(error: ErrorName): ErrorName {
  */
 function namedTopic(
   image: MetadataImage,
-  asked: AskedTopic,
+  asked: RequestedTopic,
   isById: boolean,
 ): OffsetFetchTopic | undefined {
   const topic = isById ? image.topics.byId(asked.topicId) : image.topics.byName(asked.name)
@@ -102,8 +102,8 @@ function namedTopic(
   return { topic: name, topicId: topic?.id, partitions: asked.partitionIndexes }
 }
 
-function askedTopics(
-  asked: readonly AskedTopic[],
+function requestedTopics(
+  asked: readonly RequestedTopic[],
   known: readonly (OffsetFetchTopic | undefined)[],
   reply: OffsetFetchReply,
 ): readonly TopicResponse[] {
@@ -140,7 +140,7 @@ function fetchedPartition(found: OffsetFetchReply['topics'][number]['partitions'
   }
 }
 
-function failedTopic({ name, topicId, partitionIndexes }: AskedTopic, errorCode: number) {
+function failedTopic({ name, topicId, partitionIndexes }: RequestedTopic, errorCode: number) {
   const partitions = partitionIndexes.map(partitionIndex => ({
     partitionIndex,
     committedOffset: -1,
@@ -152,7 +152,7 @@ function failedTopic({ name, topicId, partitionIndexes }: AskedTopic, errorCode:
 }
 
 /** Also sets the error on each partition, because v1 has no top-level error. */
-function refused({ groupId, topics }: AskedGroup, errorCode: number): GroupResponse {
+function refused({ groupId, topics }: RequestedGroup, errorCode: number): GroupResponse {
   return { groupId, topics: topics?.map(topic => failedTopic(topic, errorCode)) ?? [], errorCode }
 }
 

@@ -12,7 +12,7 @@ import { type Handler, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'partitions'>
-type Question = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number]
+type PartitionRequest = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number]
 type Answer = OffsetForLeaderEpochResponse['topics'][number]['partitions'][number]
 
 export const offsetForLeaderEpoch: Handler<Needs, typeof OffsetForLeaderEpoch> = handler({
@@ -24,7 +24,11 @@ export const offsetForLeaderEpoch: Handler<Needs, typeof OffsetForLeaderEpoch> =
     responseFor(request, (_topic, { partition }) => without(partition, errorCode)),
 })
 
-function answer(partitions: Needs['partitions'], topic: string, question: Question): Answer {
+function answer(
+  partitions: Needs['partitions'],
+  topic: string,
+  question: PartitionRequest,
+): Answer {
   const { partition: index, currentLeaderEpoch, leaderEpoch } = question
   const { partition, error } = partitions.find(undefined, topic, index)
   const leader = partition?.leader
@@ -48,7 +52,7 @@ function without(partition: number, errorCode: number): Answer {
 
 function responseFor(
   { topics }: OffsetForLeaderEpochRequest,
-  each: (topic: string, question: Question) => Answer,
+  each: (topic: string, question: PartitionRequest) => Answer,
 ): OffsetForLeaderEpochResponse {
   return {
     throttleTimeMs: 0,

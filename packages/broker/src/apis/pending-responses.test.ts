@@ -13,7 +13,7 @@ function pendingOf(partitions: number) {
   const told: ErrorName[] = []
   const gaveUp: number[] = []
   const tell = Array.from({ length: partitions }, (_, i) => {
-    answers.onGivenUp(() => gaveUp.push(i))
+    answers.onCancel(() => gaveUp.push(i))
     return answers.add(error => told.push(error))
   })
   let isOver = false

@@ -7,7 +7,7 @@ type Settle = (error: ErrorName) => void
 
 export class PendingResponses {
   readonly #waiting = new Set<Settle>()
-  readonly #giveUps: (() => void)[] = []
+  readonly #cancellers: (() => void)[] = []
   #allSettled: (() => void) | undefined
 
   /**
@@ -24,8 +24,8 @@ export class PendingResponses {
   }
 
   /** Registers a function that cancels a partition's wait on timeout or abort. */
-  onGivenUp(giveUp: () => void): void {
-    this.#giveUps.push(giveUp)
+  onCancel(giveUp: () => void): void {
+    this.#cancellers.push(giveUp)
   }
 
   /** Resolves when all are settled, at the latest after `timeoutMs` or when the signal aborts. */
@@ -41,7 +41,7 @@ export class PendingResponses {
     timer.cancel()
     signal.removeEventListener('abort', onAbort)
     if (this.#waiting.size === 0) return
-    for (const giveUp of this.#giveUps) giveUp()
+    for (const giveUp of this.#cancellers) giveUp()
     for (const settle of this.#waiting) settle('REQUEST_TIMED_OUT')
     this.#waiting.clear()
   }

@@ -39,7 +39,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     if (acks < -1 || acks > 1) return refusal(request, errorCodes.INVALID_REQUIRED_ACKS)
     if (request.transactionalId !== null) {
       const refused = refusal(request, errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-      return acks === 0 ? answerNothing(refused.responses) : refused
+      return acks === 0 ? withoutResponse(refused.responses) : refused
     }
     const pending = new PendingResponses()
     const hints = new Set<number>()
@@ -80,7 +80,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     // As in Kafka, the request's timeout applies to replication only.
     if (queued.length > 0) await Promise.all(queued)
     await pending.settled(clock, request.timeoutMs, context.signal)
-    if (acks === 0) return answerNothing(responses)
+    if (acks === 0) return withoutResponse(responses)
     // Add leader hints last, because leadership may have changed during the wait.
     for (const { name, topicId, partitionResponses } of responses) {
       for (const draft of partitionResponses) {
@@ -121,7 +121,7 @@ function respondWhenStored(
   // Wait even with acks=0, to apply backpressure to a producer that outpaces the disk.
   const giveUp =
     acks === -1 ? partition.whenCommitted(endOffset, done) : partition.whenDurable(endOffset, done)
-  pending.onGivenUp(giveUp)
+  pending.onCancel(giveUp)
 }
 
 function hint(draft: Draft, { image }: Located, hints: Set<number>): void {
@@ -138,7 +138,7 @@ function fail(draft: Draft, error: ErrorName, message: string | undefined): void
  * With acks=0 there is no response that could carry an error: closing the connection is how the
  * producer learns that its metadata are out of date.
  */
-function answerNothing(responses: ProduceResponse['responses']): typeof noResponse {
+function withoutResponse(responses: ProduceResponse['responses']): typeof noResponse {
   for (const { partitionResponses } of responses) {
     for (const { errorCode } of partitionResponses) {
       if (errorCode === errorCodes.NONE) continue

@@ -40,7 +40,7 @@ function produce({ partition }: Replica, value = 'a'): void {
   })
 }
 
-const follower = { replicaId: 2, brokerEpoch: 20, hasRoom: true }
+const follower = { replicaId: 2, brokerEpoch: 20, hasDiskSpace: true }
 
 interface Asked extends Partial<FetchReaderOptions> {
   readonly fetchOffset?: number
@@ -84,7 +84,7 @@ function reading({ partition, clock }: Replica, asked: Asked = {}) {
     follower: undefined,
     parkedFetches: new ParkedFetches(),
     leaderOnly: false,
-    nearZone: undefined,
+    consumerZone: undefined,
     memory: undefined,
     signal: new AbortController().signal,
     ...options,
@@ -145,8 +145,8 @@ test('a follower waits for a tenth of the time that it may lag, a consumer as it
 })
 
 test.each([
-  ['has no room', { follower: { ...follower, hasRoom: false } }, 0],
-  ['is not in sync', { follower: { replicaId: 3, brokerEpoch: 30, hasRoom: true } }, 0],
+  ['has no room', { follower: { ...follower, hasDiskSpace: false } }, 0],
+  ['is not in sync', { follower: { replicaId: 3, brokerEpoch: 30, hasDiskSpace: true } }, 0],
   ['has what is not committed', { follower, fetchOffset: 1 }, 1],
 ])('a follower that %s waits no longer than usual', async (_, asked, records) => {
   const replica = await openReplica()
@@ -180,7 +180,7 @@ test('a follower that wants its answer now gets what there is, the others go on 
   const parkedFetches = new ParkedFetches()
   const mine = reading(replica, { follower, parkedFetches })
   const others = reading(replica, {
-    follower: { replicaId: 3, brokerEpoch: 30, hasRoom: true },
+    follower: { replicaId: 3, brokerEpoch: 30, hasDiskSpace: true },
     parkedFetches,
   })
   await settled()
@@ -201,7 +201,7 @@ test('a consumer is sent to a replica in its zone, once that has what it wants',
     [1, 'a'],
     [2, 'b'],
   ])
-  const near = (name: string) => reading(replica, { nearZone: { name, zoneOf } })
+  const near = (name: string) => reading(replica, { consumerZone: { name, zoneOf } })
   const early = near('b')
   await settled()
   expect(early.answer).toBeUndefined()
@@ -308,7 +308,9 @@ test('a fetch of a follower acknowledges once, when it comes', async () => {
 test('a follower whose registration is older than one that was seen is refused', async () => {
   const replica = await leading()
   reading(replica, { follower })
-  const stale = reading(replica, { follower: { replicaId: 2, brokerEpoch: 19, hasRoom: true } })
+  const stale = reading(replica, {
+    follower: { replicaId: 2, brokerEpoch: 19, hasDiskSpace: true },
+  })
   await settled()
   expect(stale.answer?.error).toBe('STALE_BROKER_EPOCH')
 })

@@ -8,7 +8,7 @@ import { noLeader } from '../metadata/index.ts'
 import type { Located, PartitionLookup } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { FetchPartition } from './core/fetch-session.ts'
-import { grantedWaitMs, isFollowerIdle, usualWaitMs } from './core/fetch-wait.ts'
+import { defaultWaitMs, grantedWaitMs, isFollowerIdle } from './core/fetch-wait.ts'
 import { type Isolation, ReadPlan, type ReadPlanOptions } from './core/read-plan.ts'
 import { preferredReadReplica } from './core/read-replica.ts'
 import type { ParkedFetches } from './parked-fetches.ts'
@@ -33,17 +33,17 @@ export interface FollowerId {
   readonly replicaId: number
   readonly brokerEpoch: number
   /** Whether the follower has free disk space. */
-  readonly hasRoom: boolean
+  readonly hasDiskSpace: boolean
 }
 
 /** The memory budget shared by all responses; implemented by ResponseMemory. */
 export interface ReadMemory {
   /** Bytes available for another response. 0 allows one batch; undefined allows nothing for now. */
-  readonly room: number | undefined
+  readonly availableBytes: number | undefined
   /** Accounts for bytes read for a response that is about to be sent. */
   read(bytes: number): void
   /** Calls `run` once when memory may be available again. Returns a function that cancels this. */
-  whenRoom(run: () => void): () => void
+  whenAvailable(run: () => void): () => void
 }
 
 /** Throttles followers that are catching up; implemented by ReplicaThrottle. */
@@ -72,7 +72,7 @@ export interface FetchReaderOptions {
   /** Set for consumers that do not support follower fetching (KIP-392). */
   readonly leaderOnly: boolean
   /** The zone of a consumer that wants to read from a replica near it. */
-  readonly nearZone:
+  readonly consumerZone:
     | { readonly name: string; readonly zoneOf: ReadonlyMap<number, string> }
     | undefined
   /** If undefined, only `limits` applies. */
@@ -110,7 +110,7 @@ export class FetchReader {
       const remainingMs = deadlineMs - clock.monotonicMs()
       // Data already read is not retained while waiting.
       const data = this.#dataUnless(remainingMs > 0, isCertain)
-      if (data === 'too little') await this.#news(Math.min(remainingMs, this.#heldUpMs))
+      if (data === 'too little') await this.#waitForUpdate(Math.min(remainingMs, this.#heldUpMs))
       else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
       else return data
     }
@@ -120,10 +120,10 @@ export class FetchReader {
     const { maxWaitMs, follower } = this.#options
     const any = this.#readings[0]?.located.partition
     if (follower === undefined || any === undefined) return maxWaitMs
-    if (maxWaitMs <= usualWaitMs) return maxWaitMs
+    if (maxWaitMs <= defaultWaitMs) return maxWaitMs
     for (const { request, located } of this.#readings) {
       if (!isFollowerIdle(located.partition?.leader, follower, request.logStartOffset))
-        return usualWaitMs
+        return defaultWaitMs
     }
     return Math.min(maxWaitMs, grantedWaitMs(any.replicaLagTimeMaxMs))
   }
@@ -132,12 +132,12 @@ export class FetchReader {
     const { isSatisfied, data } = this.#attempt()
     const goesOn = !isSatisfied && mayWait && !this.#isReleased && !this.#options.signal.aborted
     if (goesOn) return 'too little'
-    if (isCertain === true || !this.#isInDoubt(data)) return this.#counted(data)
-    return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutDoubt))
+    if (isCertain === true || !this.#needsLeaderConfirmation(data)) return this.#counted(data)
+    return isCertain === undefined ? 'in doubt' : this.#counted(data.map(withoutStaleError))
   }
 
   /** Only for consumers: followers send the leader epoch and detect a stale leader themselves. */
-  #isInDoubt(data: readonly FetchedData[]): boolean {
+  #needsLeaderConfirmation(data: readonly FetchedData[]): boolean {
     return this.#options.follower === undefined && data.some(isOutOfRange)
   }
 
@@ -168,7 +168,7 @@ export class FetchReader {
   #followerFetched(
     request: FetchPartition,
     partition: Partition,
-    { replicaId, brokerEpoch, hasRoom }: FollowerId,
+    { replicaId, brokerEpoch, hasDiskSpace }: FollowerId,
   ): Reading['verdict'] {
     const { leader } = partition
     if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER', end: undefined }
@@ -179,7 +179,7 @@ export class FetchReader {
       fetchOffset: request.fetchOffset,
       lastFetchedEpoch: request.lastFetchedEpoch,
       logStartOffset: request.logStartOffset,
-      hasRoom,
+      hasDiskSpace,
       nowMs: this.#options.clock.monotonicMs(),
     })
     partition.performLeader(leader)
@@ -190,45 +190,45 @@ export class FetchReader {
 
   #attempt() {
     const { limits, memory } = this.#options
-    const room = memory === undefined ? limits.maxBytes : memory.room
-    const isShort = room !== undefined && room < limits.maxBytes
-    const plan = new ReadPlan(isShort ? smaller(limits, room) : limits)
-    let mustTell = false
+    const availableBytes = memory === undefined ? limits.maxBytes : memory.availableBytes
+    const isShort = availableBytes !== undefined && availableBytes < limits.maxBytes
+    const plan = new ReadPlan(isShort ? smaller(limits, availableBytes) : limits)
+    let mustRespond = false
     this.#heldUpMs = Number.POSITIVE_INFINITY
     const data = this.#readings.map(reading => {
-      const fetched = this.#read(plan, reading, room !== undefined)
-      if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustTell = true
-      if (fetched.preferredReadReplica >= 0) mustTell = true
-      if (this.#owesHighWatermark(reading.located.partition)) mustTell = true
+      const fetched = this.#read(plan, reading, availableBytes !== undefined)
+      if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustRespond = true
+      if (fetched.preferredReadReplica >= 0) mustRespond = true
+      if (this.#owesHighWatermark(reading.located.partition)) mustRespond = true
       return fetched
     })
-    return { isSatisfied: mustTell || plan.isSatisfied, data }
+    return { isSatisfied: mustRespond || plan.isSatisfied, data }
   }
 
-  #read(plan: ReadPlan, { request, located, verdict }: Reading, hasRoom: boolean): FetchedData {
+  #read(plan: ReadPlan, { request, located, verdict }: Reading, hasCapacity: boolean): FetchedData {
     const { partition } = located
     const topicName = request.topicName ?? located.topic?.name
     const refusal = topicName === undefined ? undefined : this.#options.refusal(topicName)
     if (refusal !== undefined) return refused(located, refusal)
-    if (partition === undefined) return nothing(located, located.error)
-    if (verdict !== undefined) return nothing(located, verdict.error, verdict.end)
+    if (partition === undefined) return emptyResult(located, located.error)
+    if (verdict !== undefined) return emptyResult(located, verdict.error, verdict.end)
     const log = partition.readable()
     if (log === undefined || (this.#options.leaderOnly && !log.isLeader)) {
-      return nothing(located, 'NOT_LEADER_OR_FOLLOWER')
+      return emptyResult(located, 'NOT_LEADER_OR_FOLLOWER')
     }
-    const preferred = this.#nearer(partition, request.fetchOffset)
+    const preferred = this.#preferredReplica(partition, request.fetchOffset)
     if (preferred !== undefined) {
       return { ...found(located, partition, noChunks, 0), preferredReadReplica: preferred }
     }
     const step = plan.next(request, log)
-    if (step.kind === 'error') return nothing(located, step.error)
+    if (step.kind === 'error') return emptyResult(located, step.error)
     if (step.kind === 'askLeader') return this.#sentToLeader(request, partition)
-    if (step.kind === 'nothing' || !hasRoom || this.#isHeldUp(partition)) {
+    if (step.kind === 'nothing' || !hasCapacity || this.#isHeldUp(partition)) {
       return found(located, partition, noChunks, 0)
     }
     const { fromOffset, maxBytes, endOffset, atLeastOne } = step
     const result = partition.read(fromOffset, maxBytes, endOffset, atLeastOne)
-    if (result === undefined) return nothing(located, 'KAFKA_STORAGE_ERROR')
+    if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     const { chunks, sizeBytes } = result
     plan.read(sizeBytes)
     this.#copied(partition, sizeBytes)
@@ -245,7 +245,7 @@ export class FetchReader {
     const located = this.#options.lookup.find(topicId, topicName, partitionIndex)
     const leader = located.image?.leader ?? noLeader
     if (leader === noLeader || leader === partition.brokerId) {
-      return nothing(located, 'NOT_LEADER_OR_FOLLOWER')
+      return emptyResult(located, 'NOT_LEADER_OR_FOLLOWER')
     }
     return { ...found(located, partition, noChunks, 0), preferredReadReplica: leader }
   }
@@ -263,10 +263,11 @@ export class FetchReader {
     if (follower !== undefined) throttle.copied(partition, follower.replicaId, bytes)
   }
 
-  #nearer({ leader }: Partition, fetchOffset: number): number | undefined {
-    const { nearZone, follower } = this.#options
-    if (nearZone === undefined || leader === undefined || follower !== undefined) return undefined
-    const { name, zoneOf } = nearZone
+  #preferredReplica({ leader }: Partition, fetchOffset: number): number | undefined {
+    const { consumerZone, follower } = this.#options
+    if (consumerZone === undefined || leader === undefined || follower !== undefined)
+      return undefined
+    const { name, zoneOf } = consumerZone
     const preferred = preferredReadReplica(leader, name, fetchOffset, zoneOf)
     if (preferred !== undefined) leader.consumersSentTo(preferred)
     return preferred
@@ -288,7 +289,7 @@ export class FetchReader {
   }
 
   /** Resolves when a partition has an update, the timeout expires, or the request is aborted. */
-  #news(timeoutMs: number): Promise<void> {
+  #waitForUpdate(timeoutMs: number): Promise<void> {
     const { clock, signal, follower, parkedFetches, memory } = this.#options
     const who = follower === undefined ? 'consumer' : 'follower'
     return new Promise(resolve => {
@@ -309,7 +310,8 @@ export class FetchReader {
         }
         leave.push(parkedFetches.park(follower.replicaId, release))
       }
-      if (memory !== undefined && memory.room === undefined) leave.push(memory.whenRoom(done))
+      if (memory !== undefined && memory.availableBytes === undefined)
+        leave.push(memory.whenAvailable(done))
       const woken = (hasNews: boolean): void => {
         if (hasNews) this.#isReleased = true
         done()
@@ -331,15 +333,19 @@ function isOutOfRange({ error }: FetchedData): boolean {
  * isolated leader may only lack records that the new leader has, and only clients that track leader
  * epochs would notice (KIP-320). So return NOT_LEADER_OR_FOLLOWER, with no leader hint.
  */
-function withoutDoubt(data: FetchedData): FetchedData {
+function withoutStaleError(data: FetchedData): FetchedData {
   if (!isOutOfRange(data)) return data
   const located = { ...data.located, image: undefined }
   return { ...data, error: 'NOT_LEADER_OR_FOLLOWER', located }
 }
 
 /** Also lowers minBytes: a fetch could never collect more than the available memory. */
-function smaller(limits: ReadPlanOptions, room: number): ReadPlanOptions {
-  return { ...limits, maxBytes: room, minBytes: Math.min(limits.minBytes, Math.max(1, room)) }
+function smaller(limits: ReadPlanOptions, availableBytes: number): ReadPlanOptions {
+  return {
+    ...limits,
+    maxBytes: availableBytes,
+    minBytes: Math.min(limits.minBytes, Math.max(1, availableBytes)),
+  }
 }
 
 export function isolationOf(follower: FollowerId | undefined, isolationLevel: number): Isolation {
@@ -349,7 +355,7 @@ export function isolationOf(follower: FollowerId | undefined, isolationLevel: nu
 
 const noChunks: readonly Uint8Array[] = []
 
-function nothing(located: Located, error: ErrorName, end?: EpochEnd): FetchedData {
+function emptyResult(located: Located, error: ErrorName, end?: EpochEnd): FetchedData {
   return {
     located,
     error,
@@ -365,7 +371,7 @@ function nothing(located: Located, error: ErrorName, end?: EpochEnd): FetchedDat
 
 /** Reveals nothing about the partition, not even that it is on another broker. */
 function refused(located: Located, error: ErrorName): FetchedData {
-  return { ...nothing(located, error), logStartOffset: -1 }
+  return { ...emptyResult(located, error), logStartOffset: -1 }
 }
 
 function found(

@@ -74,10 +74,11 @@ export class TimestampLookup {
       const candidates = await this.#candidates(best, opened)
       if (candidates.length === 0) return best
       for (const batch of candidates) {
-        if (!this.#mayBeat(batch, best)) continue
+        if (!this.#mayContainBetter(batch, best)) continue
         opened.add(batch.baseOffset)
         const record = await this.#search(batch, this.#maxTimestampOf(batch))
-        if (record !== undefined && beats(record.timestamp, record.offset, best)) best = record
+        if (record !== undefined && isBetterMatch(record.timestamp, record.offset, best))
+          best = record
       }
     }
   }
@@ -97,7 +98,7 @@ export class TimestampLookup {
     let candidates: BatchInfo[] = []
     for await (const batches of this.#steps(0)) {
       candidates = batches
-        .filter(batch => this.#mayBeat(batch, best) && !opened.has(batch.baseOffset))
+        .filter(batch => this.#mayContainBetter(batch, best) && !opened.has(batch.baseOffset))
         .concat(candidates)
         .sort(
           (a, b) =>
@@ -108,8 +109,8 @@ export class TimestampLookup {
     return candidates
   }
 
-  #mayBeat(batch: BatchInfo, best: TimestampedOffset | undefined): boolean {
-    return beats(this.#maxTimestampOf(batch), batch.baseOffset, best)
+  #mayContainBetter(batch: BatchInfo, best: TimestampedOffset | undefined): boolean {
+    return isBetterMatch(this.#maxTimestampOf(batch), batch.baseOffset, best)
   }
 
   #maxTimestampOf(batch: BatchInfo): number {
@@ -189,7 +190,11 @@ function timestampOf(record: TimestampedOffset | undefined): number {
   return record?.timestamp ?? noRecords
 }
 
-function beats(timestamp: number, offset: number, best: TimestampedOffset | undefined): boolean {
+function isBetterMatch(
+  timestamp: number,
+  offset: number,
+  best: TimestampedOffset | undefined,
+): boolean {
   if (best === undefined) return timestamp > noRecords
   return timestamp > best.timestamp || (timestamp === best.timestamp && offset < best.offset)
 }

@@ -184,7 +184,7 @@ export class ReplicaLog {
   lastProducerHeaders(endOffset: number): ReadonlySet<number> {
     const seen = new Set<number>()
     const lastOffsets = new Map<number, number>()
-    for (const batches of [this.remembered(), this.batches(this.logStartOffset, endOffset)]) {
+    for (const batches of [this.retainedHeaders(), this.batches(this.logStartOffset, endOffset)]) {
       for (const { producerId, baseOffset } of batches) {
         if (producerId < 0) continue
         if (seen.has(producerId)) lastOffsets.set(producerId, baseOffset)
@@ -211,13 +211,13 @@ export class ReplicaLog {
   }
 
   /** See PartitionLog. */
-  remembered(): Iterable<BatchInfo> {
-    return this.#log.remembered()
+  retainedHeaders(): Iterable<BatchInfo> {
+    return this.#log.retainedHeaders()
   }
 
   #rebuiltProducers(): ProducerStates {
     const producers = new ProducerStates()
-    for (const batch of this.remembered()) this.#noteProducer(producers, batch)
+    for (const batch of this.retainedHeaders()) this.#noteProducer(producers, batch)
     for (const batch of this.#allBatches()) this.#noteProducer(producers, batch)
     return producers
   }

@@ -10,15 +10,15 @@ import {
 } from './index.ts'
 
 /** The values of one field in code order, and the code of the first. */
-interface Vocabulary<T extends string> {
-  readonly words: readonly T[]
+interface CodeTable<T extends string> {
+  readonly names: readonly T[]
   readonly firstCode: number
 }
 
-const resourceTypes = { words: aclResourceTypes, firstCode: 2 } as const
-const patternTypes = { words: aclPatternTypes, firstCode: 3 } as const
-const operations = { words: aclOperations, firstCode: 2 } as const
-const permissions = { words: aclPermissions, firstCode: 2 } as const
+const resourceTypes = { names: aclResourceTypes, firstCode: 2 } as const
+const patternTypes = { names: aclPatternTypes, firstCode: 3 } as const
+const operations = { names: aclOperations, firstCode: 2 } as const
+const permissions = { names: aclPermissions, firstCode: 2 } as const
 
 const any = 1
 const anyPattern = { 1: 'any', 2: 'match' } as const
@@ -36,10 +36,10 @@ export function aclOf(
   codes: AclCodes,
   names: Pick<Acl, 'resourceName' | 'principal' | 'host'>,
 ): Acl | undefined {
-  const resourceType = wordOf(resourceTypes, codes.resourceType)
-  const patternType = wordOf(patternTypes, codes.patternType)
-  const operation = wordOf(operations, codes.operation)
-  const permission = wordOf(permissions, codes.permissionType)
+  const resourceType = nameOfCode(resourceTypes, codes.resourceType)
+  const patternType = nameOfCode(patternTypes, codes.patternType)
+  const operation = nameOfCode(operations, codes.operation)
+  const permission = nameOfCode(permissions, codes.permissionType)
   if (resourceType === undefined || patternType === undefined) return undefined
   if (operation === undefined || permission === undefined) return undefined
   const { resourceName, principal, host } = names
@@ -72,11 +72,11 @@ export function aclFilterOf(fields: FilterFields): AclFilter | undefined {
   const patternType =
     patternTypeFilter === 1 || patternTypeFilter === 2
       ? anyPattern[patternTypeFilter]
-      : wordOf(patternTypes, patternTypeFilter)
+      : nameOfCode(patternTypes, patternTypeFilter)
   const filter = {
-    resourceType: wordOf(resourceTypes, resourceTypeFilter),
-    operation: wordOf(operations, operation),
-    permission: wordOf(permissions, permissionType),
+    resourceType: nameOfCode(resourceTypes, resourceTypeFilter),
+    operation: nameOfCode(operations, operation),
+    permission: nameOfCode(permissions, permissionType),
   }
   const isKnown =
     (resourceTypeFilter === any || filter.resourceType !== undefined) &&
@@ -92,10 +92,10 @@ export function aclFilterOf(fields: FilterFields): AclFilter | undefined {
   }
 }
 
-function wordOf<T extends string>({ words, firstCode }: Vocabulary<T>, code: number) {
-  return words[code - firstCode]
+function nameOfCode<T extends string>({ names, firstCode }: CodeTable<T>, code: number) {
+  return names[code - firstCode]
 }
 
-function codeOf<T extends string>({ words, firstCode }: Vocabulary<T>, word: T): number {
-  return words.indexOf(word) + firstCode
+function codeOf<T extends string>({ names, firstCode }: CodeTable<T>, word: T): number {
+  return names.indexOf(word) + firstCode
 }

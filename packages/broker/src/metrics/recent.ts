@@ -13,30 +13,30 @@ export class RecentParts<T> {
   readonly #empty: () => T
   #before: T | undefined
   #now: T
-  #beganMs: number
+  #startedMs: number
 
   /** The window covers between `partMs` and twice that. */
   constructor(partMs: number, nowMs: number, empty: () => T) {
     this.#partMs = partMs
     this.#empty = empty
     this.#now = empty()
-    this.#beganMs = nowMs
+    this.#startedMs = nowMs
   }
 
   /** Returns the current interval, rolling over if it has ended. */
   at(nowMs: number): T {
-    const passed = Math.floor((nowMs - this.#beganMs) / this.#partMs)
+    const passed = Math.floor((nowMs - this.#startedMs) / this.#partMs)
     if (passed > 0) {
       this.#before = passed === 1 ? this.#now : this.#empty()
       this.#now = this.#empty()
-      this.#beganMs += passed * this.#partMs
+      this.#startedMs += passed * this.#partMs
     }
     return this.#now
   }
 
   until(nowMs: number): Recent<T> {
     const now = this.at(nowMs)
-    const spanMs = nowMs - this.#beganMs
+    const spanMs = nowMs - this.#startedMs
     if (this.#before === undefined) return { parts: [now], spanMs }
     return { parts: [this.#before, now], spanMs: spanMs + this.#partMs }
   }

@@ -80,7 +80,7 @@ class Sums {
 export class RequestMeter {
   readonly #options: RequestMeterOptions
   readonly #sums = new Map<number, Sums>()
-  #secondBeganMs = Number.NEGATIVE_INFINITY
+  #secondStartMs = Number.NEGATIVE_INFINITY
   #linesInSecond = 0
   #notLogged = 0
   #throttledMs = 0
@@ -190,8 +190,8 @@ export class RequestMeter {
   }
 
   #mayLog(nowMs: number): boolean {
-    if (nowMs - this.#secondBeganMs >= 1_000) {
-      this.#secondBeganMs = nowMs
+    if (nowMs - this.#secondStartMs >= 1_000) {
+      this.#secondStartMs = nowMs
       this.#linesInSecond = 0
     }
     this.#linesInSecond += 1

@@ -170,7 +170,7 @@ test('a connection that comes when the listener has stopped is not kept', async 
     kind: 'client',
     name: undefined,
     identify: () => ({ principal: anonymous }),
-    census: new ConnectionCounts(),
+    connectionCounts: new ConnectionCounts(),
     network: { listen, connect: at => network.connect(at) },
     address,
     clock: new TestClock(),

@@ -154,7 +154,7 @@ export class Connection {
       finished: times => options.meter.finished(times, this.remoteAddress),
     })
     this.#stream.handle({
-      room: () => this.#room(),
+      readBuffer: () => this.#readBuffer(),
       onData: chunk => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
       onClose: () => this.#onClose(),
@@ -197,7 +197,7 @@ export class Connection {
   mute(durationMs: number): void {
     const nowMs = this.#options.clock.monotonicMs()
     const longerMs = durationMs - Math.max(0, this.#mutedUntilMs - nowMs)
-    if (this.#isGone || longerMs <= 0) return
+    if (this.#isDisconnected || longerMs <= 0) return
     this.#options.meter.throttled(longerMs)
     this.#mutedUntilMs = nowMs + durationMs
     this.#muted?.cancel()
@@ -220,7 +220,7 @@ export class Connection {
   }
 
   /** Returns the final buffer to read a large request into, if memory can be reserved for it. */
-  #room(): Uint8Array | undefined {
+  #readBuffer(): Uint8Array | undefined {
     const { awaitedBytes } = this.#frames
     if (awaitedBytes <= freeRequestBytesPerConnection || this.#claim === undefined) return undefined
     return this.#requestMemory?.advance(this.#claim, awaitedBytes) ? this.#frames.room() : undefined
@@ -312,7 +312,7 @@ export class Connection {
 
   /** Closes the connection after flushing the rejection that was already written. */
   #end(): void {
-    if (this.#isGone) return
+    if (this.#isDisconnected) return
     this.#isClosing = true
     this.#stream.end()
     this.#release()
@@ -324,12 +324,12 @@ export class Connection {
   }
 
   #send(chunks: readonly Uint8Array[]): void {
-    if (this.#isGone) return
+    if (this.#isDisconnected) return
     this.#markActive()
     if (!this.#stream.write(chunks)) this.#mustDrain = true
   }
 
-  get #isGone(): boolean {
+  get #isDisconnected(): boolean {
     return this.#isClosing || this.#isClosed
   }
 
@@ -350,7 +350,7 @@ export class Connection {
   /** Pauses or resumes reading, based on this connection's load and the shared request memory. */
   #balance(): void {
     this.#countRequests()
-    if (this.#isGone) return
+    if (this.#isDisconnected) return
     const mustWait = !this.#mayRead()
     if (mustWait === this.#isPaused) return
     this.#isPaused = mustWait
@@ -372,17 +372,18 @@ export class Connection {
 
   #countRequests(): void {
     if (this.#claim === undefined) return
-    const receivingBytes = this.#isGone ? 0 : this.#frames.bufferedBytes
+    const receivingBytes = this.#isDisconnected ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
     // Not earlier: an in-flight request retains the socket, and with it the reserved buffer.
-    if (this.#isGone && this.#requestsInFlight === 0) this.#requestMemory?.settle(this.#claim)
+    if (this.#isDisconnected && this.#requestsInFlight === 0)
+      this.#requestMemory?.settle(this.#claim)
   }
 
   #countAnswers(): void {
     const memory = this.#options.responseMemory
     if (memory === undefined) return
     const queuedBytes = this.#mustDrain ? this.#stream.queuedBytes : 0
-    const bytes = this.#isGone ? 0 : queuedBytes + this.#responses.bytes
+    const bytes = this.#isDisconnected ? 0 : queuedBytes + this.#responses.bytes
     const before = this.#answerBytes
     if (bytes === before) return
     if (bytes < before || before === 0) this.#lastTakenMs = this.#options.clock.monotonicMs()

@@ -95,7 +95,7 @@ export class ControllerChannel {
       const controllerId = this.#options.controllerId()
       if (controllerId !== -1) {
         try {
-          const answer = this.#ask(controllerId, schema, version, body, deadline.signal)
+          const answer = this.#send(controllerId, schema, version, body, deadline.signal)
           const response = await (options.isRepeatable === false
             ? answer
             : this.#unlessMoved(answer, controllerId))
@@ -110,7 +110,7 @@ export class ControllerChannel {
     }
   }
 
-  #ask<S extends ApiSchema>(
+  #send<S extends ApiSchema>(
     controllerId: number,
     schema: S,
     version: number,

@@ -26,7 +26,7 @@ export interface BrokerListenerOptions {
   /** Returns the connection's identity or SASL session; undefined rejects the connection. */
   readonly identify: (stream: ByteStream) => Identity | undefined
   /** Connection counts across all listeners that share the limits. */
-  readonly census: ConnectionCounts
+  readonly connectionCounts: ConnectionCounts
   readonly clock: Clock
   readonly log: Logger
   readonly answer: ConnectionOptions['answer']
@@ -127,7 +127,7 @@ export class BrokerListener implements AsyncDisposable {
       onClosed: closed => this.#forget(closed, host),
     })
     this.#connections.add(connection)
-    this.#options.census.opened(host)
+    this.#options.connectionCounts.opened(host)
     this.#watchIdle()
   }
 
@@ -139,15 +139,15 @@ export class BrokerListener implements AsyncDisposable {
     if (this.#connections.size >= limits.maxListenerConnections) {
       return 'too many connections on this listener'
     }
-    const { census } = this.#options
-    const openConnections = census.count + this.#refused.size
-    return refusalOf(limits, openConnections, census.countOf(host), host)
+    const { connectionCounts } = this.#options
+    const openConnections = connectionCounts.count + this.#refused.size
+    return refusalOf(limits, openConnections, connectionCounts.countOf(host), host)
   }
 
   #refuse(stream: ByteStream, reason: string, delayMs: number): void {
     const { log, clock } = this.#options
     const { remoteAddress: remote } = stream
-    this.#refusals.tell(others => log.warn('connection refused', { reason, remote, others }))
+    this.#refusals.log(others => log.warn('connection refused', { reason, remote, others }))
     stream.handle({
       onData() {},
       onClose: () => {
@@ -168,7 +168,7 @@ export class BrokerListener implements AsyncDisposable {
 
   #forget(connection: Connection, host: string): void {
     this.#connections.delete(connection)
-    this.#options.census.closed(host)
+    this.#options.connectionCounts.closed(host)
   }
 
   #watchIdle(): void {

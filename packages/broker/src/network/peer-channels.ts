@@ -1,6 +1,16 @@
 // One lazily created channel per peer broker.
 
+import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import { PeerChannel, type PeerChannelOptions } from './peer-channel.ts'
+
+/** Sends an inter-broker request to any broker, this one included. */
+export type SendToBroker = <S extends ApiSchema>(
+  brokerId: number,
+  schema: S,
+  version: number,
+  request: RequestOf<S>,
+  signal: AbortSignal,
+) => Promise<ResponseOf<S>>
 
 export class PeerChannels implements AsyncDisposable {
   readonly #options: Omit<PeerChannelOptions, 'brokerId'>

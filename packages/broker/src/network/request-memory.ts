@@ -33,7 +33,7 @@ interface Turn {
   bytes: number
   checks: number
   /** The frame is complete; the turn passes on once a request finishes. */
-  isWhole: boolean
+  isComplete: boolean
 }
 
 export interface RequestMemoryOptions {
@@ -125,7 +125,7 @@ export class RequestMemory {
   /** Whether the connection may read. If not, it is queued, and `readOn` is called when it may. */
   mayRead(claim: RequestClaim): boolean {
     const turn = this.#turn
-    if (turn?.claim === claim) return !turn.isWhole
+    if (turn?.claim === claim) return !turn.isComplete
     const heldBytes = claim.receivingBytes + claim.inProgressBytes
     if (!this.#isShort || heldBytes <= freeRequestBytesPerConnection) {
       this.#line.delete(claim)
@@ -162,7 +162,7 @@ export class RequestMemory {
     this.#line.delete(claim)
     const turn = this.#turn
     // A complete frame keeps the turn until its response, or many could exceed the limit.
-    if (turn?.claim !== claim || turn.isWhole) return
+    if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()
   }
@@ -189,8 +189,8 @@ export class RequestMemory {
     const turn = this.#turn
     if (turn?.claim !== claim) return
     if (received > 0) turn.bytes += received
-    if (begun > 0) turn.isWhole = true
-    if (!turn.isWhole || begun >= 0) return
+    if (begun > 0) turn.isComplete = true
+    if (!turn.isComplete || begun >= 0) return
     this.#turn = undefined
     this.#giveTurn()
   }
@@ -201,7 +201,7 @@ export class RequestMemory {
       // A connection without a partial frame is only waiting for its own responses.
       if (claim.receivingBytes === 0) continue
       this.#line.delete(claim)
-      this.#turn = { claim, bytes: 0, checks: 0, isWhole: false }
+      this.#turn = { claim, bytes: 0, checks: 0, isComplete: false }
       claim.holder.readOn()
       return
     }
@@ -232,7 +232,7 @@ export class RequestMemory {
     const turn = this.#turn
     if (turn !== undefined) {
       turn.checks += 1
-      const isSlow = !turn.isWhole && turn.bytes < minTurnBytes
+      const isSlow = !turn.isComplete && turn.bytes < minTurnBytes
       turn.bytes = 0
       if (isSlow || turn.checks >= maxTurnChecks) this.#takeBack(turn)
     }
@@ -244,9 +244,9 @@ export class RequestMemory {
     }
   }
 
-  #takeBack({ claim: slow, isWhole }: Turn): void {
+  #takeBack({ claim: slow, isComplete }: Turn): void {
     slow.holder.evict('large request too slow while request memory is exhausted')
-    if (isWhole) return
+    if (isComplete) return
     for (const claim of this.#large) {
       if (this.#largeBytes <= this.#limitBytes / 2) return
       if (claim === this.#turn?.claim) continue

@@ -54,7 +54,7 @@ export class RequestTurns {
   /** Records the event loop time that a request of `requestBytes` used. */
   worked(requestBytes: number, durationMs: number): void {
     this.#workedMs += Math.max(0, durationMs - requestBytes / paidBytesPerMs)
-    if (this.#workedMs >= countedMs) this.#nextTurn.ask()
+    if (this.#workedMs >= countedMs) this.#nextTurn.schedule()
   }
 
   get #isOver(): boolean {
@@ -71,6 +71,6 @@ export class RequestTurns {
       goOn()
       this.#called = undefined
     }
-    if (this.#line.size > 0) this.#nextTurn.ask()
+    if (this.#line.size > 0) this.#nextTurn.schedule()
   }
 }

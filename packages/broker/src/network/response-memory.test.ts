@@ -10,7 +10,7 @@ test('an answer gets what is left, then one batch, then nothing', () => {
   const memory = new ResponseMemory(100, new TestClock())
   const rooms = [0, 60, 39, 1, 99, 1].map(bytes => {
     memory.changed(bytes)
-    return [memory.room, memory.isShort]
+    return [memory.availableBytes, memory.isShort]
   })
   expect(rooms).toEqual([
     [100, false],
@@ -27,15 +27,15 @@ test('what was just read counts until its connection counts it', () => {
   const memory = new ResponseMemory(100, clock)
   memory.read(70)
   memory.read(20)
-  expect(memory.room).toBe(10)
+  expect(memory.availableBytes).toBe(10)
   // The connection has been given 70 of them, which it cannot send at once.
   memory.changed(70)
   clock.advance(0)
-  expect(memory.room).toBe(30)
+  expect(memory.availableBytes).toBe(30)
   memory.read(5)
-  expect(memory.room).toBe(25)
+  expect(memory.availableBytes).toBe(25)
   clock.advance(0)
-  expect([memory.room, clock.pendingTimers]).toEqual([30, 0])
+  expect([memory.availableBytes, clock.pendingTimers]).toEqual([30, 0])
 })
 
 test('who waits for room hears of it once, in order, and not after it left', () => {
@@ -43,10 +43,10 @@ test('who waits for room hears of it once, in order, and not after it left', () 
   const memory = new ResponseMemory(10 * mib, clock)
   memory.changed(30 * mib)
   const woken: string[] = []
-  memory.whenRoom(() => woken.push('a'))
-  memory.whenRoom(() => woken.push('b'))()
-  memory.whenRoom(() => woken.push('c'))
-  memory.whenRoom(() => woken.push('d'))
+  memory.whenAvailable(() => woken.push('a'))
+  memory.whenAvailable(() => woken.push('b'))()
+  memory.whenAvailable(() => woken.push('c'))
+  memory.whenAvailable(() => woken.push('d'))
   memory.changed(-9 * mib)
   expect(woken).toEqual([])
   // Room for two batches: not everybody is woken to find that the others have taken it.

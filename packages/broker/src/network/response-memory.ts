@@ -41,7 +41,7 @@ export class ResponseMemory {
   }
 
   /** Bytes available for the next response. 0 allows one batch; undefined means wait. */
-  get room(): number | undefined {
+  get availableBytes(): number | undefined {
     const { takenBytes } = this
     if (takenBytes >= 2 * this.#limitBytes) return undefined
     return Math.max(0, this.#limitBytes - takenBytes)
@@ -68,7 +68,7 @@ export class ResponseMemory {
   }
 
   /** Calls `run` once when memory may be available again. Returns a cancel function. */
-  whenRoom(run: () => void): () => void {
+  whenAvailable(run: () => void): () => void {
     // Wrapped so that the same callback can be registered twice.
     const waiting = (): void => run()
     this.#waiting.add(waiting)

@@ -51,9 +51,9 @@ function reopened({ store, clock }: Replica): Partition {
     logger: silentLogger,
     replicaLagTimeMaxMs: 30_000,
     traffic: new TopicTraffic(),
-    refusal: () => undefined,
+    diskRejection: () => undefined,
     propose: () => undefined,
-    onDamage: () => undefined,
+    onCorruption: () => undefined,
   })
 }
 

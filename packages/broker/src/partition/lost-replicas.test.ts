@@ -66,13 +66,13 @@ test('a damaged log is held at the start, until the controller knows and a new e
   const { store, manager, begin, partition, reports, reported, publish } = await restart()
   expect(begin()).toEqual([])
   expect(reports.map(({ replicas }) => replicas)).toMatchObject([[{ partitionIndex: 0 }]])
-  expect(manager.mayServe).toBe(false)
+  expect(manager.mayUnfence).toBe(false)
   expect(partition('orders')).toBeUndefined()
   expect([...store.corruptLogs.keys()]).toEqual([id])
   cluster.loseReplica(1, 'orders')
   // The controller has answered, the metadata are late: what they say rests on the lost log.
   expect(await reported()).toEqual([])
-  expect(manager.mayServe).toBe(true)
+  expect(manager.mayUnfence).toBe(true)
   expect(store.corruptLogs.size).toBe(1)
   const { leader, leaderEpoch } = cluster.partition('orders')
   expect(publish()).toEqual([`follow orders ${leader} ${leaderEpoch}`])
@@ -127,7 +127,7 @@ test('damage that a read finds ends the leadership at once, and stays known', as
   expect(partition('orders')).toBeUndefined()
   expect(leading.readable()).toBeUndefined()
   expect(reports).toHaveLength(1)
-  expect(broker.manager.mayServe).toBe(true)
+  expect(broker.manager.mayUnfence).toBe(true)
   await store.close()
   const again = await managed({ engine, cluster, incarnation: 101 })
   expect([...again.store.corruptLogs.keys()]).toEqual([id])
@@ -160,7 +160,7 @@ test('a store that has lost its end is not written to before the controller know
   await settled()
   // Also of those that have no log: it may have been lost altogether.
   expect(reports[0]?.replicas).toHaveLength(2)
-  expect(manager.mayServe).toBe(false)
+  expect(manager.mayUnfence).toBe(false)
   expect(store.endSequence).toBeGreaterThan(keys.length)
   expect(store.logIds()).toEqual([id])
   const unwritten = store.endSequence
@@ -173,7 +173,7 @@ test('a store that has lost its end is not written to before the controller know
     'follow later',
     'follow orders',
   ])
-  expect(manager.mayServe).toBe(true)
+  expect(manager.mayUnfence).toBe(true)
   // What is there is right, and need not be fetched again.
   expect(partition('orders')?.log.logEndOffset).toBe(1)
 })
@@ -193,7 +193,7 @@ test('a topic that is deleted meanwhile takes the held log along', async () => {
 test('without damage there is nothing to wait for', async () => {
   const { restart } = await stopped()
   const { manager, begin, reports, partition } = await restart()
-  expect(manager.mayServe).toBe(true)
+  expect(manager.mayUnfence).toBe(true)
   expect(begin()).toEqual(['follow orders 2 1'])
   expect(reports).toEqual([])
   expect(partition('orders')?.log.logEndOffset).toBe(3)

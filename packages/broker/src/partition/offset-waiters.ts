@@ -42,18 +42,18 @@ export class OffsetWaiters {
       const first = this.#heap.peek()
       if (first === undefined || first.offset > offset) return
       this.#heap.pop()
-      this.#tell(first, 'NONE')
+      this.#complete(first, 'NONE')
     }
   }
 
   /** Fails all waiters, because the leadership or the log is gone. */
   fail(error: ErrorName): void {
     for (let waiter = this.#heap.pop(); waiter !== undefined; waiter = this.#heap.pop()) {
-      this.#tell(waiter, error)
+      this.#complete(waiter, error)
     }
   }
 
-  #tell(waiter: Waiter, error: ErrorName): void {
+  #complete(waiter: Waiter, error: ErrorName): void {
     const { done } = waiter
     if (done === undefined) this.#abandoned -= 1
     waiter.done = undefined

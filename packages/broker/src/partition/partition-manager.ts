@@ -30,7 +30,7 @@ export interface PartitionManagerOptions {
   readonly log: Logger
   readonly store: SegmentStore
   readonly staticConfigs: ReadonlyMap<string, string>
-  readonly refusal: PartitionOptions['refusal']
+  readonly diskRejection: PartitionOptions['diskRejection']
   readonly propose: PartitionOptions['propose']
   readonly reportLosses: HeldReplicasOptions['report']
   /** Starts following a partition. Called again for each new leader epoch. */
@@ -80,7 +80,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
    * Whether the controller knows of all data that this broker lost before it started. The broker
    * must not lead any partition until then.
    */
-  get mayServe(): boolean {
+  get mayUnfence(): boolean {
     const { corruptLogs, lostTail } = this.#options.store
     return this.#isSettled || (corruptLogs.size === 0 && lostTail === undefined)
   }
@@ -178,7 +178,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   #assign(change: LocalPartition): void {
-    if (this.#isReplaced || this.#held.keeps(change)) return
+    if (this.#isReplaced || this.#held.isStillQuarantined(change)) return
     const { leader } = change.partition
     if (leader === noLeader) this.#demote(this.#open(change))
     else if (leader === this.#options.brokerId) this.#lead(change)
@@ -259,7 +259,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #open({ topicId, topicName, partitionIndex }: LocalPartition): Partition {
     const existing = this.get(topicId, partitionIndex)
     if (existing !== undefined) return existing
-    const { store, clock, log, brokerId, refusal, propose } = this.#options
+    const { store, clock, log, brokerId, diskRejection, propose } = this.#options
     const partition = new Partition({
       topicId,
       topicName,
@@ -272,9 +272,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       logger: log,
       replicaLagTimeMaxMs: this.#replicaLagTimeMaxMs(),
       traffic: this.#traffics.of(topicId),
-      refusal,
+      diskRejection,
       propose,
-      onDamage: (damaged, error) => this.#damaged(damaged, error),
+      onCorruption: (damaged, error) => this.#damaged(damaged, error),
     })
     let byIndex = this.#partitions.get(topicId)
     if (byIndex === undefined) {

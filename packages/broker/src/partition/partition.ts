@@ -36,11 +36,11 @@ export interface PartitionOptions {
   /** Shared by all local partitions of the topic. */
   readonly traffic: TopicTraffic
   /** Returns the message for the client if the disk cannot take an append, else undefined. */
-  readonly refusal: DiskMonitor['refusal']
+  readonly diskRejection: DiskMonitor['rejection']
   /** Sends an AlterPartition request and passes the response to `leader`. */
   readonly propose: (partition: Partition, leader: PartitionLeader, proposal: IsrProposal) => void
   /** Called when a read finds corrupt data. The log must no longer be served. */
-  readonly onDamage: (partition: Partition, error: StorageError) => void
+  readonly onCorruption: (partition: Partition, error: StorageError) => void
 }
 
 /** The broker metadata that leaders need. */
@@ -51,7 +51,7 @@ export interface BrokersView {
 }
 
 /** The callback of `whenCommitted`, `whenDurable` and `whenDeleted`. */
-export type Answer = (error: ErrorName) => void
+export type Completion = (error: ErrorName) => void
 
 /** Wakes a parked fetch. `hasNews`: it should respond even if there are no records. */
 export type Wake = (hasNews: boolean) => void
@@ -127,8 +127,8 @@ export class Partition {
   }
 
   /** See PartitionOptions. */
-  refusal(appender: Appender): string | undefined {
-    return this.#options.refusal(appender)
+  diskRejection(appender: Appender): string | undefined {
+    return this.#options.diskRejection(appender)
   }
 
   /** The partition as a reader sees it. */
@@ -240,7 +240,7 @@ export class Partition {
       return this.log.read(fromOffset, maxBytes, endOffset, minOneBatch)
     } catch (error) {
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
-      this.#options.onDamage(this, error)
+      this.#options.onCorruption(this, error)
       return undefined
     }
   }
@@ -292,7 +292,7 @@ export class Partition {
    * Calls `answer` when all records before `endOffset` are committed and may be acknowledged, or
    * with an error if that cannot happen on this broker. Returns a function that cancels the wait.
    */
-  whenCommitted(endOffset: number, answer: Answer): () => void {
+  whenCommitted(endOffset: number, answer: Completion): () => void {
     const leader = this.#leader
     const settle = (error: ErrorName): void => {
       if (error !== 'NONE' || leader === undefined) {
@@ -310,7 +310,7 @@ export class Partition {
   }
 
   /** Calls `answer` when all records before `endOffset` are durable on this broker. */
-  whenDurable(endOffset: number, answer: Answer): () => void {
+  whenDurable(endOffset: number, answer: Completion): () => void {
     if (this.log.durableEndOffset < endOffset) return this.#durable.add(endOffset, answer)
     answer('NONE')
     return () => undefined
@@ -321,13 +321,13 @@ export class Partition {
    * Waits while the ISR is below min.insync.replicas: an offline replica could be elected
    * (KIP-966).
    */
-  whenDeleted(offset: number, answer: Answer): () => void {
+  whenDeleted(offset: number, answer: Completion): () => void {
     if (this.#leader === undefined) {
       answer('NOT_LEADER_OR_FOLLOWER')
       return () => undefined
     }
     const giveUp = this.#deleted.add(offset, answer)
-    this.#tellDeleted(this.#leader)
+    this.#completeDeletes(this.#leader)
     return giveUp
   }
 
@@ -355,14 +355,14 @@ export class Partition {
     for (const effect of leader.takeEffects()) {
       if (effect.kind === 'highWatermarkAdvanced') {
         this.#highWatermarkIs(effect.highWatermark)
-        if (leader.hasDistantConsumers) wake(this.#followersWaiting)
+        if (leader.hasFollowerConsumers) wake(this.#followersWaiting)
       } else if (effect.kind === 'logStartAdvanced') this.log.advanceStart(effect.logStartOffset)
       else this.#options.propose(this, leader, effect)
     }
-    this.#tellDeleted(leader)
+    this.#completeDeletes(leader)
   }
 
-  #tellDeleted(leader: PartitionLeader): void {
+  #completeDeletes(leader: PartitionLeader): void {
     if (this.#deleted.size === 0 || !leader.minIsrSatisfied) return
     this.#deleted.reached(Math.min(leader.lowWatermark(), this.log.durableStartOffset))
   }

@@ -78,7 +78,7 @@ export class QuarantinedReplicas {
   }
 
   /** Whether the replica must stay held. If not, releases it and deletes its corrupt log. */
-  keeps({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
+  isStillQuarantined({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
     const { store, log, onFailure } = this.#options
     const id = logIdOf({ topicId, partitionIndex })
     const held = this.#held.get(id)

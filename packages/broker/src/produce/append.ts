@@ -166,7 +166,7 @@ function problemWithLeader(
   if (partition.leader !== leader) return notLeader
   const minIsrError = leader.appendError(acks)
   if (minIsrError !== 'NONE') return refused(minIsrError, 'the ISR is below min.insync.replicas')
-  const refusal = partition.refusal(origin)
+  const refusal = partition.diskRejection(origin)
   return refusal === undefined ? undefined : refused('KAFKA_STORAGE_ERROR', refusal)
 }
 

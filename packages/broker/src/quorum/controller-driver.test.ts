@@ -260,8 +260,8 @@ test('stopped, it has no timer left', async () => {
 test('of its predecessor the controller knows what the quorum knew', async () => {
   const { clock, driver, loader, append, commit, state } = driving()
   append('normal', encodeRecords([registration]))
-  const heardMs = Number.NEGATIVE_INFINITY
-  driver.roleChanged({ role: 'leader', term: state.term } as never, { brokerId: 2, heardMs })
+  const lastContactMs = Number.NEGATIVE_INFINITY
+  driver.roleChanged({ role: 'leader', term: state.term } as never, { brokerId: 2, lastContactMs })
   append('leaderChange' as Entry['kind'], new Uint8Array())
   await commit()
   const isFenced = () => loader.image.cluster.broker(2)?.fenced

@@ -127,10 +127,12 @@ export class ControllerDriver implements ControllerService {
 
   /** Fences an incarnation whose process has exited, without waiting for its session to expire. */
   brokerEnded(brokerId: number, brokerEpoch: number): void {
-    void this.#runOwn(controller => controller.brokerEnded(brokerId, brokerEpoch)).then(isNews => {
-      if (isNews === true)
-        this.#options.log.warn('fenced a broker whose process exited', { brokerId })
-    })
+    void this.#runInternal(controller => controller.brokerEnded(brokerId, brokerEpoch)).then(
+      isNews => {
+        if (isNews === true)
+          this.#options.log.warn('fenced a broker whose process exited', { brokerId })
+      },
+    )
   }
 
   stop(): void {
@@ -224,21 +226,21 @@ export class ControllerDriver implements ControllerService {
   #onTimer(): void {
     const { clock, balanceIntervalMs, isBalancing, log } = this.#options
     const nowMs = clock.monotonicMs()
-    void this.#runOwn(controller => controller.expireSessions(nowMs)).then(fenced => {
+    void this.#runInternal(controller => controller.expireSessions(nowMs)).then(fenced => {
       if (fenced !== undefined && fenced.length > 0) log.warn('brokers fenced', { fenced })
     })
-    void this.#runOwn(controller => controller.recoverLeaderless(maxBalancedPerRound))
+    void this.#runInternal(controller => controller.recoverLeaderless(maxBalancedPerRound))
     if (nowMs >= this.#nextBalanceMs) {
       this.#nextBalanceMs = nowMs + balanceIntervalMs
       if (isBalancing) {
-        void this.#runOwn(controller => controller.balanceLeaders(maxBalancedPerRound))
+        void this.#runInternal(controller => controller.balanceLeaders(maxBalancedPerRound))
       }
     }
     this.#setTimer()
   }
 
   /** Runs an operation that the controller initiates itself; the result shows in the metadata. */
-  async #runOwn<Reply>(
+  async #runInternal<Reply>(
     decide: (controller: Controller) => Outcome<Reply>,
   ): Promise<Reply | undefined> {
     try {

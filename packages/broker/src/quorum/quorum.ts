@@ -61,7 +61,7 @@ const commitPollMs = 20
  * retained.
  */
 const maxKeptEntries = 1_000
-const usualEntryBytes = 1_000
+const typicalEntryBytes = 1_000
 
 /** Raft heartbeat interval in ms: five per election timeout. More would only wake idle brokers. */
 const heartbeatMs = 200
@@ -76,25 +76,25 @@ const stepMs = 30
 const exitProbes = { most: 20, pauseMs: 50 }
 
 /** Time for all voters to notice that the leader has exited, in ms. */
-const heardMs = 10
+const leaderExitNoticeMs = 10
 
 export class Quorum implements MetadataService, AsyncDisposable {
   readonly #options: QuorumOptions
   readonly #loader: MetadataLoader
   readonly #raft: RaftDriver
   readonly #campaigns: Campaigns
-  readonly #voterKeeper: VoterManager
+  readonly #voterManager: VoterManager
   readonly controller: ControllerDriver
   #hasStarted = false
   #isStopped = false
   #lastRole: Role | undefined
   /** The last leader that this node followed; cleared when this node becomes leader. */
-  #lastLeader: { readonly brokerId: number; heardMs: number } | undefined
+  #lastLeader: { readonly brokerId: number; lastContactMs: number } | undefined
 
   constructor(options: QuorumOptions) {
     this.#options = options
     const { id, state, store, clock, random, log, peers, onFailure, snapshotAfterBytes } = options
-    const usualEntries = Math.floor(snapshotAfterBytes / usualEntryBytes)
+    const usualEntries = Math.floor(snapshotAfterBytes / typicalEntryBytes)
     this.controller = new ControllerDriver({
       clock,
       random: random.fork('controller'),
@@ -139,7 +139,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       status: () => node.status(),
       campaign: () => this.#raft.campaign(),
     })
-    this.#voterKeeper = new VoterManager({
+    this.#voterManager = new VoterManager({
       clock,
       log,
       brokers: () => this.image.cluster.brokers,
@@ -183,7 +183,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
     const packet = packetOf(frame, log)
     if (packet === undefined) return
     const last = this.#lastLeader
-    if (last?.brokerId === packet.from.nodeId) last.heardMs = this.#options.clock.monotonicMs()
+    if (last?.brokerId === packet.from.nodeId)
+      last.lastContactMs = this.#options.clock.monotonicMs()
     this.#raft.step(packet)
   }
 
@@ -246,7 +247,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
     this.#isStopped = true
     this.controller.stop()
     this.#campaigns[Symbol.dispose]()
-    this.#voterKeeper[Symbol.dispose]()
+    this.#voterManager[Symbol.dispose]()
     await this.#raft[Symbol.asyncDispose]()
   }
 
@@ -258,10 +259,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (!isAgain) log.info('quorum role', { role, term, leader: leader?.nodeId })
     this.#lastRole = role
     if (leader !== undefined && leader.nodeId !== id.nodeId) {
-      this.#lastLeader = { brokerId: leader.nodeId, heardMs: clock.monotonicMs() }
+      this.#lastLeader = { brokerId: leader.nodeId, lastContactMs: clock.monotonicMs() }
     }
     this.controller.roleChanged(change, this.#lastLeader)
-    this.#voterKeeper.roleChanged(role)
+    this.#voterManager.roleChanged(role)
     if (role === 'leader') this.#lastLeader = undefined
     this.#options.onController()
   }
@@ -279,9 +280,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (this.controllerId !== brokerId) return
     const { log } = this.#options
     log.info('quorum leader process exited', { leader: brokerId })
-    this.#lastLeader = { brokerId, heardMs: Number.NEGATIVE_INFINITY }
+    this.#lastLeader = { brokerId, lastContactMs: Number.NEGATIVE_INFINITY }
     this.#raft.forgetLeader(brokerId)
-    this.#campaigns.begin(heardMs + this.#campaignDelayMs(brokerId))
+    this.#campaigns.begin(leaderExitNoticeMs + this.#campaignDelayMs(brokerId))
   }
 
   /** This node's campaign delay: one step per voter with a lower id, not counting `ended`. */

@@ -21,7 +21,7 @@ interface Controller {
   beat: (wantShutDown: boolean, wantFence: boolean) => Beat | 'no answer'
 }
 
-function registered(controller: Partial<Controller> = {}, mayServe = () => true) {
+function registered(controller: Partial<Controller> = {}, mayUnfence = () => true) {
   const clock = new TestClock()
   const failures: unknown[] = []
   const log: string[] = []
@@ -62,8 +62,8 @@ function registered(controller: Partial<Controller> = {}, mayServe = () => true)
     controller: { request } as unknown as ControllerChannel,
     request: { brokerId: 1 } as never,
     heartbeatIntervalMs: 2_000,
-    mayServe,
-    hasRoom: () => true,
+    mayUnfence,
+    hasDiskSpace: () => true,
     publishedEpoch: () => state.publishedEpoch,
     metadataOffset: () => 7,
     onFailure: error => failures.push(error),
@@ -110,20 +110,20 @@ test('while it is fenced it asks more often', async () => {
 
 test('it asks to stay fenced until it may serve, and not again after that', async () => {
   const wants: boolean[] = []
-  let mayServe = false
+  let mayUnfence = false
   const beat = (_wantShutDown: boolean, wantFence: boolean) => {
     wants.push(wantFence)
     return { isFenced: wantFence }
   }
-  const { registration, pass } = registered({ beat }, () => mayServe)
+  const { registration, pass } = registered({ beat }, () => mayUnfence)
   await pass(200)
   expect(registration.isFenced).toBe(true)
-  mayServe = true
+  mayUnfence = true
   await pass(100)
   expect(registration.isFenced).toBe(false)
   const first = wants.indexOf(false)
   expect(first).toBeGreaterThan(1)
-  mayServe = false
+  mayUnfence = false
   await pass(4_000)
   expect(wants.slice(first)).toEqual([false, false, false])
   await registration[Symbol.asyncDispose]()

@@ -29,9 +29,9 @@ export interface RegistrationOptions {
   readonly request: BrokerRegistrationRequest
   readonly heartbeatIntervalMs: number
   /** Whether the broker is ready to be unfenced. */
-  readonly mayServe: () => boolean
+  readonly mayUnfence: () => boolean
   /** Whether the disk has free space for produced records. */
-  readonly hasRoom: () => boolean
+  readonly hasDiskSpace: () => boolean
   /** This incarnation's epoch in the metadata image; -1 until it appears there. */
   readonly publishedEpoch: () => number
   /** Offset of the last metadata entry this broker has applied. */
@@ -159,7 +159,7 @@ export class Registration implements AsyncDisposable {
         const name = errorNameOf(response.errorCode)
         if (name === 'DUPLICATE_BROKER_REGISTRATION') {
           // Usually the previous process's session, which expires soon.
-          waiting.tell(() => log.warn('another broker with this id is still registered; retrying'))
+          waiting.log(() => log.warn('another broker with this id is still registered; retrying'))
         } else if (!isRetriable(name)) {
           throw new KafkaError(name, 'the controller rejected the broker registration')
         }
@@ -173,7 +173,7 @@ export class Registration implements AsyncDisposable {
 
   /** Sends heartbeats until the controller rejects the broker epoch. */
   async #sendHeartbeats(signal: AbortSignal): Promise<void> {
-    const { heartbeatIntervalMs, metadataOffset, controller, hasRoom, request, clock } =
+    const { heartbeatIntervalMs, metadataOffset, controller, hasDiskSpace, request, clock } =
       this.#options
     assert(this.#brokerEpoch >= 0, 'a broker registers before it sends heartbeats')
     let pauseMs = fencedPauseMs.first
@@ -183,10 +183,10 @@ export class Registration implements AsyncDisposable {
         brokerEpoch: this.#brokerEpoch,
         currentMetadataOffset: metadataOffset(),
         // Once unfenced, the broker never asks to be fenced.
-        wantFence: this.#isFenced && !this.#options.mayServe(),
+        wantFence: this.#isFenced && !this.#options.mayUnfence(),
         wantShutDown: this.#wantsShutDown,
         offlineLogDirs: [],
-        cordonedLogDirs: hasRoom() ? [] : request.logDirs,
+        cordonedLogDirs: hasDiskSpace() ? [] : request.logDirs,
       }
       const sentMs = clock.monotonicMs()
       try {

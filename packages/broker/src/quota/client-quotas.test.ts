@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ClientQuotas, type LimitsOf, maxRemembered } from './client-quotas.ts'
+import { ClientQuotas, type LimitsOf, maxTracked } from './client-quotas.ts'
 
 const windowSeconds = 10
 
@@ -128,9 +128,9 @@ test('who makes up client ids does not fill the memory, and frees nobody else', 
   const held = new ClientQuotas(windowSeconds)
   held.update(quotas({ '/c': 100, '/*': 100 }))
   produce(held, 'u/c', 1_500)
-  for (let i = 0; i < maxRemembered; i++) produce(held, `u/made-up-${i}`, 0)
-  expect(held.size).toBeLessThanOrEqual(maxRemembered)
+  for (let i = 0; i < maxTracked; i++) produce(held, `u/made-up-${i}`, 0)
+  expect(held.size).toBeLessThanOrEqual(maxTracked)
   expect(produce(held, 'u/c', 0)).toBe(5_000)
-  for (let i = 0; i < 3 * maxRemembered; i++) produce(held, `u/busy-${i}`, 1)
-  expect(held.size).toBeLessThanOrEqual(2 * maxRemembered)
+  for (let i = 0; i < 3 * maxTracked; i++) produce(held, `u/busy-${i}`, 1)
+  expect(held.size).toBeLessThanOrEqual(2 * maxTracked)
 })

@@ -22,7 +22,7 @@ interface User {
 }
 
 /** Maximum cached accounts and buckets; beyond it, idle ones are evicted. */
-export const maxRemembered = 10_000
+export const maxTracked = 10_000
 
 const noTotals = { produced: undefined, fetched: undefined }
 const noLimits: LimitsOf = () => new Map()
@@ -92,7 +92,7 @@ export class ClientQuotas {
   }
 
   #open(limitsOf: LimitsOf, user: User, clientId: string, nowMs: number): ClientAccount {
-    if (this.#accountCount >= maxRemembered) this.#makeRoom(nowMs)
+    if (this.#accountCount >= maxTracked) this.#evict(nowMs)
     const bucket = (key: string, unitsPerSecond = 1) =>
       this.#bucket(limitsOf, key, unitsPerSecond, user, clientId, nowMs)
     const account = new ClientAccount({
@@ -144,11 +144,11 @@ export class ClientQuotas {
     return undefined
   }
 
-  #makeRoom(nowMs: number): void {
+  #evict(nowMs: number): void {
     this.#forgetAccounts()
     for (const [id, bucket] of this.#buckets) if (bucket.isUnused(nowMs)) this.#buckets.delete(id)
     // A client is probably inventing client ids, so tracking each id's debt is pointless.
-    if (this.#buckets.size >= maxRemembered) this.#buckets.clear()
+    if (this.#buckets.size >= maxTracked) this.#buckets.clear()
   }
 
   #forgetAccounts(): void {

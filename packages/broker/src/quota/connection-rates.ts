@@ -6,7 +6,7 @@ import { TokenBucket } from './token-bucket.ts'
 export type RateOf = (host: string) => number | undefined
 
 /** Maximum tracked addresses; beyond it, those without recent connections are evicted. */
-const maxRemembered = 10_000
+const maxTracked = 10_000
 
 /** Rejected connections are not charged, so a client over the limit still gets its share. */
 export class ConnectionRates {
@@ -49,18 +49,18 @@ export class ConnectionRates {
     if (rate === undefined) return undefined
     let bucket = this.#byHost.get(host)
     if (bucket === undefined) {
-      if (this.#byHost.size >= maxRemembered) this.#makeRoom(nowMs)
+      if (this.#byHost.size >= maxTracked) this.#evict(nowMs)
       bucket = new TokenBucket(rate, this.#windowSeconds, nowMs)
       this.#byHost.set(host, bucket)
     } else bucket.change(rate, nowMs)
     return bucket
   }
 
-  #makeRoom(nowMs: number): void {
+  #evict(nowMs: number): void {
     for (const [host, bucket] of this.#byHost) {
       if (bucket.isUnused(nowMs)) this.#byHost.delete(host)
     }
-    if (this.#byHost.size >= maxRemembered) this.#byHost.clear()
+    if (this.#byHost.size >= maxTracked) this.#byHost.clear()
   }
 }
 

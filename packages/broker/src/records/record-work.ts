@@ -59,7 +59,7 @@ export class RecordWork implements AsyncDisposable {
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
     // The threshold keeps light traffic from setting a timer in every iteration.
-    if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.ask()
+    if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.schedule()
   }
 
   /** Yields to the event loop. Resolves with a failure if the request must not continue. */

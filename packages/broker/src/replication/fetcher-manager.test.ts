@@ -29,7 +29,7 @@ async function managing(count: number) {
     peers: { to } as unknown as PeerChannels,
     clock,
     log: silentLogger,
-    hasRoom: () => true,
+    hasDiskSpace: () => true,
     isBehind: () => false,
     throttle: unthrottled,
     brokerEpoch: () => 10,

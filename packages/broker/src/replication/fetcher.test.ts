@@ -17,7 +17,7 @@ async function fetching(count = 1, throttle = unthrottled) {
   const { clock, partitions } = await openReplicas(count)
   const leader = new ScriptedLeader()
   const failures: unknown[] = []
-  const disk = { hasRoom: true, isBehind: false }
+  const disk = { hasDiskSpace: true, isBehind: false }
   const fetcher = new Fetcher({
     fetchLimits: sizeLimits(new Map()).replicaFetch,
     brokerId: 1,
@@ -25,7 +25,7 @@ async function fetching(count = 1, throttle = unthrottled) {
     clock,
     log: silentLogger,
     brokerEpoch: () => 10,
-    hasRoom: () => disk.hasRoom,
+    hasDiskSpace: () => disk.hasDiskSpace,
     isBehind: () => disk.isBehind,
     throttle,
     onFailure: error => failures.push(error),
@@ -276,7 +276,7 @@ test('on a full disk nothing is appended, but what the leader deletes goes here,
   await settled()
   leader.answer([{ records: [ledBatch(0, 1, ['a', 'b'])], highWatermark: 2 }])
   await settled()
-  disk.hasRoom = false
+  disk.hasDiskSpace = false
   leader.answer([{ records: [ledBatch(2, 1)], highWatermark: 3, logStartOffset: 1 }])
   await settled()
   await wait(999)
@@ -284,7 +284,7 @@ test('on a full disk nothing is appended, but what the leader deletes goes here,
   expect(leader.asked).toHaveLength(2)
   await wait(1)
   expect([leader.lastAsked, leader.lastBody.maxBytes]).toEqual([['0@2/1'], 1])
-  disk.hasRoom = true
+  disk.hasDiskSpace = true
   leader.answer([{ records: [ledBatch(2, 1)], highWatermark: 3, logStartOffset: 1 }])
   await settled()
   expect(partition.log.logEndOffset).toBe(3)

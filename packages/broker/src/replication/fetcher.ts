@@ -16,7 +16,7 @@ import {
 } from '@klamm/protocol'
 import { wantedWaitMs } from '../fetch/core/fetch-wait.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
-import { noRoomBytes } from '../limits.ts'
+import { diskFullFetchBytes } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { FetchedPartition, PartitionFollower } from '../partition/core/partition-follower.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -33,7 +33,7 @@ export interface FetcherOptions {
   readonly log: Logger
   readonly brokerEpoch: () => number
   /** Whether the disk has space for replicated records. */
-  readonly hasRoom: () => boolean
+  readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
   /** The follower-side replication throttle. */
@@ -69,17 +69,17 @@ export class Fetcher implements AsyncDisposable {
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
   /** Signalled when a partition becomes ready. */
-  readonly #news: Notifier
+  readonly #partitionReady: Notifier
   /** The partitions of the in-flight request; undefined if there is none or it was released. */
   #inFlight: ReadonlyMap<string, PlannedFetch> | undefined
   readonly #recalls = new Set<Timer>()
   #lastRecallMs = -1
   /** When a request or response last included a partition. */
-  #lastNewsMs = 0
+  #lastActivityMs = 0
 
   constructor(options: FetcherOptions) {
     this.#options = options
-    this.#news = new Notifier(options.clock)
+    this.#partitionReady = new Notifier(options.clock)
     this.#planner = new FetchPlanner({
       ...options.fetchLimits,
       backoffMs,
@@ -110,7 +110,7 @@ export class Fetcher implements AsyncDisposable {
     const wasHere = this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
     // The next request may have been waiting for this partition.
-    this.#news.notify()
+    this.#partitionReady.notify()
     return wasHere
   }
 
@@ -128,7 +128,7 @@ export class Fetcher implements AsyncDisposable {
     const { throttle, brokerId, clock } = this.#options
     const heldUpMs = throttle.waitMs(partition, brokerId)
     if (heldUpMs > 0) this.#planner.delayed(partition, clock.monotonicMs(), heldUpMs)
-    this.#news.notify()
+    this.#partitionReady.notify()
     if (heldUpMs > 0) return
     if (this.#inFlight?.has(partition.key) === false) this.#releaseInFlight()
   }
@@ -169,9 +169,12 @@ export class Fetcher implements AsyncDisposable {
       if (plan.partitions.length === 0) {
         const { wakeAtMs } = plan
         const leftMs = wakeAtMs === undefined ? undefined : wakeAtMs - clock.monotonicMs()
-        await this.#news.wait(leftMs === undefined ? undefined : Math.max(1, leftMs), signal)
+        await this.#partitionReady.wait(
+          leftMs === undefined ? undefined : Math.max(1, leftMs),
+          signal,
+        )
       } else await this.#fetch(plan, signal)
-      if (!this.#options.hasRoom()) await clock.sleep(fullPauseMs, signal)
+      if (!this.#options.hasDiskSpace()) await clock.sleep(fullPauseMs, signal)
     }
   }
 
@@ -180,8 +183,8 @@ export class Fetcher implements AsyncDisposable {
     const request = this.#session.request(plan.partitions)
     const planned = new Map<string, PlannedFetch>()
     for (const each of plan.partitions) planned.set(each.key, each)
-    if (request.partitions.length > 0) this.#lastNewsMs = clock.monotonicMs()
-    const quietMs = clock.monotonicMs() - this.#lastNewsMs
+    if (request.partitions.length > 0) this.#lastActivityMs = clock.monotonicMs()
+    const quietMs = clock.monotonicMs() - this.#lastActivityMs
     const maxWaitMs = wantedWaitMs({ asked: planned.size, followed: this.size }, quietMs)
     let response: FetchResponse
     try {
@@ -208,7 +211,7 @@ export class Fetcher implements AsyncDisposable {
     } finally {
       this.#inFlight = undefined
     }
-    if (response.responses.length > 0) this.#lastNewsMs = clock.monotonicMs()
+    if (response.responses.length > 0) this.#lastActivityMs = clock.monotonicMs()
     this.#planner.completed(plan)
     this.#answered(planned, response, request.sessionEpoch > 0)
   }
@@ -218,7 +221,7 @@ export class Fetcher implements AsyncDisposable {
     request: SessionFetchRequest,
     maxWaitMs: number,
   ) {
-    const { brokerId, brokerEpoch, hasRoom } = this.#options
+    const { brokerId, brokerEpoch, hasDiskSpace } = this.#options
     // Otherwise this replica could not join the ISR until the fetch's max wait has passed.
     assert(brokerEpoch() >= 0, 'a follower must know its broker epoch')
     const asked = Map.groupBy(request.partitions, ({ topicId }) => topicId)
@@ -230,7 +233,7 @@ export class Fetcher implements AsyncDisposable {
       maxWaitMs,
       minBytes: 1,
       // The leader still sends one batch, which `#apply` discards.
-      maxBytes: hasRoom() ? maxBytes : noRoomBytes,
+      maxBytes: hasDiskSpace() ? maxBytes : diskFullFetchBytes,
       isolationLevel: 0,
       sessionId: request.sessionId,
       sessionEpoch: request.sessionEpoch,
@@ -288,7 +291,7 @@ export class Fetcher implements AsyncDisposable {
     answer: FetchResponse['responses'][number]['partitions'][number],
   ): void {
     // Discard the records if the disk is full.
-    const records = this.#options.hasRoom() ? answer.records?.[0] : undefined
+    const records = this.#options.hasDiskSpace() ? answer.records?.[0] : undefined
     const bytes = records ?? noBytes
     const fetched = checkedAnswer(answer, bytes)
     if (fetched === undefined) {

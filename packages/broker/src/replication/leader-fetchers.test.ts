@@ -22,7 +22,7 @@ async function following(count: number) {
     clock,
     log: silentLogger,
     brokerEpoch: () => 10,
-    hasRoom: () => true,
+    hasDiskSpace: () => true,
     isBehind: () => false,
     throttle: unthrottled,
     onFailure: error => failures.push(error),

@@ -21,7 +21,7 @@ export interface ReplicationOptions {
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly peers: PeerChannels
   /** Whether the disk has space for replicated records. */
-  readonly hasRoom: () => boolean
+  readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
   readonly staticConfigs: ReadonlyMap<string, string>
@@ -32,7 +32,7 @@ export interface ReplicationOptions {
 }
 
 /** The callbacks that partitions use when their role or replica state changes. */
-type AskedByPartitions = Pick<
+type PartitionCallbacks = Pick<
   PartitionManagerOptions,
   'propose' | 'reportLosses' | 'follow' | 'unfollow'
 >
@@ -40,7 +40,7 @@ type AskedByPartitions = Pick<
 export class Replication implements AsyncDisposable {
   /** `leader` throttles fetches from other brokers, `follower` this broker's own fetches. */
   readonly throttles: { readonly leader: ReplicaThrottle; readonly follower: ReplicaThrottle }
-  readonly forPartitions: AskedByPartitions
+  readonly forPartitions: PartitionCallbacks
   readonly #parts = new AsyncDisposableStack()
 
   constructor(options: ReplicationOptions) {

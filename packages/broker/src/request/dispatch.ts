@@ -27,11 +27,10 @@ import { type Access, unrestricted } from '../security/authorization/access.ts'
 import type { Sender } from '../security/principal.ts'
 import { brokerPrincipal, type Principal } from '../security/principal.ts'
 import { advertised, apiVersionsAnswer } from './advertised-versions.ts'
-import { classify, type Failure, toldName } from './failures.ts'
+import { classify, clientErrorName, type Failure, RequestFailures } from './failures.ts'
 import { handleAllowed } from './guard.ts'
 import { CloseConnection, type Handler, noResponse, type RequestContext } from './handler.ts'
 import type { Intercept, Interception } from './interception.ts'
-import { RequestFailures } from './request-failures.ts'
 
 export interface DispatchOptions<Services> {
   readonly handlers: readonly Handler<Services>[]
@@ -175,7 +174,7 @@ export class Dispatch<Services> {
           this.#failures.report(handler.schema, context, error)
         throw error
       }
-      const errorName = toldName(handler, error.errorName)
+      const errorName = clientErrorName(handler, error.errorName)
       if (errorName === 'NOT_CONTROLLER') throw new KafkaError(errorName, error.message)
       return handler.refuse(request, errorCodes[errorName], context)
     }
@@ -262,7 +261,7 @@ export class Dispatch<Services> {
     } catch (error) {
       const failure = this.#classify(handler, context, error)
       if (failure.kind !== 'answer') throw error
-      const errorName = toldName(handler, failure.errorName)
+      const errorName = clientErrorName(handler, failure.errorName)
       response = refusalOf(handler, request, errorName, context)
     }
     const chunks = response === noResponse ? undefined : this.#encode(schema, context, response)

@@ -1,8 +1,10 @@
-// Classifies request failures by their effect on the connection and the broker.
+// Classifies request failures by their effect on the connection and the broker, and logs internal
+// errors.
 
 import { InvariantError } from '@klamm/base'
-import { DecodeError, type ErrorName, KafkaError } from '@klamm/protocol'
-import { CloseConnection, type Handler } from './handler.ts'
+import { type Clock, type Logger, LogThrottle } from '@klamm/base/env'
+import { type ApiSchema, DecodeError, type ErrorName, KafkaError } from '@klamm/protocol'
+import { CloseConnection, type Handler, type RequestContext } from './handler.ts'
 
 export type Failure =
   | { readonly kind: 'answer'; readonly errorName: KafkaError['errorName'] }
@@ -20,10 +22,34 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
 }
 
 /** Maps an unknown outcome of a repeatable controller request to NOT_CONTROLLER, to get a retry. */
-export function toldName(
+export function clientErrorName(
   { runsOn, isRepeatable }: Handler<never>,
   errorName: ErrorName,
 ): ErrorName {
   const isUnknown = runsOn === 'controller' && errorName === 'REQUEST_TIMED_OUT'
   return isUnknown && isRepeatable ? 'NOT_CONTROLLER' : errorName
+}
+
+/** Between two log lines about one API, in ms: clients repeat the request that failed. */
+const pauseMs = 10_000
+
+export class RequestFailures {
+  readonly #clock: Clock
+  readonly #log: Logger
+  readonly #throttles = new Map<string, LogThrottle>()
+
+  constructor(clock: Clock, log: Logger) {
+    this.#clock = clock
+    this.#log = log
+  }
+
+  report({ name: api }: ApiSchema, context: RequestContext, error: unknown): void {
+    const throttle = this.#throttles.get(api) ?? new LogThrottle(this.#clock, pauseMs)
+    this.#throttles.set(api, throttle)
+    const { apiVersion, clientId, remoteAddress: remote } = context
+    throttle.log(suppressed => {
+      const fields = { api, apiVersion, clientId, remote, suppressed, error }
+      this.#log.error(`${api} request failed with an internal error`, fields)
+    })
+  }
 }

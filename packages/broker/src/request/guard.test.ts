@@ -302,7 +302,7 @@ test('who may not join any more while it waits learns nothing of the members', a
   const source: Writable<AccessSource> = {
     rules: { acls, policy },
     topicName: () => undefined,
-    remembered: () => {},
+    onCached: () => {},
   }
   const access = new Access({ principal: 'User:alice', host: '' }, source)
   const nobody = {

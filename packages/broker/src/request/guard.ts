@@ -40,7 +40,7 @@ export function handleAllowed<Services>(
   const refused = refusedItems(row, context, request)
   const allowed = refused.length === 0 ? request : without(request, refused)
   const answer = handler.handle(services, context, allowed)
-  if (refused.length === 0 && row.waits !== true && row.shown === undefined) return answer
+  if (refused.length === 0 && row.waits !== true && row.filterResponse === undefined) return answer
   return completed(row, handler, context, request, allowed, refused, answer)
 }
 
@@ -86,7 +86,7 @@ async function completed<Services>(
     return response
   }
   if (row.waits === true) mustBeAllowed(row, context, request)
-  const shown = row.shown?.(response, context, allowed) ?? response
+  const shown = row.filterResponse?.(response, context, allowed) ?? response
   return refused.length === 0 ? shown : withRefusals(handler, context, request, shown, refused)
 }
 

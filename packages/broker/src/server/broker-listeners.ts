@@ -14,7 +14,7 @@ import { RequestMemory } from '../network/request-memory.ts'
 import { RequestTurns } from '../network/request-turns.ts'
 import { ResponseMemory } from '../network/response-memory.ts'
 import { ConnectionRates } from '../quota/connection-rates.ts'
-import type { Logins } from '../security/authentication/logins.ts'
+import type { Authenticator } from '../security/authentication/authenticator.ts'
 import { anonymous, brokerPrincipal, owner } from '../security/principal.ts'
 import type { ListenerOptions } from './broker-options.ts'
 import { QuotaPublisher } from './quota-publisher.ts'
@@ -24,8 +24,8 @@ export interface BrokerListenersOptions {
   readonly brokerId: number
   readonly listeners: readonly ListenerOptions[]
   /** The network for in-process clients, if any. */
-  readonly within: Network | undefined
-  readonly logins: Logins
+  readonly inProcessNetwork: Network | undefined
+  readonly authenticator: Authenticator
   /** Returns the current broker configs. */
   readonly layers: () => BrokerLayers
   /** Maximum request bytes buffered across all clients. */
@@ -49,7 +49,7 @@ export class BrokerListeners implements AsyncDisposable {
   readonly quotas: QuotaPublisher
   readonly #options: BrokerListenersOptions
   readonly #meters: Readonly<Record<ListenerKind, RequestMeter>>
-  readonly #census = { client: new ConnectionCounts(), peer: new ConnectionCounts() }
+  readonly #connectionCounts = { client: new ConnectionCounts(), peer: new ConnectionCounts() }
   #connectionCount = 0
   /** The configured listeners in order, followed by the in-process one, if any. */
   readonly #clients: BrokerListener[] = []
@@ -95,7 +95,7 @@ export class BrokerListeners implements AsyncDisposable {
       network: env.peers,
       address: { kind: 'peer', brokerId },
       identify: () => ({ principal: brokerPrincipal }),
-      census: this.#census.peer,
+      connectionCounts: this.#connectionCounts.peer,
       maxFrameBytes: maxPeerFrameBytes,
       // No shared limits here: each broker bounds its own outgoing requests.
       limits: undefined,
@@ -114,7 +114,7 @@ export class BrokerListeners implements AsyncDisposable {
         ...common,
         ...spec,
         kind: 'client',
-        census: this.#census.client,
+        connectionCounts: this.#connectionCounts.client,
         maxFrameBytes: this.#options.maxRequestBytes,
         limits,
         admits: (host, maxRate) =>
@@ -130,18 +130,18 @@ export class BrokerListeners implements AsyncDisposable {
   }
 
   #specs(): readonly ListenerSpec[] {
-    const { env, brokerId, listeners, within, logins } = this.#options
+    const { env, brokerId, listeners, inProcessNetwork, authenticator } = this.#options
     const specs = listeners.map((options): ListenerSpec => {
       const { name, protocol, listen, network = env.network } = options
       const identify: ListenerSpec['identify'] = protocol.startsWith('SASL_')
-        ? ({ remoteAddress }) => logins.begin(name, remoteAddress)
+        ? ({ remoteAddress }) => authenticator.begin(name, remoteAddress)
         : stream => certified(stream, options)
       return { name, network, address: listen, identify }
     })
-    if (within === undefined) return specs
+    if (inProcessNetwork === undefined) return specs
     const address = { kind: 'peer', brokerId } as const
     const identify = () => ({ principal: owner })
-    return [...specs, { name: undefined, network: within, address, identify }]
+    return [...specs, { name: undefined, network: inProcessNetwork, address, identify }]
   }
 
   report(): Pick<BrokerReport, 'requests' | 'connections'> {
@@ -152,8 +152,8 @@ export class BrokerListeners implements AsyncDisposable {
         boundsMs: bucketBoundsMs,
       },
       connections: {
-        client: this.#census.client.count,
-        peer: this.#census.peer.count,
+        client: this.#connectionCounts.client.count,
+        peer: this.#connectionCounts.peer.count,
         throttledMs: this.#meters.client.throttledMs,
       },
     }

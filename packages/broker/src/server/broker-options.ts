@@ -37,7 +37,7 @@ export interface BrokerOptions extends StoresOptions {
   /** The client listeners. The first is advertised to clients that used no advertised listener. */
   readonly listeners: readonly ListenerOptions[]
   /** The network for in-process clients, which connect by `peer` addresses and act as the owner. */
-  readonly within?: Network | undefined
+  readonly inProcessNetwork?: Network | undefined
   /**
    * The same for all brokers that one process starts, across their restarts. Group members that
    * joined through `within` under another run id have ended with their process.

@@ -116,7 +116,7 @@ export class Broker implements AsyncDisposable {
 
   /** Checks the free disk space now, instead of at the next periodic check. */
   checkDiskSpace(): void {
-    this.#parts.disk.look()
+    this.#parts.disk.check()
   }
 
   /** For metrics and health checks. Takes time linear in the number of partitions. */
@@ -212,8 +212,8 @@ export class Broker implements AsyncDisposable {
         previousBrokerEpoch: this.#parts.stores.cleanBrokerEpoch,
       },
       heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
-      mayServe: () => this.#parts.partitions.mayServe,
-      hasRoom: () => !this.#parts.disk.isFull,
+      mayUnfence: () => this.#parts.partitions.mayUnfence,
+      hasDiskSpace: () => !this.#parts.disk.isFull,
       publishedEpoch: () => this.#parts.partitions.brokerEpoch,
       metadataOffset: () => this.#parts.quorum.image.position.offset,
       onFailure: this.#onFailure,

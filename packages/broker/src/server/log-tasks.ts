@@ -42,7 +42,7 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   }
   const settings = (): CompactionSettings => ({
     // Compaction writes the new batches before the space of the old ones is reclaimed.
-    isEnabled: isTrue(text('log.cleaner.enable')) && disk.refusal('follower') === undefined,
+    isEnabled: isTrue(text('log.cleaner.enable')) && disk.rejection('follower') === undefined,
     backoffMs: number('log.cleaner.backoff.ms'),
     keyBytes: number('log.cleaner.dedupe.buffer.size'),
     maxBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),

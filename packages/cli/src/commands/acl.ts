@@ -3,7 +3,7 @@
 import { type Acl, type AclDescription, type AclFilter, aclOperations } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
 import { withAdmin } from '../options.ts'
-import { counted, printRows, say } from '../output.ts'
+import { counted, printRows, printStatus } from '../output.ts'
 
 interface ResourceOptions {
   readonly topic?: string
@@ -116,7 +116,7 @@ function create(): Command {
       const acls = aclsOf(options)
       return withAdmin(command, async admin => {
         await admin.createAcls(acls)
-        say(`${counted(acls.length, 'ACL')} created`)
+        printStatus(`${counted(acls.length, 'ACL')} created`)
       })
     })
 }
@@ -169,7 +169,7 @@ function remove(): Command {
       }
       return withAdmin(command, async admin => {
         const deleted = await admin.deleteAcls(filtersOf(options))
-        say(`${counted(deleted.flat().length, 'ACL')} deleted`)
+        printStatus(`${counted(deleted.flat().length, 'ACL')} deleted`)
       })
     })
 }

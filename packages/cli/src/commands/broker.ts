@@ -8,11 +8,11 @@ import { nodeClock, nodeModule } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import type { BrokerSettings } from '@klamm/cluster/hosts'
 import { Command } from 'commander'
-import { whole } from '../arguments.ts'
+import { nonNegativeInteger } from '../arguments.ts'
 import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
-import { printRows, say, write } from '../output.ts'
+import { printRows, printStatus, write } from '../output.ts'
 import { movesGoOn, progressOf } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
 
@@ -71,17 +71,17 @@ function list(): Command {
 function drain(): Command {
   return new Command('drain')
     .description('move all replicas off a broker, before decommissioning it')
-    .argument('<broker>', 'the broker id', whole)
+    .argument('<broker>', 'the broker id', nonNegativeInteger)
     .addOption(throttleOption())
     .action((brokerId: number, options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
         const { brokers } = await admin.describeCluster({ includeFenced: true })
         if (!brokers.some(broker => broker.brokerId === brokerId)) {
-          say(`there is no broker ${brokerId}`)
+          printStatus(`there is no broker ${brokerId}`)
           throw new Exit('notFound')
         }
         await emptied(admin, brokerId, options)
-        say(`broker ${brokerId} is drained`)
+        printStatus(`broker ${brokerId} is drained`)
       }),
     )
 }
@@ -89,7 +89,7 @@ function drain(): Command {
 function remove(): Command {
   return new Command('remove')
     .description('decommission a stopped broker: reassign its replicas and unregister it')
-    .argument('<broker>', 'the broker id', whole)
+    .argument('<broker>', 'the broker id', nonNegativeInteger)
     .addOption(throttleOption())
     .action((brokerId: number, options: ThrottleOption, command: Command) =>
       withAdmin(command, async admin => {
@@ -100,7 +100,7 @@ function remove(): Command {
         await emptied(admin, brokerId, options)
         const { forgetBroker } = await import('@klamm/cluster/moves')
         await forgetBroker(admin, brokerId)
-        say(`broker ${brokerId} is unregistered`)
+        printStatus(`broker ${brokerId} is unregistered`)
       }),
     )
 }

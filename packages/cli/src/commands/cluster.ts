@@ -7,7 +7,7 @@ import type { HealthPage } from '@klamm/cluster'
 import { Command } from 'commander'
 import { Exit } from '../exit-codes.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
-import { isForPeople, printFacts, printRows, say, write } from '../output.ts'
+import { isHumanReadable, printFields, printRows, printStatus, write } from '../output.ts'
 
 /** Interval between health checks with --wait, in ms. */
 const watchMs = 500
@@ -38,7 +38,7 @@ function info(): Command {
           sizesOf(admin),
         ])
         const ids = brokers.map(({ brokerId }) => brokerId)
-        printFacts(globals, { clusterId, controller: controllerId, brokers: ids, ...sizes })
+        printFields(globals, { clusterId, controller: controllerId, brokers: ids, ...sizes })
       }),
     )
 }
@@ -81,7 +81,7 @@ function health(): Command {
           reasons = await look()
         }
         const status = reasons.length === 0 ? 'healthy' : 'unhealthy'
-        printFacts(globals, { status, reasons })
+        printFields(globals, { status, reasons })
         if (reasons.length > 0) throw new Exit('unhealthy')
       }
       return withAdmin(command, check, { isWaiting: wait })
@@ -99,7 +99,7 @@ async function problems(
     ...limit(),
   })
   const away = brokers.filter(({ isFenced }) => isFenced)
-  const troubles = away.length === 0 ? undefined : await troublesOf(clusterId, page)
+  const troubles = away.length === 0 ? undefined : await crashReasons(clusterId, page)
   const found = away.map(({ brokerId }) => {
     const trouble = troubles?.get(brokerId)
     return `broker ${brokerId} is offline${trouble === undefined ? '' : `: ${trouble}`}`
@@ -147,7 +147,7 @@ async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<st
 }
 
 /** Crash reasons by broker id, from the health endpoint. Only the supervisor knows them. */
-async function troublesOf(clusterId: string, page: string): Promise<Map<number, string>> {
+async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
   const late = new AbortController()
   const timer = nodeClock.setTimer(pageMs, () => late.abort())
   try {
@@ -180,7 +180,8 @@ function quorum(): Command {
           { title: 'END', cell: row => row.logEndOffset },
           { title: 'DIRECTORY', cell: row => row.replicaDirectoryId },
         ])
-        if (isForPeople(globals)) say(`epoch ${leaderEpoch}, committed up to ${highWatermark}`)
+        if (isHumanReadable(globals))
+          printStatus(`epoch ${leaderEpoch}, committed up to ${highWatermark}`)
       }),
     )
 }
@@ -197,7 +198,7 @@ function upgrade(): Command {
         })
         if (updates.length > 0) await admin.updateFeatures({ updates })
         const changes = updates.map(({ name, level }) => `${name} upgraded to ${level}`)
-        say(changes.length === 0 ? 'all features are up to date' : changes.join(', '))
+        printStatus(changes.length === 0 ? 'all features are up to date' : changes.join(', '))
       }),
     )
 }

@@ -5,7 +5,7 @@ import { Argument, Command } from 'commander'
 import { pair } from '../arguments.ts'
 import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
-import { printRows, say } from '../output.ts'
+import { printRows, printStatus } from '../output.ts'
 
 const types: readonly ConfigResourceType[] = ['topic', 'broker', 'group']
 
@@ -68,7 +68,7 @@ function set(): Command {
           Object.entries(values).map(([key, value]) => [key, value === '' ? null : value]),
         )
         await admin.alterConfigs({ resources: [{ type, name, configs }] })
-        say(
+        printStatus(
           name === ''
             ? 'updated the configs of all brokers'
             : `updated the configs of ${type} ${name}`,

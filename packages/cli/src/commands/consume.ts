@@ -1,7 +1,7 @@
 // klamm consume: the records of a topic, one per line.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { place, places, properties, whole } from '../arguments.ts'
+import { nonNegativeInteger, place, places, properties } from '../arguments.ts'
 import { clusterCheck } from '../consume/cluster-check.ts'
 import { Consuming } from '../consume/consuming.ts'
 import { openConsumer, type Source } from '../consume/open-consumer.ts'
@@ -64,12 +64,16 @@ function withOptions(command: Command): Command {
     )
     .addOption(
       new Option('-p, --partition <number>', 'read only this partition')
-        .argParser(whole)
+        .argParser(nonNegativeInteger)
         .conflicts('group'),
     )
-    .option('-n, --count <number>', 'stop after this many records', whole)
+    .option('-n, --count <number>', 'stop after this many records', nonNegativeInteger)
     .option('-e, --exit', 'stop at the end instead of waiting for more')
-    .option('--timeout-ms <ms>', 'stop when no record has arrived for this long', whole)
+    .option(
+      '--timeout-ms <ms>',
+      'stop when no record has arrived for this long',
+      nonNegativeInteger,
+    )
     .option('-g, --group <group>', 'join this consumer group and commit what was written')
     .addOption(
       new Option('--print <what>', 'value by default; key: the key, a tab and the value').choices([

@@ -2,10 +2,10 @@
 
 import type { Admin, GroupDescription } from '@klamm/client'
 import { Command, Option } from 'commander'
-import { place, places, wholes } from '../arguments.ts'
+import { integerList, place, places } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
-import { isForPeople, printJson, printRows, say, sayEach } from '../output.ts'
+import { isHumanReadable, printJson, printOutcomes, printRows, printStatus } from '../output.ts'
 
 export function groupCommand(nowMs: () => number): Command {
   return new Command('group')
@@ -40,11 +40,13 @@ function describe(): Command {
     .action((groupId: string, _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const group = await existing(admin, groupId)
-        if (!isForPeople(globals)) {
+        if (!isHumanReadable(globals)) {
           const members = group.members.map(({ metadataBytes, assignmentBytes, ...rest }) => rest)
           return printJson({ ...group, members })
         }
-        say(`${groupId}: ${group.state}, ${group.protocol === '' ? 'no assignor' : group.protocol}`)
+        printStatus(
+          `${groupId}: ${group.state}, ${group.protocol === '' ? 'no assignor' : group.protocol}`,
+        )
         printRows(globals, group.members, [
           { title: 'MEMBER', cell: ({ memberId }) => memberId },
           { title: 'CLIENT', cell: ({ clientId }) => clientId },
@@ -73,7 +75,7 @@ function lag(): Command {
           { title: 'END', cell: row => row.end },
           { title: 'LAG', cell: row => row.lag },
         ])
-        if (isForPeople(globals)) say(`total lag: ${total}`)
+        if (isHumanReadable(globals)) printStatus(`total lag: ${total}`)
       }),
     )
 }
@@ -108,7 +110,7 @@ function seek(nowMs: () => number): Command {
     .description('reset the committed offsets of a group; it must have no active members')
     .argument('<group>')
     .requiredOption('-t, --topic <topic>')
-    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', wholes)
+    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
     .requiredOption('--to <place>', places)
     .option('--dry-run', 'print the new offsets without committing them')
     .addOption(new Option('--execute', 'the default').conflicts('dryRun'))
@@ -133,7 +135,7 @@ function remove(): Command {
     .addOption(new Option('--yes', 'confirm the deletion').makeOptionMandatory())
     .action((groupIds: string[], _options: object, command: Command) =>
       withAdmin(command, async admin => {
-        sayEach(await admin.deleteGroups(groupIds, { failures: 'return' }), 'is deleted')
+        printOutcomes(await admin.deleteGroups(groupIds, { failures: 'return' }), 'is deleted')
       }),
     )
 }
@@ -142,6 +144,6 @@ function remove(): Command {
 async function existing(admin: Admin, groupId: string): Promise<GroupDescription> {
   const [group] = await admin.describeGroups([groupId])
   if (group !== undefined && group.state !== 'Dead') return group
-  say(`there is no group ${groupId}`)
+  printStatus(`there is no group ${groupId}`)
   throw new Exit('notFound')
 }

@@ -3,7 +3,7 @@
 import type { Admin, TopicPartition } from '@klamm/client'
 import { Command } from 'commander'
 import { withAdmin } from '../options.ts'
-import { counted, say } from '../output.ts'
+import { counted, printStatus } from '../output.ts'
 
 export function leaderCommand(): Command {
   return new Command('leader').description('run partition leader elections').addCommand(
@@ -16,7 +16,7 @@ export function leaderCommand(): Command {
           const partitions = await partitionsOf(admin, topics)
           const electionType = options.unclean ? 'unclean' : 'preferred'
           await admin.electLeaders({ partitions, electionType })
-          say(`leader election completed for ${counted(partitions.length, 'partition')}`)
+          printStatus(`leader election completed for ${counted(partitions.length, 'partition')}`)
         }),
       ),
   )

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { ConfigError, StorageError } from '@klamm/base/env'
 import type { DirectoryProblem, DirectoryReport, DumpedBatch } from '@klamm/broker'
 import { Command } from 'commander'
-import { whole } from '../arguments.ts'
+import { nonNegativeInteger } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { isForPeople, printJson, printRows, say, write } from '../output.ts'
+import { isHumanReadable, printJson, printRows, printStatus, write } from '../output.ts'
 import { progressOf } from '../progress.ts'
 
 export function logCommand(): Command {
@@ -30,7 +30,7 @@ function check(): Command {
         using progress = progressOf(`reading ${path}`)
         reports.push(await readable(() => checkDataDirectory(path, { onProgress: progress.moved })))
       }
-      if (isForPeople(globals)) for (const report of reports) printReport(globals, report)
+      if (isHumanReadable(globals)) for (const report of reports) printReport(globals, report)
       else printJson(reports)
       if (reports.some(({ problems }) => problems.length > 0)) throw new Exit('unhealthy')
     })
@@ -63,12 +63,16 @@ function dump(): Command {
     .description('print the stored record batches of a broker, one per line')
     .argument('<directory>', 'the data directory of the broker')
     .option('-t, --topic <topic>', 'only this topic')
-    .option('-p, --partition <number>', 'only this partition', whole)
-    .option('-o, --offset <number>', 'start at the batch that contains this offset', whole)
-    .option('-n, --count <number>', 'stop after this many batches', whole)
+    .option('-p, --partition <number>', 'only this partition', nonNegativeInteger)
+    .option(
+      '-o, --offset <number>',
+      'start at the batch that contains this offset',
+      nonNegativeInteger,
+    )
+    .option('-n, --count <number>', 'stop after this many batches', nonNegativeInteger)
     .option('-r, --records', 'also print the records')
     .action(async (directory: string, options: DumpCommandOptions, command: Command) => {
-      const isText = isForPeople(command.optsWithGlobals<GlobalOptions>())
+      const isText = isHumanReadable(command.optsWithGlobals<GlobalOptions>())
       const { dumpLog } = await import('@klamm/broker')
       let left = options.count ?? Number.POSITIVE_INFINITY
       let [isAny, isDamaged] = [false, false]
@@ -84,7 +88,7 @@ function dump(): Command {
       })
       if (isDamaged) throw new Exit('unhealthy')
       if (isAny || (options.topic === undefined && options.partition === undefined)) return
-      say('klamm: no matching batch found')
+      printStatus('klamm: no matching batch found')
       throw new Exit('notFound')
     })
 }
@@ -128,7 +132,7 @@ async function readable<T>(read: () => Promise<T>): Promise<T> {
     return await read()
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
-    say(`klamm: ${error.message}`)
+    printStatus(`klamm: ${error.message}`)
     throw new Exit(error.code === 'foreign' ? 'notFound' : 'failed')
   }
 }

@@ -1,7 +1,7 @@
 // klamm produce: each line of standard input is a record.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { pair, properties, whole } from '../arguments.ts'
+import { nonNegativeInteger, pair, properties } from '../arguments.ts'
 import { explicitTimeoutMs, withAdmin } from '../options.ts'
 import type { ProduceSettings } from '../produce/producing.ts'
 
@@ -22,7 +22,11 @@ export function produceCommand(): Command {
     .argument('<topic>')
     .option('-k, --key <key>', 'the key of all records; with -K, of lines without the separator')
     .option('-K, --separator <text>', 'split each line into key and value at the first occurrence')
-    .option('-p, --partition <number>', 'the partition; by default chosen by the key', whole)
+    .option(
+      '-p, --partition <number>',
+      'the partition; by default chosen by the key',
+      nonNegativeInteger,
+    )
     .option('-H, --header <name=value>', 'a header of all records; may be repeated', pair)
     .addOption(
       new Option('-z, --compression <codec>').choices(['none', 'gzip', 'snappy', 'lz4', 'zstd']),

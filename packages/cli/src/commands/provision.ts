@@ -5,11 +5,18 @@ import { dirname, join, resolve } from 'node:path'
 import { nodeClock } from '@klamm/base/node'
 import type { Operation, ProvisionedCluster, ProvisionSpec } from '@klamm/cluster/provision'
 import { Command, Option } from 'commander'
-import { duration, whole } from '../arguments.ts'
+import { duration, nonNegativeInteger } from '../arguments.ts'
 import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { isForPeople, printFacts, printJson, printRows, say, write } from '../output.ts'
+import {
+  isHumanReadable,
+  printFields,
+  printJson,
+  printRows,
+  printStatus,
+  write,
+} from '../output.ts'
 
 interface ProvisionOptions extends GlobalOptions {
   readonly file: string
@@ -45,7 +52,7 @@ function plan(): Command {
   return verb('plan')
     .description('show the steps that apply would run')
     .action(async (_options: object, command: Command) => {
-      const { options, spec, cluster } = await given(command)
+      const { options, spec, cluster } = await commandInputs(command)
       printSteps(options, await cluster.plan(spec))
       await warnOfConfigs(spec)
     })
@@ -55,11 +62,12 @@ function apply(): Command {
   return verb('apply')
     .description('create or update the cluster to match the file, and leave it running')
     .action(async (_options: object, command: Command) => {
-      const { options, spec, cluster } = await given(command)
-      const showsProgress = isForPeople(options)
+      const { options, spec, cluster } = await commandInputs(command)
+      const showsProgress = isHumanReadable(options)
       const operation = await watched(cluster, () => cluster.apply(spec), showsProgress)
       await warnOfConfigs(spec)
-      if (operation === undefined && showsProgress) say('no changes: the cluster is up to date')
+      if (operation === undefined && showsProgress)
+        printStatus('no changes: the cluster is up to date')
       const now = await cluster.status()
       if (!showsProgress) printJson({ operation, brokers: now?.brokers })
       else write(`bootstrap servers ${serversOf(now?.brokers ?? [])}`)
@@ -69,20 +77,20 @@ function apply(): Command {
 function status(): Command {
   return verb('status')
     .description('show the state of the cluster, its brokers and its last operations')
-    .option('--operation <id>', 'show the steps of this operation instead', whole)
+    .option('--operation <id>', 'show the steps of this operation instead', nonNegativeInteger)
     .action(async ({ operation }: { readonly operation?: number }, command: Command) => {
-      const { options, cluster } = await given(command)
+      const { options, cluster } = await commandInputs(command)
       const { spec: _, ...found } = await existing(cluster)
       if (operation !== undefined) {
         printOperation(options, found.operations, operation)
         return
       }
-      if (!isForPeople(options)) {
+      if (!isHumanReadable(options)) {
         printJson(found)
         return
       }
       const { state, version } = found
-      printFacts(options, { state, version, bootstrap: serversOf(found.brokers) })
+      printFields(options, { state, version, bootstrap: serversOf(found.brokers) })
       printRows(options, found.brokers, [
         { title: 'BROKER', cell: ({ brokerId }) => brokerId },
         { title: 'ZONE', cell: ({ zone }) => zone },
@@ -109,8 +117,8 @@ function cut(): Command {
         .argParser(duration),
     )
     .action(async (zone: string, { for: timeMs }: { readonly for: number }, command: Command) => {
-      const { options, cluster } = await given(command)
-      await watched(cluster, () => cluster.cutZone(zone, timeMs), isForPeople(options))
+      const { options, cluster } = await commandInputs(command)
+      await watched(cluster, () => cluster.cutZone(zone, timeMs), isHumanReadable(options))
     })
 }
 
@@ -118,10 +126,10 @@ function stop(): Command {
   return verb('stop')
     .description('stop the brokers and keep their data; apply starts them again')
     .action(async (_options: object, command: Command) => {
-      const { spec, cluster } = await given(command)
+      const { spec, cluster } = await commandInputs(command)
       await existing(cluster)
       await cluster.stop()
-      say(`${spec.name} is stopped`)
+      printStatus(`${spec.name} is stopped`)
     })
 }
 
@@ -129,7 +137,7 @@ function exported(): Command {
   return verb('export')
     .description('print the last applied spec as YAML, without passwords')
     .action(async (_options: object, command: Command) => {
-      const { cluster } = await given(command)
+      const { cluster } = await commandInputs(command)
       const { textOfProvision } = await import('@klamm/cluster/provision')
       const { spec = {} } = await existing(cluster)
       write(textOfProvision(spec))
@@ -141,15 +149,15 @@ function destroy(): Command {
     .description('delete the cluster and all its data')
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action(async (_options: object, command: Command) => {
-      const { spec, cluster } = await given(command)
+      const { spec, cluster } = await commandInputs(command)
       await existing(cluster)
       await cluster.destroy()
-      say(`${spec.name} is deleted`)
+      printStatus(`${spec.name} is deleted`)
     })
 }
 
 /** The options, the parsed spec and the cluster that the command line refers to. */
-async function given(command: Command) {
+async function commandInputs(command: Command) {
   const options = command.optsWithGlobals<ProvisionOptions>()
   const { parseProvision, ProvisionedCluster } = await import('@klamm/cluster/provision')
   const spec = withPaths(parseConfigFile(options.file, parseProvision), dirname(options.file))
@@ -170,13 +178,13 @@ function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
 
 async function warnOfConfigs(spec: ProvisionSpec): Promise<void> {
   const { configWarnings } = await import('@klamm/cluster/provision')
-  for (const warning of configWarnings(spec)) say(`warning: ${warning}`)
+  for (const warning of configWarnings(spec)) printStatus(`warning: ${warning}`)
 }
 
 async function existing(cluster: ProvisionedCluster) {
   const found = await cluster.status()
   if (found !== undefined) return found
-  say('there is no such cluster')
+  printStatus('there is no such cluster')
   throw new Exit('notFound')
 }
 
@@ -203,7 +211,7 @@ async function watched<T>(
       for (const [i, { what, state }] of steps.entries()) {
         if (state === 'waiting' || told.has(`${id}/${i}`)) continue
         told.add(`${id}/${i}`)
-        say(`${i + 1}/${steps.length} ${what}`)
+        printStatus(`${i + 1}/${steps.length} ${what}`)
       }
     }
   }
@@ -217,10 +225,10 @@ function printOperation(
 ): void {
   const operation = operations.find(each => each.id === id)
   if (operation === undefined) {
-    say('there is no such operation')
+    printStatus('there is no such operation')
     throw new Exit('notFound')
   }
-  if (!isForPeople(options)) {
+  if (!isHumanReadable(options)) {
     printJson(operation)
     return
   }
@@ -234,8 +242,8 @@ function printOperation(
 }
 
 function printSteps(options: GlobalOptions, steps: readonly string[]): void {
-  if (!isForPeople(options)) printJson(steps)
-  else if (steps.length === 0) say('no changes: the cluster is up to date')
+  if (!isHumanReadable(options)) printJson(steps)
+  else if (steps.length === 0) printStatus('no changes: the cluster is up to date')
   else for (const step of steps) write(step)
 }
 

@@ -4,7 +4,7 @@ import type { Admin, QuotaEntity } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
 import { pair } from '../arguments.ts'
 import { withAdmin } from '../options.ts'
-import { counted, printRows, say } from '../output.ts'
+import { counted, printRows, printStatus } from '../output.ts'
 
 interface EntityOptions {
   readonly user?: string
@@ -98,5 +98,5 @@ async function alter(
 ): Promise<void> {
   await admin.alterQuotas({ quotas: [{ entity, limits }] })
   const changed = Object.keys(limits).length
-  say(changed === 0 ? 'no limits were set' : `${counted(changed, 'limit')} changed`)
+  printStatus(changed === 0 ? 'no limits were set' : `${counted(changed, 'limit')} changed`)
 }

@@ -3,9 +3,9 @@
 import type { OngoingReassignment } from '@klamm/client'
 import { liftThrottles, movePartitions, spreadPartitions } from '@klamm/cluster/moves'
 import { Command } from 'commander'
-import { whole, wholes } from '../arguments.ts'
+import { integerList, nonNegativeInteger } from '../arguments.ts'
 import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
-import { type Column, counted, printRows, say } from '../output.ts'
+import { type Column, counted, printRows, printStatus } from '../output.ts'
 import { movesGoOn, progressOf } from '../progress.ts'
 
 export function reassignCommand(): Command {
@@ -30,8 +30,8 @@ function move(): Command {
   return new Command('move')
     .description('start reassigning a partition; with --throttle, wait until it completes')
     .argument('<topic>')
-    .argument('<partition>', 'the partition number', whole)
-    .argument('<brokers>', 'the new replicas, preferred leader first: 1,2,3', wholes)
+    .argument('<partition>', 'the partition number', nonNegativeInteger)
+    .argument('<brokers>', 'the new replicas, preferred leader first: 1,2,3', integerList)
     .addOption(throttleOption())
     .action(
       (
@@ -49,7 +49,7 @@ function move(): Command {
             using progress = progressOf(`moving ${name}`, movesGoOn)
             await movePartitions(admin, moves, { throttle, onMoved: progress.moved })
           } else await admin.alterPartitionReassignments(moves)
-          say(`${name} ${isAwaited ? 'has moved' : 'is moving'} to ${replicas.join(',')}`)
+          printStatus(`${name} ${isAwaited ? 'has moved' : 'is moving'} to ${replicas.join(',')}`)
         }),
     )
 }
@@ -62,7 +62,7 @@ function balance(): Command {
       withAdmin(command, async admin => {
         using progress = progressOf('moving partitions', movesGoOn)
         const moved = await spreadPartitions(admin, { ...options, onMoved: progress.moved })
-        say(
+        printStatus(
           moved === 0 ? 'the cluster is already balanced' : `${counted(moved, 'partition')} moved`,
         )
       }),
@@ -91,7 +91,7 @@ function cancel(): Command {
           replicas: null,
         }))
         await admin.alterPartitionReassignments(cancelled)
-        say(`${counted(moving.length, 'reassignment')} cancelled`)
+        printStatus(`${counted(moving.length, 'reassignment')} cancelled`)
       }),
     )
 }
@@ -102,7 +102,7 @@ function unthrottle(): Command {
     .action((_options: object, command: Command) =>
       withAdmin(command, async admin => {
         const topics = await liftThrottles(admin)
-        say(
+        printStatus(
           topics.length === 0 ? 'nothing was throttled' : `${topics.join(', ')}: throttle removed`,
         )
       }),

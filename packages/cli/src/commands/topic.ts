@@ -2,10 +2,10 @@
 
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { pair, place, whole, wholes } from '../arguments.ts'
+import { integerList, nonNegativeInteger, pair, place } from '../arguments.ts'
 import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { withAdmin } from '../options.ts'
-import { type Column, counted, printRows, say, sayEach } from '../output.ts'
+import { type Column, counted, printOutcomes, printRows, printStatus } from '../output.ts'
 
 export function topicCommand(nowMs: () => number): Command {
   return new Command('topic')
@@ -57,11 +57,15 @@ function create(): Command {
   return new Command('create')
     .description('create topics')
     .argument('<topics...>')
-    .option('-p, --partitions <count>', 'partitions per topic; num.partitions by default', whole)
+    .option(
+      '-p, --partitions <count>',
+      'partitions per topic; num.partitions by default',
+      nonNegativeInteger,
+    )
     .option(
       '-r, --replicas <count>',
       'the replication factor; chosen by the brokers by default',
-      whole,
+      nonNegativeInteger,
     )
     .option('-c, --config <name=value>', 'a config of the topics; may be repeated', pair)
     .option('--if-not-exists', 'a topic that already exists is not an error')
@@ -75,7 +79,7 @@ function create(): Command {
           ...(config === undefined ? {} : { configs: config }),
         }))
         const request = { topics, ifNotExists: options.ifNotExists === true }
-        sayEach(
+        printOutcomes(
           await admin.createTopics(request, { failures: 'return' }),
           request.ifNotExists ? 'exists' : 'is created',
         )
@@ -136,7 +140,7 @@ function alter(): Command {
     .description('change the configs or the partition count of a topic')
     .argument('<topic>')
     .option('-c, --config <name=value>', 'name= restores the default; may be repeated', pair)
-    .option('-p, --partitions <count>', 'the new number of partitions', whole)
+    .option('-p, --partitions <count>', 'the new number of partitions', nonNegativeInteger)
     .action((name: string, { config, partitions: count }: CreateOptions, command: Command) => {
       if (config === undefined && count === undefined) {
         throw new InvalidArgumentError('--config or --partitions must be given')
@@ -148,7 +152,7 @@ function alter(): Command {
           Object.entries(config).map(([key, value]) => [key, value === '' ? null : value]),
         )
         await admin.alterConfigs({ resources: [{ type: 'topic', name, configs }] })
-        say(`updated the configs of topic ${name}`)
+        printStatus(`updated the configs of topic ${name}`)
         await noticeIgnoredConfigs(admin, { type: 'topic', name }, config)
       })
     })
@@ -164,7 +168,7 @@ function remove(): Command {
     .action((topics: string[], { ifExists }: { readonly ifExists?: true }, command: Command) =>
       withAdmin(command, async admin => {
         const outcomes = await admin.deleteTopics({ topics }, { failures: 'return' })
-        sayEach(
+        printOutcomes(
           outcomes.filter(({ error }) => !ifExists || error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION'),
           'is deleted',
         )
@@ -181,7 +185,7 @@ function trim(nowMs: () => number): Command {
   return new Command('trim')
     .description('delete the oldest records of a topic')
     .argument('<topic>')
-    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', wholes)
+    .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
     .requiredOption('--before <place>', 'end, or a time: 2026-01-31T12:00, 15m (ago)')
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
@@ -214,7 +218,7 @@ function partitions(): Command {
   return new Command('partitions')
     .description('add partitions to a topic; this changes the partition that a key maps to')
     .argument('<topic>')
-    .argument('<count>', 'the new number of partitions', whole)
+    .argument('<count>', 'the new number of partitions', nonNegativeInteger)
     .action((topic: string, count: number, _options: object, command: Command) =>
       withAdmin(command, admin => addPartitions(admin, topic, count)),
     )
@@ -222,5 +226,5 @@ function partitions(): Command {
 
 async function addPartitions(admin: Admin, topic: string, count: number): Promise<void> {
   await admin.createPartitions({ topicPartitions: [{ topic, count }] })
-  say(`${topic} has ${counted(count, 'partition')}`)
+  printStatus(`${topic} has ${counted(count, 'partition')}`)
 }

@@ -5,7 +5,7 @@ import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { Command, Option } from 'commander'
-import { pair, whole } from '../arguments.ts'
+import { nonNegativeInteger, pair } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
@@ -32,9 +32,14 @@ export function upCommand(): Command {
     .alias('start')
     .description('start a cluster on this machine and stay in the foreground')
     .option('--data <directory>', 'the data directory', './data')
-    .option('--port <port>', 'port of the first broker; the others take the next ones', whole, 9092)
-    .option('--zones <count>', 'number of zones', whole, 3)
-    .option('--brokers-per-zone <count>', 'brokers in each zone', whole, 1)
+    .option(
+      '--port <port>',
+      'port of the first broker; the others take the next ones',
+      nonNegativeInteger,
+      9092,
+    )
+    .option('--zones <count>', 'number of zones', nonNegativeInteger, 3)
+    .option('--brokers-per-zone <count>', 'brokers in each zone', nonNegativeInteger, 1)
     .addOption(
       new Option(
         '--mode <mode>',
@@ -56,9 +61,14 @@ export function upCommand(): Command {
     .option(
       '--metrics-port <port>',
       'port of the metrics and health endpoints; 9404 by default, if it is free',
-      whole,
+      nonNegativeInteger,
     )
-    .option('--slow-request-ms <ms>', 'requests that take longer are logged', whole, 1_000)
+    .option(
+      '--slow-request-ms <ms>',
+      'requests that take longer are logged',
+      nonNegativeInteger,
+      1_000,
+    )
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', pair)
     .addOption(
       new Option(

@@ -10,7 +10,7 @@ import { Command } from 'commander'
 import { warn } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
-import { printRows, say } from '../output.ts'
+import { printRows, printStatus } from '../output.ts'
 
 const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
 
@@ -50,7 +50,7 @@ function create(): Command {
       withAdmin(command, async admin => {
         if (await exists(admin, user)) throw new ConfigError(`user ${user} already exists`)
         await setPassword(admin, user, await newPassword(user))
-        say(`created user ${user}`)
+        printStatus(`created user ${user}`)
       }),
     )
 }
@@ -63,7 +63,7 @@ function change(): Command {
       withAdmin(command, async admin => {
         if (!(await exists(admin, user))) throw noUser(user)
         await setPassword(admin, user, await newPassword(user))
-        say(`changed the password of user ${user}`)
+        printStatus(`changed the password of user ${user}`)
       }),
     )
 }
@@ -79,13 +79,13 @@ function remove(): Command {
         await admin.alterScramUsers(
           found.credentials.map(({ mechanism }) => ({ user, mechanism, password: null })),
         )
-        say(`deleted user ${user}`)
+        printStatus(`deleted user ${user}`)
       }),
     )
 }
 
 function noUser(user: string): Exit {
-  say(`there is no user ${user}`)
+  printStatus(`there is no user ${user}`)
   return new Exit('notFound')
 }
 

@@ -4,7 +4,7 @@
 import { type Admin, KafkaError } from '@klamm/client'
 import { noResponse } from '../connect.ts'
 import type { GlobalOptions } from '../options.ts'
-import { say } from '../output.ts'
+import { printStatus } from '../output.ts'
 import type { Source } from './open-consumer.ts'
 
 /**
@@ -29,7 +29,7 @@ export function clusterCheck(
       if (!error.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return
       const message = noResponse(globals, error.errors[0] ?? error)
       if (!keepsWaiting) throw new KafkaError('ERR_CONNECTION', message, { cause: error })
-      if (!isDown) say(`${message}; still retrying`)
+      if (!isDown) printStatus(`${message}; still retrying`)
       isDown = true
     }
   }

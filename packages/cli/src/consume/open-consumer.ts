@@ -3,7 +3,7 @@
 
 import { type Admin, type Consumer, type Kafka, KafkaError } from '@klamm/client'
 import { Exit } from '../exit-codes.ts'
-import { counted, say } from '../output.ts'
+import { counted, printStatus } from '../output.ts'
 import { suggestion } from '../similar-name.ts'
 import { noticeCommittedOffsets, type Start, seeksOf } from './start-position.ts'
 
@@ -55,7 +55,7 @@ async function noticeMissing(admin: Admin, source: Source): Promise<void> {
   const { topic, start = 'latest', stopsAtEnd } = source
   const missing = `there is no topic ${topic}${suggestion(topic, await admin.listTopics())}`
   const isAwaited = !stopsAtEnd && typeof start === 'string'
-  say(isAwaited ? `${missing}; waiting for it to be created (Ctrl-C stops)` : missing)
+  printStatus(isAwaited ? `${missing}; waiting for it to be created (Ctrl-C stops)` : missing)
   if (!isAwaited) throw new Exit('notFound')
 }
 
@@ -66,9 +66,9 @@ function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }:
       ? `waiting for new records in ${topic} (--from start reads the earlier ones; Ctrl-C stops)`
       : `waiting for records in ${topic} (Ctrl-C stops)`
   // Joining a group can take a while. Otherwise, a record produced after the notice is not missed.
-  if (groupId !== undefined) say(`joining group ${groupId} and ${waiting}`)
-  else if (start !== 'latest') say(waiting)
-  else consumer.joined().then(() => say(waiting), ignore)
+  if (groupId !== undefined) printStatus(`joining group ${groupId} and ${waiting}`)
+  else if (start !== 'latest') printStatus(waiting)
+  else consumer.joined().then(() => printStatus(waiting), ignore)
 }
 
 /** The run of the consumer reports the same error. */

@@ -3,7 +3,7 @@
 import type { Admin, SeekTarget, TopicPartition } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
 import { namedPlace, type Place, time } from '../arguments.ts'
-import { say } from '../output.ts'
+import { printStatus } from '../output.ts'
 
 /** A negative offset counts back from the end. */
 export type Start = Place | { readonly offset: number }
@@ -35,7 +35,9 @@ export async function seeksOf(
     const wanted = start.offset < 0 ? high + start.offset : start.offset
     const offset = Math.min(Math.max(wanted, low), high)
     if (start.offset >= 0 && offset !== wanted) {
-      say(`offset ${wanted} is out of range for ${topic}-${partition}: starting at ${offset}`)
+      printStatus(
+        `offset ${wanted} is out of range for ${topic}-${partition}: starting at ${offset}`,
+      )
     }
     return { topic, partition, offset }
   })
@@ -55,7 +57,7 @@ export async function noticeCommittedOffsets(
   const to = start === 'earliest' ? 'start' : 'end'
   const where =
     committed === partitions.length ? '' : ` for ${committed} of ${partitions.length} partitions`
-  say(
+  printStatus(
     `--from ${to} is ignored${where}: group ${groupId} resumes at its committed offsets; ` +
       `\`klamm group seek ${groupId} -t ${topic} --to ${to}\` resets them`,
   )

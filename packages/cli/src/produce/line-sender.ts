@@ -44,7 +44,7 @@ export class LineSender {
   #sentAlone = 0
   #pendingBytes = 0
   /** Sent without a response that tells whether they were stored. */
-  #inDoubt = 0
+  #unconfirmed = 0
   #lastStoredLine = 0
   #wake: (() => void) | undefined
 
@@ -72,8 +72,8 @@ export class LineSender {
     ]
     if (this.#lastStoredLine > line) {
       parts.push(`including later lines that were already sent, up to line ${this.#lastStoredLine}`)
-    } else if (this.#inDoubt === 0) parts.push('none from that line on')
-    if (this.#inDoubt > 0) parts.push(`and ${this.#inDoubt} more may have been stored`)
+    } else if (this.#unconfirmed === 0) parts.push('none from that line on')
+    if (this.#unconfirmed > 0) parts.push(`and ${this.#unconfirmed} more may have been stored`)
     return `stopped at line ${line}: ${parts.join(', ')}`
   }
 
@@ -98,7 +98,7 @@ export class LineSender {
         this.#settled(bytes)
       },
       (error: KafkaError) => {
-        if (isInDoubt(error)) this.#inDoubt += 1
+        if (isOutcomeUnknown(error)) this.#unconfirmed += 1
         if (this.failure === undefined) this.#options.onFailure()
         if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
         this.#settled(bytes)
@@ -129,6 +129,6 @@ export class LineSender {
 }
 
 /** An error from a broker is definite, unless an earlier attempt got no response. */
-function isInDoubt({ errno, mayBeStored }: KafkaError): boolean {
+function isOutcomeUnknown({ errno, mayBeStored }: KafkaError): boolean {
   return errno === undefined || mayBeStored
 }

@@ -8,7 +8,7 @@ import { ConfigError } from '@klamm/base/env'
 import { LineTooLongError, linesOf, nodeClock } from '@klamm/base/node'
 import type { Admin, Kafka, Producer, SendSettings } from '@klamm/client'
 import { Exit, exitOf } from '../exit-codes.ts'
-import { counted, say } from '../output.ts'
+import { counted, printStatus } from '../output.ts'
 import { LineSender } from './line-sender.ts'
 import {
   autoCreate,
@@ -71,7 +71,7 @@ export class Producing {
     if (fstatSync(0).isDirectory()) throw new ConfigError('standard input is a directory')
     this.#exists = await topicExists(this.#kafka, topic)
     if (this.#exists) await this.#learnLimits()
-    if (process.stdin.isTTY) say(`each line you type is a record for ${topic}; Ctrl-D ends`)
+    if (process.stdin.isTTY) printStatus(`each line you type is a record for ${topic}; Ctrl-D ends`)
     using _watch = noticeStalls(() => this.#sender)
     let problem: string | undefined
     try {
@@ -154,13 +154,13 @@ export class Producing {
     const { failure, stored = 0 } = this.#sender ?? {}
     if (failure === undefined && problem === undefined) {
       const skipped = this.#skipped === 0 ? '' : `, skipped ${counted(this.#skipped, 'blank line')}`
-      say(`stored ${counted(stored, 'record')} in ${topic}${skipped}`)
+      printStatus(`stored ${counted(stored, 'record')} in ${topic}${skipped}`)
       return
     }
     const line = failure?.line ?? this.#line
     const summary = this.#sender?.summary(topic, line)
-    say(`klamm: line ${line}: ${failure?.error.message ?? problem}`)
-    say(`klamm: ${summary ?? `stopped at line ${line}: 0 records were stored in ${topic}`}`)
+    printStatus(`klamm: line ${line}: ${failure?.error.message ?? problem}`)
+    printStatus(`klamm: ${summary ?? `stopped at line ${line}: 0 records were stored in ${topic}`}`)
     throw new Exit(failure === undefined ? 'failed' : exitOf(failure.error.code))
   }
 }
@@ -170,7 +170,9 @@ const separatorAdvice = 'fix the line, or give a key for such lines with -k'
 /** Text whose lines end at CR alone arrives as one long first line. */
 function noticeCarriageReturns(firstLine: Buffer): void {
   if (!firstLine.includes('\r') || !isUtf8(firstLine)) return
-  say("line 1 contains CR, which does not end a line; if it should, convert with tr '\\r' '\\n'")
+  printStatus(
+    "line 1 contains CR, which does not end a line; if it should, convert with tr '\\r' '\\n'",
+  )
 }
 
 function noticeStalls(sender: () => LineSender | undefined): Disposable {
@@ -178,7 +180,9 @@ function noticeStalls(sender: () => LineSender | undefined): Disposable {
   const check = (): void => {
     const { pending = 0, stored = 0 } = sender() ?? {}
     if (pending > 0 && stored === before) {
-      say('records are not being acknowledged, still retrying; `klamm cluster health` may show why')
+      printStatus(
+        'records are not being acknowledged, still retrying; `klamm cluster health` may show why',
+      )
       return
     }
     before = pending > 0 ? stored : undefined

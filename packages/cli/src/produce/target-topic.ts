@@ -2,11 +2,11 @@
 // large its records may be.
 
 import { type Admin, type Kafka, KafkaError } from '@klamm/client'
-import { say } from '../output.ts'
+import { printStatus } from '../output.ts'
 import { suggestion } from '../similar-name.ts'
 
 /** Kafka's default max.message.bytes, rounded down. */
-const usualLimitBytes = 1024 * 1024
+const defaultLimitBytes = 1024 * 1024
 
 /** Just under the 100 MiB that brokers accept in one request. */
 const maxRequestLineBytes = 99 * 1024 * 1024
@@ -26,12 +26,12 @@ export interface SizeLimits {
 /** `limitBytes` is the topic's max.message.bytes, which applies to a batch after compression. */
 export function sizeLimits(limitBytes: number | undefined, isCompressed: boolean): SizeLimits {
   // Leaves a margin for the batch header, and for codecs that expand incompressible data.
-  const fittingBytes = Math.max(1, Math.floor(0.8 * (limitBytes ?? usualLimitBytes)) - 128)
+  const fittingBytes = Math.max(1, Math.floor(0.8 * (limitBytes ?? defaultLimitBytes)) - 128)
   const isBinding = limitBytes !== undefined && !isCompressed && limitBytes < maxRequestLineBytes
   return {
     maxLineBytes: isBinding ? limitBytes : maxRequestLineBytes,
     reason: isBinding ? "the topic's max.message.bytes" : 'the most that fits one request',
-    batchBytes: Math.min(fittingBytes, usualLimitBytes),
+    batchBytes: Math.min(fittingBytes, defaultLimitBytes),
     safeBytes: limitBytes === undefined ? 0 : fittingBytes,
     maxSafeBytes: isCompressed ? fittingBytes : Number.POSITIVE_INFINITY,
     presumedBytes: fittingBytes,
@@ -64,5 +64,5 @@ export async function autoCreate(kafka: Kafka, admin: Admin, topic: string): Pro
     const problem = `topic ${topic} does not exist${hint} and the brokers did not create it`
     throw new KafkaError(error.code, `${problem}; use \`klamm topic create\``, { cause: error })
   }
-  say(`created topic ${topic}, which did not exist${hint}`)
+  printStatus(`created topic ${topic}, which did not exist${hint}`)
 }

@@ -3,7 +3,6 @@
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { errorOf } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -11,6 +10,7 @@ import {
   settleMany,
   settleOne,
 } from './call.ts'
+import { errorOf } from './results.ts'
 
 const resourceTypes = {
   topic: 2,
@@ -78,7 +78,7 @@ export interface AclFilter extends Partial<Omit<Acl, 'patternType'>> {
 /** An ACL as returned by the broker, with all fields set. */
 export type AclDescription = Required<Acl>
 
-const anywhere = '*'
+const anyHost = '*'
 
 export function describeAcls(
   core: ClientCore,
@@ -110,7 +110,7 @@ export function createAcls<O extends ManyOptions>(
       resourceName: acl.resourceName,
       resourcePatternType: patternTypes[acl.patternType ?? 'literal'],
       principal: acl.principal,
-      host: acl.host ?? anywhere,
+      host: acl.host ?? anyHost,
       operation: operations[acl.operation],
       permissionType: permissions[acl.permission ?? 'allow'],
     }))

@@ -7,7 +7,7 @@ import { abortedError, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { pause } from '../network/retry.ts'
 import { maxRequestTimeoutMs } from '../options.ts'
-import { isOfItem } from './answers.ts'
+import { isOfItem } from './results.ts'
 
 export interface AdminCallOptions {
   readonly signal?: AbortSignal | undefined
@@ -108,7 +108,7 @@ async function run<K, T>(
   core: ClientCore,
   keys: readonly K[],
   { signal, timeoutMs = core.options.requestTimeoutMs }: ManyOptions,
-  { isRetriable = isWorthAnotherTry }: ManySettings<K>,
+  { isRetriable = shouldRetry }: ManySettings<K>,
   attempt: Attempt<K, T>,
   done: Map<K, T | KafkaError>,
 ): Promise<void> {
@@ -135,7 +135,7 @@ async function run<K, T>(
   }
 }
 
-export function isWorthAnotherTry({ code, retriable }: KafkaError, elapsedMs: number): boolean {
+export function shouldRetry({ code, retriable }: KafkaError, elapsedMs: number): boolean {
   return retriable && (code !== 'UNKNOWN_TOPIC_OR_PARTITION' || elapsedMs < unknownTopicMs)
 }
 

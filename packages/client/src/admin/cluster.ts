@@ -11,16 +11,16 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf, groupedBy } from './answers.ts'
 import {
   type AdminCallOptions,
-  isWorthAnotherTry,
   type ManyOptions,
   type Results,
   settleMany,
   settleOne,
+  shouldRetry,
 } from './call.ts'
 import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 
 export interface BrokerDescription {
   readonly brokerId: number
@@ -141,7 +141,7 @@ export function electLeaders<O extends ManyOptions>(
 ): Promise<Results<O, TopicPartition, TopicPartition>> {
   const nameOf = ({ topic, partition }: TopicPartition): string =>
     `electing a leader of ${topic}-${partition}`
-  const settings = { name: nameOf, isRetriable: isWorthAnotherElection }
+  const settings = { name: nameOf, isRetriable: shouldRetryElection }
   return settleMany(core, partitions, options, settings, async (pending, deadline) => {
     const timeoutMs = deadline.remainingMs()
     const byTopic = groupedBy(pending, ({ topic }) => topic)
@@ -170,11 +170,11 @@ export function electLeaders<O extends ManyOptions>(
 }
 
 /** Kafka marks these errors retriable, but an offline broker may stay down for hours. */
-function isWorthAnotherElection(error: KafkaError, elapsedMs: number): boolean {
+function shouldRetryElection(error: KafkaError, elapsedMs: number): boolean {
   const { code } = error
   if (code === 'PREFERRED_LEADER_NOT_AVAILABLE' || code === 'ELIGIBLE_LEADERS_NOT_AVAILABLE')
     return false
-  return isWorthAnotherTry(error, elapsedMs)
+  return shouldRetry(error, elapsedMs)
 }
 
 /** Removes the registration of a decommissioned broker. */

@@ -10,7 +10,6 @@ import {
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { Target } from '../network/brokers.ts'
-import { askEach, errorOf, groupedBy } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -19,6 +18,7 @@ import {
   settleOne,
 } from './call.ts'
 import { type ConfigValue, textOf } from './config-value.ts'
+import { errorOf, groupedBy, requestEach } from './results.ts'
 
 const resourceTypes = {
   topic: 2,
@@ -119,7 +119,7 @@ export function describeConfigs<O extends ManyOptions>(
   return settleMany(core, resources, options, settings, async (pending, deadline) => {
     await learnBrokers(core, pending, deadline)
     const shares = groupedBy(pending, brokerOf)
-    return askEach(shares, async (brokerId, share) => {
+    return requestEach(shares, async (brokerId, share) => {
       const body = {
         resources: share.map(({ type, name, configNames }) => ({
           resourceType: resourceTypes[type],
@@ -207,7 +207,7 @@ export function alterConfigs<O extends ManyOptions>(
   return settleMany(core, resources, options, settings, async (pending, deadline) => {
     await learnBrokers(core, pending, deadline)
     const shares = groupedBy(pending, brokerOf)
-    return askEach(shares, async (brokerId, share) => {
+    return requestEach(shares, async (brokerId, share) => {
       const body = {
         resources: share.map(({ type, name, configs }) => ({
           resourceType: resourceTypes[type],

@@ -3,11 +3,11 @@
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { askEach, groupedBy, isOfItem } from './answers.ts'
 import type { Deadline } from './call.ts'
+import { groupedBy, isOfItem, requestEach } from './results.ts'
 
 /** Sends each coordinator one request for its groups. */
-export async function askCoordinators<T>(
+export async function requestCoordinators<T>(
   core: ClientCore,
   groupIds: readonly string[],
   deadline: Deadline,
@@ -29,7 +29,7 @@ export async function askCoordinators<T>(
   const forget = (share: readonly string[]): void => {
     for (const groupId of share) core.coordinators.forget('group', groupId)
   }
-  const results = await askEach(shares, ask, forget)
+  const results = await requestEach(shares, ask, forget)
   for (const [groupId, result] of results) {
     if (KafkaError.is(result) && isMoved(result)) core.coordinators.forget('group', groupId)
   }
@@ -38,7 +38,7 @@ export async function askCoordinators<T>(
 }
 
 /** Sends a request to one group's coordinator. `errorOf` extracts the group-level error. */
-export async function askCoordinator<S extends ApiSchema>(
+export async function requestCoordinator<S extends ApiSchema>(
   core: ClientCore,
   groupId: string,
   deadline: Deadline,

@@ -11,7 +11,6 @@ import {
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { PartitionInfo, TopicInfo } from '../metadata/topic-info.ts'
-import { unique } from './answers.ts'
 import {
   type AdminCallOptions,
   type Deadline,
@@ -20,6 +19,7 @@ import {
   settleMany,
   settleOne,
 } from './call.ts'
+import { unique } from './results.ts'
 
 export interface PartitionDescription extends PartitionInfo {
   /** Replicas outside the ISR that may become leader (KIP-966); undefined if not reported. */

@@ -2,8 +2,8 @@
 
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { askEach } from './answers.ts'
 import { type Deadline, type ManyOptions, type Results, settleMany, settleOne } from './call.ts'
+import { requestEach } from './results.ts'
 
 interface EachBroker<T> {
   /** Describes the request in error messages. */
@@ -14,7 +14,7 @@ interface EachBroker<T> {
 }
 
 /** Returns one result per broker. */
-export async function askBrokers<T, O extends ManyOptions>(
+export async function requestBrokers<T, O extends ManyOptions>(
   core: ClientCore,
   options: O | undefined,
   { name, brokerIds, ask }: EachBroker<T>,
@@ -25,6 +25,6 @@ export async function askBrokers<T, O extends ManyOptions>(
   const settings = { name: (id: number) => `${name} of broker ${id}` }
   return settleMany(core, [...new Set(ids)], options, settings, (pending, deadline) => {
     const shares = new Map(pending.map(id => [id, [id]]))
-    return askEach(shares, async id => new Map([[id, await ask(id, deadline)]]))
+    return requestEach(shares, async id => new Map([[id, await ask(id, deadline)]]))
   })
 }

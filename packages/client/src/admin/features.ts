@@ -3,7 +3,6 @@
 import { ApiVersions, UpdateFeatures } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -11,6 +10,7 @@ import {
   settleMany,
   settleOne,
 } from './call.ts'
+import { errorOf } from './results.ts'
 
 export interface FeatureDescription {
   /** `metadata.version`, `group.version` and so on. */

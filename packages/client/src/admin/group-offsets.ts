@@ -10,7 +10,6 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { errorOf, groupedBy } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -18,8 +17,9 @@ import {
   settleMany,
   settleOne,
 } from './call.ts'
-import { askCoordinator } from './coordinated.ts'
+import { requestCoordinator } from './coordinated.ts'
 import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 
 /** Later versions identify topics by id, but a group's offsets may outlive a topic id. */
@@ -69,7 +69,7 @@ export async function fetchOffsets(
       topicId: '',
       partitionIndexes: partitions,
     }))
-    const response = await askCoordinator(core, groupId, deadline, {
+    const response = await requestCoordinator(core, groupId, deadline, {
       schema: OffsetFetch,
       body: {
         groupId,
@@ -132,7 +132,7 @@ export async function setOffsets<O extends ManyOptions>(
   }
   const settings = { name: ({ partition }: OffsetToSet) => nameOf(partition) }
   return settleMany(core, partitions, options, settings, async (pending, deadline) => {
-    const response = await askCoordinator(core, groupId, deadline, {
+    const response = await requestCoordinator(core, groupId, deadline, {
       schema: OffsetCommit,
       body: {
         groupId,
@@ -245,7 +245,7 @@ export async function deleteOffsets<O extends ManyOptions>(
   const settings = { name: nameOf }
   return settleMany(core, keys, options, settings, async (pending, deadline) => {
     const byTopic = groupedBy(pending, ({ topic }) => topic)
-    const response = await askCoordinator(core, groupId, deadline, {
+    const response = await requestCoordinator(core, groupId, deadline, {
       schema: OffsetDelete,
       body: {
         groupId,

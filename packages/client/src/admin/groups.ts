@@ -12,10 +12,10 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf, unique } from './answers.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { askCoordinators } from './coordinated.ts'
-import { askBrokers } from './each-broker.ts'
+import { requestCoordinators } from './coordinated.ts'
+import { requestBrokers } from './each-broker.ts'
+import { errorOf, unique } from './results.ts'
 
 export interface GroupOverview {
   readonly groupId: string
@@ -42,7 +42,7 @@ export async function listGroupsByBroker<O extends ListGroupsOptions>(
   options?: O,
 ): Promise<Results<O, number, readonly GroupOverview[]>> {
   const name = 'groups'
-  return askBrokers(core, options, {
+  return requestBrokers(core, options, {
     name,
     async ask(brokerId, { signal, remainingMs }) {
       const body = { statesFilter: options?.states ?? [], typesFilter: options?.types ?? [] }
@@ -102,7 +102,7 @@ export function describeGroups<O extends ManyOptions>(
 ): Promise<Results<O, string, GroupDescription>> {
   const settings = { name: (groupId: string) => `describing group ${groupId}` }
   return settleMany(core, unique(groupIds), options, settings, (pending, deadline) =>
-    askCoordinators(core, pending, deadline, async (brokerId, share) => {
+    requestCoordinators(core, pending, deadline, async (brokerId, share) => {
       const body = { groups: share, includeAuthorizedOperations: false }
       const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
       const response = await core.brokers.request(brokerId, DescribeGroups, body, sent)
@@ -170,7 +170,7 @@ export function deleteGroups<O extends ManyOptions>(
 ): Promise<Results<O, string, string>> {
   const settings = { name: (groupId: string) => `deleting group ${groupId}` }
   return settleMany(core, unique(groupIds), options, settings, (pending, deadline) =>
-    askCoordinators(core, pending, deadline, async (brokerId, share) => {
+    requestCoordinators(core, pending, deadline, async (brokerId, share) => {
       const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
       const body = { groupsNames: share }
       const response = await core.brokers.request(brokerId, DeleteGroups, body, sent)

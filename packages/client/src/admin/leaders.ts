@@ -4,8 +4,8 @@ import { errorNameOf, isInvalidMetadata } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { TopicInfo } from '../metadata/topic-info.ts'
-import { askEach, groupedBy, isOfItem, unique } from './answers.ts'
 import type { Deadline } from './call.ts'
+import { groupedBy, isOfItem, requestEach, unique } from './results.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -13,7 +13,7 @@ export interface TopicPartition {
 }
 
 /** Sends each leader one request for its partitions, and invalidates metadata that proves stale. */
-export async function askLeaders<K extends TopicPartition, T>(
+export async function requestLeaders<K extends TopicPartition, T>(
   core: ClientCore,
   partitions: readonly K[],
   deadline: Deadline,
@@ -30,9 +30,9 @@ export async function askLeaders<K extends TopicPartition, T>(
   const doubt = (share: readonly K[]): void => {
     for (const topic of unique(share.map(each => each.topic))) core.metadata.invalidate(topic)
   }
-  const answers = await askEach(shares, ask, doubt)
+  const answers = await requestEach(shares, ask, doubt)
   for (const [partition, answer] of answers) {
-    if (KafkaError.is(answer) && isAboutLeader(answer)) doubt([partition])
+    if (KafkaError.is(answer) && isLeaderError(answer)) doubt([partition])
     results.set(partition, answer)
   }
   return results
@@ -69,7 +69,7 @@ async function leadersOf<K extends TopicPartition>(
 }
 
 /** Whether the error suggests that the partition's cached metadata is stale. */
-function isAboutLeader({ errno }: KafkaError): boolean {
+function isLeaderError({ errno }: KafkaError): boolean {
   if (errno === undefined) return false
   const name = errorNameOf(errno)
   return isInvalidMetadata(name) || name === 'OFFSET_NOT_AVAILABLE'

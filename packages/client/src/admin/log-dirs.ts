@@ -3,10 +3,10 @@
 import { AlterReplicaLogDirs, DescribeLogDirs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { askEach, errorOf, groupedBy } from './answers.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { askBrokers } from './each-broker.ts'
+import { requestBrokers } from './each-broker.ts'
 import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy, requestEach } from './results.ts'
 
 export interface ReplicaInLogDir extends TopicPartition {
   readonly sizeBytes: number
@@ -49,7 +49,7 @@ export function describeLogDirs<O extends ManyOptions>(
   const topics =
     byTopic === undefined ? null : [...byTopic].map(([topic, of]) => numbered(topic, of))
   const name = 'log directories'
-  return askBrokers(core, options, {
+  return requestBrokers(core, options, {
     name,
     brokerIds,
     async ask(brokerId, { signal, remainingMs }) {
@@ -94,7 +94,7 @@ export async function alterReplicaLogDirs<O extends ManyOptions>(
   const nameOf = ({ topic, partition, brokerId, path }: ReplicaToMove): string =>
     `moving ${topic}-${partition} on broker ${brokerId} to ${path}`
   return settleMany(core, replicas, options, { name: nameOf }, (pending, deadline) =>
-    askEach(
+    requestEach(
       groupedBy(pending, each => each.brokerId),
       async (brokerId, share) => {
         const dirs = [...groupedBy(share, ({ path }) => path)].map(([path, ofPath]) => ({

@@ -4,9 +4,9 @@
 import { LeaveGroup } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf } from './answers.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { askCoordinator } from './coordinated.ts'
+import { requestCoordinator } from './coordinated.ts'
+import { errorOf } from './results.ts'
 
 /** Identifies a member by its `memberId` or, if static, by its `groupInstanceId`. */
 export type MemberToRemove = { readonly memberId: string } | { readonly groupInstanceId: string }
@@ -32,7 +32,7 @@ export function removeMembers<O extends ManyOptions>(
       ...member,
       reason,
     }))
-    const response = await askCoordinator(core, groupId, deadline, {
+    const response = await requestCoordinator(core, groupId, deadline, {
       schema: LeaveGroup,
       body: { groupId, memberId: '', members: leaving },
       errorOf: ({ errorCode }) => errorOf(errorCode, null, `removing members from ${groupId}`),

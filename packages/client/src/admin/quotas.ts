@@ -3,7 +3,6 @@
 import { AlterClientQuotas, DescribeClientQuotas } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -11,6 +10,7 @@ import {
   settleMany,
   settleOne,
 } from './call.ts'
+import { errorOf } from './results.ts'
 
 const entityTypes = { user: 'user', clientId: 'client-id', ip: 'ip' } as const
 

@@ -3,7 +3,6 @@
 import { AlterPartitionReassignments, ListPartitionReassignments } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf, groupedBy } from './answers.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -12,6 +11,7 @@ import {
   settleOne,
 } from './call.ts'
 import type { TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 
 export interface ReassignmentToMake extends TopicPartition {
   /**

@@ -3,9 +3,9 @@
 import { DeleteRecords, DescribeProducers } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf } from './answers.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
-import { askLeaders, type TopicPartition } from './leaders.ts'
+import { requestLeaders, type TopicPartition } from './leaders.ts'
+import { errorOf } from './results.ts'
 
 export interface RecordsToDelete {
   readonly partition: number
@@ -33,7 +33,7 @@ export function deleteTopicRecords<O extends ManyOptions>(
   const keys: Key[] = partitions.map(each => ({ topic, ...each }))
   const nameOf = ({ partition }: Key): string => `deleting records of ${topic}-${partition}`
   return settleMany(core, keys, options, { name: nameOf }, (pending, deadline) =>
-    askLeaders(core, pending, deadline, async (brokerId, share) => {
+    requestLeaders(core, pending, deadline, async (brokerId, share) => {
       const timeoutMs = deadline.remainingMs()
       const body = {
         topics: [
@@ -86,7 +86,7 @@ export function describeProducers<O extends ManyOptions>(
   const nameOf = ({ topic, partition }: TopicPartition): string =>
     `producers of ${topic}-${partition}`
   return settleMany(core, partitions, options, { name: nameOf }, (pending, deadline) =>
-    askLeaders(core, pending, deadline, async (brokerId, share) => {
+    requestLeaders(core, pending, deadline, async (brokerId, share) => {
       const topics = share.map(({ topic, partition }) => {
         return { name: topic, partitionIndexes: [partition] }
       })

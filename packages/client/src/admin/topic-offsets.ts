@@ -3,7 +3,6 @@
 import { ListOffsets, type ListOffsetsRequest } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { errorOf, groupedBy } from './answers.ts'
 import {
   type AdminCallOptions,
   type Deadline,
@@ -11,7 +10,8 @@ import {
   type Results,
   settleMany,
 } from './call.ts'
-import { askLeaders, type TopicPartition } from './leaders.ts'
+import { requestLeaders, type TopicPartition } from './leaders.ts'
+import { errorOf, groupedBy } from './results.ts'
 
 /**
  * `earliest`: the log start offset. `latest`: the high watermark, or the last stable offset with
@@ -55,7 +55,7 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
   const isolationLevel = options?.isolationLevel === 'readCommitted' ? 1 : 0
   const nameOf = ({ topic, partition }: OffsetQuery): string => `offset of ${topic}-${partition}`
   return settleMany(core, queries, options, { name: nameOf }, (pending, deadline) =>
-    askLeaders(core, pending, deadline, async (brokerId, share) => {
+    requestLeaders(core, pending, deadline, async (brokerId, share) => {
       const results = new Map<OffsetQuery, FoundOffset | KafkaError>()
       // Brokers reject a partition that appears twice in one request.
       const asking = [...groupedBy(share, ({ at }) => at).values()].map(async same => {

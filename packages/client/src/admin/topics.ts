@@ -5,9 +5,9 @@ import { CreatePartitions, CreateTopics, DeleteTopics } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
-import { errorOf } from './answers.ts'
 import { type Deadline, type ManyOptions, type Results, settleMany } from './call.ts'
 import { type ConfigValue, textOf } from './config-value.ts'
+import { errorOf } from './results.ts'
 
 export interface NewTopic {
   readonly topic: string

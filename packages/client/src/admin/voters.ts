@@ -3,8 +3,8 @@
 import type { Uuid } from '@klamm/base'
 import { AddRaftVoter, RemoveRaftVoter } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { errorOf } from './answers.ts'
 import { type AdminCallOptions, settleOne } from './call.ts'
+import { errorOf } from './results.ts'
 
 /** A replica of the metadata log, as reported by `describeQuorum`. */
 export interface QuorumVoter {

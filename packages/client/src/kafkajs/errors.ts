@@ -12,7 +12,7 @@ interface ErrorLike {
   readonly helpUrl?: string
 }
 
-type Given = string | Error | ErrorLike
+type ErrorInput = string | Error | ErrorLike
 
 export interface KafkaJSErrorMetadata {
   readonly retriable?: boolean
@@ -29,7 +29,7 @@ export class KafkaJSError extends Error {
   readonly helpUrl?: string
   declare readonly cause?: Error
 
-  constructor(given: Given = '', { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
+  constructor(given: ErrorInput = '', { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
     super(messageOf(given), { cause })
     this.retriable = retriable
     const { helpUrl } = detailsOf(given)
@@ -40,7 +40,7 @@ export class KafkaJSError extends Error {
 export class KafkaJSNonRetriableError extends KafkaJSError {
   override readonly name: string = 'KafkaJSNonRetriableError'
 
-  constructor(given: Given = '', { cause }: KafkaJSErrorMetadata = {}) {
+  constructor(given: ErrorInput = '', { cause }: KafkaJSErrorMetadata = {}) {
     super(given, { retriable: false, cause })
   }
 }
@@ -53,7 +53,7 @@ export class KafkaJSProtocolError extends KafkaJSError {
   /** Kafka's numeric error code. */
   readonly code: number
 
-  constructor(given: Given = '', metadata: KafkaJSErrorMetadata = {}) {
+  constructor(given: ErrorInput = '', metadata: KafkaJSErrorMetadata = {}) {
     const { type = 'UNKNOWN', code = -1, retriable = false } = detailsOf(given)
     super(given, { retriable, ...metadata })
     this.type = type
@@ -71,7 +71,7 @@ export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
   readonly topic: string
   readonly partition: number
 
-  constructor(given: Given = '', metadata?: KafkaJSOffsetOutOfRangeMetadata) {
+  constructor(given: ErrorInput = '', metadata?: KafkaJSOffsetOutOfRangeMetadata) {
     super(given, metadata)
     this.topic = metadata?.topic ?? ''
     this.partition = metadata?.partition ?? -1
@@ -83,7 +83,7 @@ export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
   override readonly name: string = 'KafkaJSCreateTopicError'
   readonly topic: string | undefined
 
-  constructor(given: Given = '', topic?: string, metadata?: KafkaJSErrorMetadata) {
+  constructor(given: ErrorInput = '', topic?: string, metadata?: KafkaJSErrorMetadata) {
     super(given, metadata)
     this.topic = topic
   }
@@ -95,7 +95,7 @@ export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolErro
   readonly partition?: number
 
   constructor(
-    given: Given = '',
+    given: ErrorInput = '',
     topic?: string,
     partition?: number,
     metadata?: KafkaJSErrorMetadata,
@@ -120,7 +120,7 @@ export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   readonly retryCount: number
   readonly retryTime: number
 
-  constructor(given: Given = '', metadata?: KafkaJSNumberOfRetriesExceededMetadata) {
+  constructor(given: ErrorInput = '', metadata?: KafkaJSNumberOfRetriesExceededMetadata) {
     super(given, typeof given === 'string' ? {} : { cause: given })
     const cause = given instanceof Error ? given.stack : messageOf(given)
     this.stack = `KafkaJSNumberOfRetriesExceeded\n  Caused by: ${cause}`
@@ -141,7 +141,7 @@ export class KafkaJSConnectionError extends KafkaJSError {
   /** The system error code, such as `ECONNREFUSED`. */
   readonly code: string | undefined
 
-  constructor(given: Given = '', metadata: KafkaJSConnectionErrorMetadata = {}) {
+  constructor(given: ErrorInput = '', metadata: KafkaJSConnectionErrorMetadata = {}) {
     super(given, metadata)
     this.broker = metadata.broker ?? ''
     this.code = metadata.code
@@ -167,7 +167,7 @@ export class KafkaJSRequestTimeoutError extends KafkaJSError {
   /** How long the request waited to be sent, in ms. */
   readonly pendingDuration: number
 
-  constructor(given: Given = '', metadata: Partial<KafkaJSRequestTimeoutErrorMetadata> = {}) {
+  constructor(given: ErrorInput = '', metadata: Partial<KafkaJSRequestTimeoutErrorMetadata> = {}) {
     super(given, metadata)
     this.broker = metadata.broker ?? ''
     this.correlationId = metadata.correlationId ?? -1
@@ -189,7 +189,7 @@ export class KafkaJSTopicMetadataNotLoaded extends KafkaJSMetadataNotLoaded {
   override readonly name: string = 'KafkaJSTopicMetadataNotLoaded'
   readonly topic: string
 
-  constructor(given: Given = '', metadata?: KafkaJSTopicMetadataNotLoadedMetadata) {
+  constructor(given: ErrorInput = '', metadata?: KafkaJSTopicMetadataNotLoadedMetadata) {
     super(given)
     this.topic = metadata?.topic ?? ''
   }
@@ -205,7 +205,7 @@ export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError 
   readonly apiKey: number
   readonly apiName: string
 
-  constructor(given: Given = '', metadata?: KafkaJSServerDoesNotSupportApiKeyMetadata) {
+  constructor(given: ErrorInput = '', metadata?: KafkaJSServerDoesNotSupportApiKeyMetadata) {
     super(given, metadata)
     this.apiKey = metadata?.apiKey ?? -1
     this.apiName = metadata?.apiName ?? ''
@@ -239,7 +239,7 @@ export class KafkaJSDeleteGroupsError extends KafkaJSError {
   override readonly name: string = 'KafkaJSDeleteGroupsError'
   readonly groups: DeleteGroupsResult[]
 
-  constructor(given: Given = '', groups: KafkaJSDeleteGroupsErrorGroups[] = []) {
+  constructor(given: ErrorInput = '', groups: KafkaJSDeleteGroupsErrorGroups[] = []) {
     super(given)
     // KafkaJS's types accept any error in the constructor but declare a protocol error on the
     // field.
@@ -282,7 +282,7 @@ export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
   readonly topic: string
   readonly unknownPartitions: PartitionMetadata[]
 
-  constructor(given: Given = '', metadata?: KafkaJSStaleTopicMetadataAssignmentMetadata) {
+  constructor(given: ErrorInput = '', metadata?: KafkaJSStaleTopicMetadataAssignmentMetadata) {
     super(given)
     this.topic = metadata?.topic ?? ''
     this.unknownPartitions = metadata?.unknownPartitions ?? []
@@ -344,10 +344,10 @@ export class KafkaJSInvalidLongError extends KafkaJSNonRetriableError {}
 export class KafkaJSFetcherRebalanceError extends Error {}
 
 /** Applications may throw values that have no message. */
-function messageOf(given: Given): string {
+function messageOf(given: ErrorInput): string {
   return typeof given === 'string' ? given : String(given.message ?? given)
 }
 
-function detailsOf(given: Given): Partial<ErrorLike> {
+function detailsOf(given: ErrorInput): Partial<ErrorLike> {
   return typeof given === 'string' ? {} : given
 }

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
-import { type ClientOwner, type Closing, demandOpenOwner, ownedClient } from '../client-owner.ts'
+import { type ClientOwner, type Closing, ownedClient, requireOpenOwner } from '../client-owner.ts'
 import { type ClientCore, openCore } from '../core.ts'
 import { socketsBy } from '../default-env.ts'
 import type { ClientEnv } from '../env.ts'
@@ -69,7 +69,7 @@ export interface ClientSettings {
 }
 
 /** Throws KafkaJSNonRetriableError if any of the named, unsupported options is set. */
-export function demandSupported(given: object, names: readonly string[]): void {
+export function requireSupported(given: object, names: readonly string[]): void {
   for (const name of names) {
     const value = (given as Readonly<Record<string, unknown>>)[name]
     if (value === undefined || value === null) continue
@@ -103,7 +103,7 @@ export function openClient(
   }
   const { clientOwner } = (config.socketFactory ?? {}) as { readonly clientOwner?: ClientOwner }
   try {
-    demandOpenOwner(clientOwner)
+    requireOpenOwner(clientOwner)
     const core = openCore(options, observer)
     clientOwner?.adopt(ownedClient(core, closing))
     return core

@@ -65,7 +65,7 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
 }
 
 /** Like `translated`, for calls that KafkaJS retries: a retriable error means retries ran out. */
-export async function insisted<T>(attempt: () => T | Promise<T>): Promise<T> {
+export async function translatedAfterRetries<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
     return await attempt()
   } catch (thrown) {

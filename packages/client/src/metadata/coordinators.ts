@@ -6,7 +6,7 @@ import type { TaskScope } from '@klamm/base/env'
 import { errorNameOf, FindCoordinator, type ResponseOf } from '@klamm/protocol'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
-import { askAny } from '../network/ask-any.ts'
+import { requestAnyBroker } from '../network/any-broker.ts'
 import type { Brokers, Target } from '../network/brokers.ts'
 import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
@@ -49,7 +49,7 @@ export class Coordinators {
    * broker may return a stale coordinator or none, so the next lookup picks a broker at random,
    * except these.
    */
-  #wrong: Set<number> | undefined
+  #staleBrokers: Set<number> | undefined
 
   constructor(deps: CoordinatorsDependencies) {
     this.#deps = deps
@@ -82,21 +82,21 @@ export class Coordinators {
     const brokerId = this.#known[type].get(key)
     if (brokerId === undefined) return
     this.#known[type].delete(key)
-    this.#wrong ??= new Set()
-    this.#wrong.add(brokerId)
+    this.#staleBrokers ??= new Set()
+    this.#staleBrokers.add(brokerId)
   }
 
   async #request(type: CoordinatorType, keys: readonly string[]): Promise<Found> {
-    const options = { ...this.#deps, avoided: this.#wrong }
-    this.#wrong = undefined
+    const options = { ...this.#deps, avoided: this.#staleBrokers }
+    this.#staleBrokers = undefined
     // Only the winning response is cached; a late one from a stalled broker is discarded.
-    const answers = await askAny(options, (target, timeoutMs) =>
+    const answers = await requestAnyBroker(options, (target, timeoutMs) =>
       this.#requestFrom(target, timeoutMs, type, keys),
     )
     const found = new Map<string, number | KafkaError>()
     for (const { key, nodeId, host, port, errorCode, errorMessage } of answers) {
       if (errorCode !== 0 || nodeId < 0) {
-        this.#wrong ??= new Set()
+        this.#staleBrokers ??= new Set()
         found.set(key, failure(key, errorCode, errorMessage))
         continue
       }

@@ -12,7 +12,7 @@ import {
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
 import { createdTopicMs, unknownTopicMs } from '../limits.ts'
-import { askAny } from '../network/ask-any.ts'
+import { requestAnyBroker } from '../network/any-broker.ts'
 import type { BrokerEndpoint, Brokers } from '../network/brokers.ts'
 import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
@@ -52,12 +52,12 @@ export class Metadata implements Disposable {
   readonly #watches = new Set<WatchedTopics>()
   readonly #refresher: Refresher
   readonly #ask = new Batcher(names => this.#request(names, false))
-  readonly #askAndCreate = new Batcher(names => this.#request(names, true))
-  readonly #askAll = new Batcher(() => this.#request(null, false))
+  readonly #requestAndCreate = new Batcher(names => this.#request(names, true))
+  readonly #requestAll = new Batcher(() => this.#request(null, false))
   #clusterId: string | undefined
   #controllerId = -1
   /** True if the broker that responded last may be partitioned from the cluster. */
-  #isDistrusted = false
+  #isSourceStale = false
 
   constructor(deps: MetadataDependencies) {
     this.#deps = deps
@@ -116,7 +116,7 @@ export class Metadata implements Disposable {
     const mayCreate = options.allowAutoTopicCreation ?? false
     const unknownUntilMs = clock.monotonicMs() + (mayCreate ? createdTopicMs : unknownTopicMs)
     return this.#retrying(options, `metadata of ${name}`, unknownUntilMs, async () => {
-      const found = (await (mayCreate ? this.#askAndCreate : this.#ask).ask([name])).get(name)
+      const found = (await (mayCreate ? this.#requestAndCreate : this.#ask).ask([name])).get(name)
       if (found === undefined) throw topicError(name, 'UNKNOWN_TOPIC_OR_PARTITION')
       if (KafkaError.is(found)) throw found
       return found
@@ -131,8 +131,8 @@ export class Metadata implements Disposable {
     const list = names === 'all' ? 'all' : [...new Set(names)]
     if (list.length === 0) return []
     return this.#retrying(options, 'metadata of topics', 0, async () => {
-      const ask = options.allowAutoTopicCreation === true ? this.#askAndCreate : this.#ask
-      const found = await (list === 'all' ? this.#askAll.ask([]) : ask.ask(list))
+      const ask = options.allowAutoTopicCreation === true ? this.#requestAndCreate : this.#ask
+      const found = await (list === 'all' ? this.#requestAll.ask([]) : ask.ask(list))
       const topics: TopicInfo[] = []
       for (const name of list === 'all' ? found.keys() : list) {
         const topic = found.get(name)
@@ -150,8 +150,8 @@ export class Metadata implements Disposable {
    * coalesced into one request, and failures back off.
    */
   invalidate(topic?: string): void {
-    if (topic !== undefined) this.#cache.doubt(topic)
-    else for (const name of this.#cache.names()) this.#cache.doubt(name)
+    if (topic !== undefined) this.#cache.invalidate(topic)
+    else for (const name of this.#cache.names()) this.#cache.invalidate(name)
     this.#refresher.soon()
   }
 
@@ -160,12 +160,12 @@ export class Metadata implements Disposable {
    * request goes to a random broker, not just a connected one.
    */
   distrust(topic: string): void {
-    this.#isDistrusted = true
+    this.#isSourceStale = true
     this.invalidate(topic)
   }
 
   /** Schedules a background refresh without invalidating anything. */
-  look(): void {
+  refreshSoon(): void {
     this.#refresher.soon()
   }
 
@@ -177,7 +177,7 @@ export class Metadata implements Disposable {
       if (topics === 'all') isAll = true
       else for (const name of topics) names.add(name)
     }
-    const asked = isAll ? this.#askAll.ask([]) : this.#ask.ask(names)
+    const asked = isAll ? this.#requestAll.ask([]) : this.#ask.ask(names)
     const { env, requestTimeoutMs } = this.#deps
     await within(asked, env.clock, requestTimeoutMs, 'metadata', { signal })
   }
@@ -206,7 +206,7 @@ export class Metadata implements Disposable {
   watch(topics: Iterable<string> | 'all', options: WatchOptions = {}): Watch {
     const events = {
       onUpdate: () => {
-        if (watch.looksForMissing && this.#isAnyOld(watch.topics)) this.#refresher.now()
+        if (watch.pollsMissing && this.#isAnyOld(watch.topics)) this.#refresher.now()
         else this.#refresher.whenOld()
       },
       onDispose: () => {
@@ -259,9 +259,9 @@ export class Metadata implements Disposable {
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     }
-    const options = { ...this.#deps, avoided: this.#isDistrusted ? new Set<number>() : undefined }
-    this.#isDistrusted = false
-    const response = await askAny(options, (target, timeoutMs) =>
+    const options = { ...this.#deps, avoided: this.#isSourceStale ? new Set<number>() : undefined }
+    this.#isSourceStale = false
+    const response = await requestAnyBroker(options, (target, timeoutMs) =>
       brokers.request(target, MetadataApi, body, { timeoutMs }),
     )
     if (response.errorCode !== 0) {
@@ -291,8 +291,8 @@ export class Metadata implements Disposable {
       const { name } = topic
       if (name === null) continue
       if (topic.errorCode === 0) {
-        const { info, isNews } = this.#cache.learn(topic, name, nowMs)
-        if (isNews) change.changed.push(info)
+        const { info, hasChanged } = this.#cache.learn(topic, name, nowMs)
+        if (hasChanged) change.changed.push(info)
         found.set(name, info)
       } else {
         const code = errorNameOf(topic.errorCode)
@@ -313,7 +313,7 @@ export class Metadata implements Disposable {
 
   #notify(change: MetadataChange): void {
     if (change.changed.length === 0 && change.gone.length === 0) return
-    for (const watch of [...this.#watches]) watch.tell(change)
+    for (const watch of [...this.#watches]) watch.notify(change)
   }
 
   #isAnyOld(topics: ReadonlySet<string> | 'all'): boolean {
@@ -324,8 +324,8 @@ export class Metadata implements Disposable {
   }
 
   #isAnyMissing(): boolean {
-    for (const { topics, looksForMissing } of this.#watches) {
-      if (topics === 'all' || !looksForMissing) continue
+    for (const { topics, pollsMissing } of this.#watches) {
+      if (topics === 'all' || !pollsMissing) continue
       for (const name of topics) if (this.#cache.get(name) === undefined) return true
     }
     return false

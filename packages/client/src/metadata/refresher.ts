@@ -18,7 +18,7 @@ export interface RefresherOptions {
 }
 
 /** An invalidation this many ms after the last refresh resets the backoff. */
-const calmMs = 5_000
+const backoffResetMs = 5_000
 
 /** Polling interval for a watched topic that does not exist yet, in ms. */
 const missingMs = 2_000
@@ -31,8 +31,8 @@ export class Refresher implements Disposable {
   #lastMs = Number.NEGATIVE_INFINITY
   #isRunning = false
   /** Refreshes requested, by `now` and by `soon`, while one was running. */
-  #isAskedAgain = false
-  #isDoubtedAgain = false
+  #isRequestedAgain = false
+  #isInvalidatedAgain = false
   #isDisposed = false
 
   constructor(options: RefresherOptions) {
@@ -41,7 +41,7 @@ export class Refresher implements Disposable {
   }
 
   now(): void {
-    if (this.#isRunning) this.#isAskedAgain = true
+    if (this.#isRunning) this.#isRequestedAgain = true
     else this.#dueIn(0)
   }
 
@@ -53,11 +53,11 @@ export class Refresher implements Disposable {
   /** Refreshes immediately after a quiet period, and otherwise with backoff. */
   soon(): void {
     if (this.#isRunning) {
-      this.#isDoubtedAgain = true
+      this.#isInvalidatedAgain = true
       return
     }
     const nowMs = this.#options.clock.monotonicMs()
-    if (nowMs - this.#lastMs > calmMs) {
+    if (nowMs - this.#lastMs > backoffResetMs) {
       this.#backoff.succeeded()
       this.#dueIn(0)
     } else if (this.#dueMs > nowMs + this.#options.retry.maxMs) {
@@ -94,8 +94,8 @@ export class Refresher implements Disposable {
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, log, refresh, maxAgeMs, isAnyWatched, isAnyMissing } = this.#options
     this.#isRunning = true
-    this.#isAskedAgain = false
-    this.#isDoubtedAgain = false
+    this.#isRequestedAgain = false
+    this.#isInvalidatedAgain = false
     let waitMs = maxAgeMs
     try {
       await refresh(signal)
@@ -108,8 +108,8 @@ export class Refresher implements Disposable {
       this.#isRunning = false
     }
     this.#lastMs = clock.monotonicMs()
-    if (this.#isAskedAgain) this.#dueIn(0)
-    else if (this.#isDoubtedAgain) this.#dueIn(this.#backoff.failed())
+    if (this.#isRequestedAgain) this.#dueIn(0)
+    else if (this.#isInvalidatedAgain) this.#dueIn(this.#backoff.failed())
     else if (isAnyWatched()) this.#dueIn(waitMs)
   }
 }

@@ -35,7 +35,7 @@ export class TopicCache {
     return this.#entries.keys()
   }
 
-  doubt(name: string): void {
+  invalidate(name: string): void {
     const entry = this.#entries.get(name)
     if (entry !== undefined) entry.isStale = true
   }
@@ -51,12 +51,16 @@ export class TopicCache {
   /**
    * Merges a topic from a response. Returns the result and whether it differs from the cached one.
    */
-  learn(topic: TopicResponse, name: string, nowMs: number): { info: TopicInfo; isNews: boolean } {
+  learn(
+    topic: TopicResponse,
+    name: string,
+    nowMs: number,
+  ): { info: TopicInfo; hasChanged: boolean } {
     const known = this.get(name)
     const info = infoOf(topic, name, known)
-    const isNews = known === undefined || differs(known, info)
+    const hasChanged = known === undefined || differs(known, info)
     this.#set(info, nowMs)
-    return { info, isNews }
+    return { info, hasChanged }
   }
 
   /** Sets a partition's leader if the epoch is newer, and then returns the updated topic. */

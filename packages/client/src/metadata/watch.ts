@@ -22,7 +22,7 @@ export interface WatchOptions {
   /**
    * Whether to poll for topics that do not exist, since they may be created soon. Default: true.
    */
-  readonly looksForMissing?: boolean
+  readonly pollsMissing?: boolean
 }
 
 interface WatchEvents {
@@ -31,15 +31,15 @@ interface WatchEvents {
 }
 
 export class WatchedTopics implements Watch {
-  readonly looksForMissing: boolean
+  readonly pollsMissing: boolean
   readonly #events: WatchEvents
   readonly #listeners: ((change: MetadataChange) => void)[] = []
   #topics: ReadonlySet<string> | 'all' = new Set()
   #isDisposed = false
 
-  constructor(events: WatchEvents, { looksForMissing = true }: WatchOptions) {
+  constructor(events: WatchEvents, { pollsMissing = true }: WatchOptions) {
     this.#events = events
-    this.looksForMissing = looksForMissing
+    this.pollsMissing = pollsMissing
   }
 
   get topics(): ReadonlySet<string> | 'all' {
@@ -56,8 +56,8 @@ export class WatchedTopics implements Watch {
     this.#listeners.push(listener)
   }
 
-  tell(change: MetadataChange): void {
-    const mine = this.#mine(change)
+  notify(change: MetadataChange): void {
+    const mine = this.#filter(change)
     if (mine.changed.length === 0 && mine.gone.length === 0) return
     for (const listener of this.#listeners) listener(mine)
   }
@@ -69,7 +69,7 @@ export class WatchedTopics implements Watch {
     this.#events.onDispose()
   }
 
-  #mine(change: MetadataChange): MetadataChange {
+  #filter(change: MetadataChange): MetadataChange {
     const topics = this.#topics
     if (topics === 'all') return change
     return {

@@ -3,28 +3,28 @@
 
 import { SaslHandshake } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
-import type { Ask } from './login.ts'
+import type { SendRequest } from './sasl-authenticator.ts'
 import type { Versions } from './versions.ts'
 
 /** No broker offers this mechanism (RFC 4505), so the response lists the enabled ones. */
 const mechanism = 'ANONYMOUS'
 
 export class AuthProbe {
-  #isInDoubt = false
+  #isSuspect = false
 
   /** Records that a connection closed before it served any request. */
-  turnedAway(): void {
-    this.#isInDoubt = true
+  closedEarly(): void {
+    this.#isSuspect = true
   }
 
   /** Rejects with SASL_AUTHENTICATION_FAILED if the broker requires authentication. */
-  async check(versions: Versions, ask: Ask): Promise<void> {
-    if (!this.#isInDoubt || versions.highest(SaslHandshake) < 0) return
+  async check(versions: Versions, ask: SendRequest): Promise<void> {
+    if (!this.#isSuspect || versions.highest(SaslHandshake) < 0) return
     const { mechanisms } = await ask(SaslHandshake, { mechanism })
     if (mechanisms.length > 0) {
       const what = `the broker requires SASL authentication with ${mechanisms.join(' or ')}: set the option \`sasl\``
       throw new KafkaError('SASL_AUTHENTICATION_FAILED', what)
     }
-    this.#isInDoubt = false
+    this.#isSuspect = false
   }
 }

@@ -11,7 +11,7 @@ import { AuthProbe } from './auth-probe.ts'
 import { Call, type RequestObserver, type RequestTrace } from './call.ts'
 import { Channel } from './channel.ts'
 import { firstReady } from './first-ready.ts'
-import { Login } from './login.ts'
+import { SaslAuthenticator } from './sasl-authenticator.ts'
 import type { SaslOptions } from './sasl-options.ts'
 import { within } from './with-timeout.ts'
 
@@ -59,7 +59,7 @@ export interface BrokersOptions {
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
   /** Called when leader metadata may be stale: a broker rejected requests sent with acks=0. */
-  readonly onDoubt: () => void
+  readonly onStaleMetadata: () => void
   /** Called when a broker stops responding. The callee should refresh metadata and call `learn`. */
   readonly onSilent: () => void
   readonly observer?: RequestObserver | undefined
@@ -67,8 +67,8 @@ export interface BrokersOptions {
 
 export class Brokers implements AsyncDisposable {
   readonly #options: BrokersOptions
-  readonly #login: Login | undefined
-  readonly #door = new AuthProbe()
+  readonly #login: SaslAuthenticator | undefined
+  readonly #authProbe = new AuthProbe()
   /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
@@ -82,7 +82,7 @@ export class Brokers implements AsyncDisposable {
 
   constructor(options: BrokersOptions) {
     this.#options = options
-    this.#login = options.sasl && new Login(options.sasl, options.env)
+    this.#login = options.sasl && new SaslAuthenticator(options.sasl, options.env)
   }
 
   /**
@@ -167,7 +167,7 @@ export class Brokers implements AsyncDisposable {
     const ids: number[] = []
     for (const [id, endpoint] of this.#endpoints) {
       const address = addressText(addressOf(endpoint))
-      if (!avoided.has(id) && !this.#isDoubtful({ address })) ids.push(id)
+      if (!avoided.has(id) && !this.#isSuspect({ address })) ids.push(id)
     }
     return ids.length === 0 ? 'any' : this.#options.env.random.pick(ids)
   }
@@ -266,7 +266,7 @@ export class Brokers implements AsyncDisposable {
       channel = new Channel({
         ...this.#options,
         login: this.#login,
-        door: this.#door,
+        authProbe: this.#authProbe,
         address,
         lane,
         brokerId: () => this.#ids.get(text),
@@ -280,16 +280,16 @@ export class Brokers implements AsyncDisposable {
   #readyChannel(lane: Lane): Channel | undefined {
     let best: Channel | undefined
     for (const channel of this.#channels.values()) {
-      if (channel.lane !== lane || !channel.isReady || this.#isDoubtful(channel)) continue
+      if (channel.lane !== lane || !channel.isReady || this.#isSuspect(channel)) continue
       if (best === undefined || channel.load < best.load) best = channel
     }
     return best
   }
 
   /** Whether to prefer other brokers. A problem on one lane makes the whole broker suspect. */
-  #isDoubtful({ address }: Pick<Channel, 'address'>): boolean {
+  #isSuspect({ address }: Pick<Channel, 'address'>): boolean {
     for (const channel of this.#channels.values()) {
-      if (channel.address === address && channel.isDoubtful) return true
+      if (channel.address === address && channel.isSuspect) return true
     }
     return false
   }
@@ -318,7 +318,7 @@ export class Brokers implements AsyncDisposable {
     const channels = [...shuffled(known, env.random), ...shuffled(others, env.random)].map(
       address => this.#channel(address, lane),
     )
-    return channels.sort((a, b) => Number(this.#isDoubtful(a)) - Number(this.#isDoubtful(b)))
+    return channels.sort((a, b) => Number(this.#isSuspect(a)) - Number(this.#isSuspect(b)))
   }
 
   /**

@@ -60,7 +60,7 @@ export class Call {
   /** The version it was written in; -1 before. */
   version = -1
   /** Called when a written request times out or is aborted before its response arrives. */
-  onGivenUp: ((call: Call, why: 'timeout' | 'abort') => void) | undefined
+  onAbandoned: ((call: Call, why: 'timeout' | 'abort') => void) | undefined
   readonly #body: Body
   readonly #timeoutMs: number
   readonly #signal: AbortSignal | undefined
@@ -170,14 +170,14 @@ export class Call {
         this.#where,
       ),
     )
-    this.onGivenUp?.(this, 'timeout')
+    this.onAbandoned?.(this, 'timeout')
   }
 
   readonly #onAbort = (): void => {
     const signal = this.#signal
     if (signal === undefined) return
     this.fail(abortedError(signal, `${this.#what}: aborted by the caller`))
-    this.onGivenUp?.(this, 'abort')
+    this.onAbandoned?.(this, 'abort')
   }
 
   #end(): boolean {

@@ -11,7 +11,7 @@ import { maxQueuedRequests } from '../limits.ts'
 import type { AuthProbe } from './auth-probe.ts'
 import { Call } from './call.ts'
 import { Connection } from './connection.ts'
-import type { Ask, Login } from './login.ts'
+import type { SaslAuthenticator, SendRequest } from './sasl-authenticator.ts'
 import type { Versions } from './versions.ts'
 
 export interface ChannelOptions {
@@ -23,14 +23,14 @@ export interface ChannelOptions {
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
   /** Undefined if SASL is not configured. */
-  readonly login: Login | undefined
-  readonly door: AuthProbe
+  readonly login: SaslAuthenticator | undefined
+  readonly authProbe: AuthProbe
   /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
   /**
    * Called when the connection closes after acks=0 requests, which is how a broker rejects them.
    */
-  readonly onDoubt: () => void
+  readonly onStaleMetadata: () => void
   readonly onSilent: () => void
 }
 
@@ -82,7 +82,7 @@ export class Channel {
   /**
    * True if the last attempt failed, responses are overdue, or the broker is throttling the client.
    */
-  get isDoubtful(): boolean {
+  get isSuspect(): boolean {
     if (this.#backoff.failures > 0 || this.#connection?.isOverdue === true) return true
     return this.isSilent || this.#throttledMs > 0
   }
@@ -230,7 +230,7 @@ export class Channel {
       const { signal } = deadline
       await connection.handshake(() => this.#call(ApiVersions, introduction, signal))
       await this.#authenticate(connection, signal)
-      connection.demandOpen()
+      connection.requireOpen()
       return connection
     } catch (error) {
       connection.close(this.#asKafkaError(deadline.signal.aborted ? deadline.signal.reason : error))
@@ -240,13 +240,13 @@ export class Channel {
 
   /** Authenticates, and schedules re-authentication before the session expires (KIP-368). */
   async #authenticate(connection: Connection, signal: AbortSignal): Promise<void> {
-    const { login, door, env } = this.#options
-    const ask: Ask = (schema, body) => {
+    const { login, authProbe, env } = this.#options
+    const ask: SendRequest = (schema, body) => {
       const call = this.#call(schema, body, signal)
       connection.send(call)
       return call.promise as Promise<ResponseOf<typeof schema>>
     }
-    if (login === undefined) return door.check(connection.versions, ask)
+    if (login === undefined) return authProbe.check(connection.versions, ask)
     const lifetimeMs = await login.run(ask)
     if (lifetimeMs === 0) return
     // Jitter keeps connections from all re-authenticating at the same time.
@@ -295,11 +295,11 @@ export class Channel {
     }
     const { log } = this.#options.env
     if (this.#closed.signal.aborted) return
-    if (!connection.hasServed) this.#options.door.turnedAway()
+    if (!connection.hasServed) this.#options.authProbe.closedEarly()
     // The client closed it after a timeout or a malformed response: prefer other brokers for now.
     if (KafkaError.is(error)) this.#backoff.failed()
     log.debug('connection lost', { ...this.#event, error })
-    if (isInDoubt) this.#options.onDoubt()
+    if (isInDoubt) this.#options.onStaleMetadata()
     if (connection.isCongested) this.#flush()
   }
 

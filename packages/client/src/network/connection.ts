@@ -22,7 +22,7 @@ import {
   type ResponseOf,
 } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
-import { lookMs, maxResponseBytes, silentMs } from '../limits.ts'
+import { maxResponseBytes, silentBrokerRefreshMs, silentMs } from '../limits.ts'
 import type { Call } from './call.ts'
 import { Versions } from './versions.ts'
 
@@ -70,7 +70,7 @@ export class Connection {
   /** Not cancelled by the last response; it then fires without effect. */
   #silenceTimer: Timer | undefined
   #isSilent = false
-  #isInDoubt = false
+  #isSuspect = false
   #isCongested = false
   /** Number of requests that have timed out since the last response. */
   #overdue = 0
@@ -85,7 +85,7 @@ export class Connection {
     this.#stream = stream
     stream.handle({
       onData: chunk => this.#onData(chunk),
-      room: () => this.#frames.room(),
+      readBuffer: () => this.#frames.room(),
       onDrain: () => {
         if (!this.#isCongested) return
         this.#isCongested = false
@@ -128,26 +128,26 @@ export class Connection {
    * with KafkaError.
    */
   async handshake(makeCall: () => Call): Promise<void> {
-    let response = await this.#askVersions(makeCall(), handshakeVersion)
+    let response = await this.#requestVersions(makeCall(), handshakeVersion)
     if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
       // The response is v0 and, since Kafka 2.4, lists the supported versions (KIP-511).
       const range = rangesOf(response).get(ApiVersions.key)
       const version = Math.min(range?.maxVersion ?? 0, handshakeVersion)
-      response = await this.#askVersions(makeCall(), version)
+      response = await this.#requestVersions(makeCall(), version)
     }
     if (response.errorCode !== errorCodes.NONE) {
       const code = errorNameOf(response.errorCode)
       throw new KafkaError('ERR_PROTOCOL', `the broker rejected ApiVersions: ${code}`)
     }
     this.#versions = new Versions(rangesOf(response))
-    this.demandOpen()
+    this.requireOpen()
   }
 
   /**
    * Throws if the connection is closed. A response and the close may arrive together, and the
    * caller that awaited the response would otherwise miss the close.
    */
-  demandOpen(): void {
+  requireOpen(): void {
     if (this.#isClosed)
       throw (
         this.#failure ?? new NetworkError('closed', 'the broker closed the connection immediately')
@@ -172,7 +172,7 @@ export class Connection {
     this.#ended(this.#failure)
   }
 
-  async #askVersions(call: Call, version: number): Promise<ResponseOf<typeof ApiVersions>> {
+  async #requestVersions(call: Call, version: number): Promise<ResponseOf<typeof ApiVersions>> {
     this.#write(call, version)
     return (await call.promise) as ResponseOf<typeof ApiVersions>
   }
@@ -187,30 +187,33 @@ export class Connection {
       if (this.#inFlight.size === 0) this.#oldestAtMs = this.#options.clock.monotonicMs()
       this.#inFlight.set(correlationId, call)
       this.#silenceTimer ??= this.#options.clock.setTimer(silentMs, this.#onSilence)
-      call.onGivenUp = this.#onGivenUp
+      call.onAbandoned = this.#onAbandoned
     }
     const hasCapacity = this.#stream.write(chunks)
     call.written(correlationId, this.#options.address)
     if (call.hasAnswer) return
-    this.#isInDoubt = true
+    this.#isSuspect = true
     this.#isCongested = !hasCapacity
     call.succeed(undefined)
   }
 
   readonly #onSilence = (): void => {
     this.#silenceTimer = undefined
-    const oldest = this.#inFlight.values().find(({ isOver }) => !isOver)
+    const oldest = [...this.#inFlight.values()].find(({ isOver }) => !isOver)
     if (oldest === undefined) return
     const { clock, requestTimeoutMs, onSilent } = this.#options
     const askedToWaitMs = Math.max(0, oldest.timeoutMs - requestTimeoutMs)
     const leftMs = this.#oldestAtMs + askedToWaitMs + silentMs - clock.monotonicMs()
     this.#isSilent = leftMs <= 0
-    this.#silenceTimer = clock.setTimer(this.#isSilent ? lookMs : leftMs, this.#onSilence)
+    this.#silenceTimer = clock.setTimer(
+      this.#isSilent ? silentBrokerRefreshMs : leftMs,
+      this.#onSilence,
+    )
     if (this.#isSilent) onSilent()
   }
 
   /** Responses arrive in order, so one that never comes blocks the connection: close it. */
-  readonly #onGivenUp = (call: Call, why: 'timeout' | 'abort'): void => {
+  readonly #onAbandoned = (call: Call, why: 'timeout' | 'abort'): void => {
     if (why === 'abort') return
     this.#overdue += 1
     const { clock, requestTimeoutMs, address } = this.#options
@@ -299,10 +302,10 @@ export class Connection {
     const calls = [...this.#inFlight.values()]
     this.#inFlight.clear()
     for (const call of calls) {
-      call.onGivenUp = undefined
+      call.onAbandoned = undefined
       call.fail(this.#failureOf(call, error))
     }
-    this.#options.onClosed(error, this.#isInDoubt)
+    this.#options.onClosed(error, this.#isSuspect)
   }
 }
 

@@ -3,7 +3,7 @@
 import { type Clock, Deadline } from '@klamm/base/env'
 import { abortedError, KafkaError } from '../errors.ts'
 
-export interface WithinOptions {
+export interface TimeoutOptions {
   readonly signal?: AbortSignal | undefined
 }
 
@@ -16,7 +16,7 @@ export async function within<T>(
   clock: Clock,
   timeoutMs: number,
   what: string,
-  { signal }: WithinOptions = {},
+  { signal }: TimeoutOptions = {},
 ): Promise<T> {
   const { promise: stopped, reject } = Promise.withResolvers<never>()
   using deadline = new Deadline(clock, timeoutMs, what, signal)

@@ -45,7 +45,7 @@ export class Intake implements Disposable {
     this.#options = options
     this.#onReady = onReady
     this.#placement = new Placement(options.partitioner)
-    this.#watch = core.metadata.watch([], { looksForMissing: false })
+    this.#watch = core.metadata.watch([], { pollsMissing: false })
     this.#watch.onChange(({ changed }) => {
       for (const info of changed) this.#topics.get(info.name)?.update(info)
       onReady()
@@ -76,7 +76,7 @@ export class Intake implements Disposable {
 
   submit(call: SendCall): void {
     const topic = this.#topic(call.topic)
-    const info = topic.isAsking ? undefined : this.#core.metadata.cached(call.topic)
+    const info = topic.isRequesting ? undefined : this.#core.metadata.cached(call.topic)
     if (info === undefined) this.#wait(call, topic)
     else this.#place(call, topic, info)
   }
@@ -103,7 +103,8 @@ export class Intake implements Disposable {
   giveUpOverdue(nowMs: number): void {
     // Avoid scanning the waiting calls, possibly thousands, for every new record.
     if (nowMs < this.#overdueAtMs) return
-    for (const { waiting, trouble } of this.#topics.values()) expire(waiting, nowMs, trouble)
+    for (const { waiting, lookupFailure } of this.#topics.values())
+      expire(waiting, nowMs, lookupFailure)
     expire(this.#queue, nowMs, bufferFull)
     this.dropOver()
     this.#overdueAtMs = Number.POSITIVE_INFINITY
@@ -198,8 +199,8 @@ export class Intake implements Disposable {
     this.#expect(call)
     this.#waitingBytes += call.bytes
     this.#onReady()
-    if (topic.isAsking) return
-    topic.isAsking = true
+    if (topic.isRequesting) return
+    topic.isRequesting = true
     this.#core.scope.spawn(`metadata of ${topic.name}`, signal =>
       this.#fetchMetadata(topic, signal),
     )
@@ -216,22 +217,22 @@ export class Intake implements Disposable {
       } catch (error) {
         // Keep trying: each call expires at its own deadline, and some may have just arrived.
         if (isTransient(error)) continue
-        topic.isAsking = false
+        topic.isRequesting = false
         this.#failWaiting(topic, error)
         return
       }
-      topic.trouble = undefined
+      topic.lookupFailure = undefined
       this.#watch.update(this.#topics.keys())
       this.#placeWaiting(topic, info)
     }
-    topic.isAsking = false
+    topic.isRequesting = false
   }
 
   async #find(topic: TopicState, signal: AbortSignal): Promise<TopicInfo> {
     const { metadata } = this.#core
     const { allowAutoTopicCreation } = this.#options
     const onRetry = (error: unknown): void => {
-      if (KafkaError.is(error)) topic.trouble = failureOf(error)
+      if (KafkaError.is(error)) topic.lookupFailure = failureOf(error)
     }
     const options = { signal, allowAutoTopicCreation, onRetry }
     if (metadata.cached(topic.name) === undefined) return metadata.topic(topic.name, options)
@@ -242,7 +243,7 @@ export class Intake implements Disposable {
 
   #placeWaiting(topic: TopicState, info: TopicInfo): void {
     const calls = topic.waiting.splice(0)
-    topic.isAsking = false
+    topic.isRequesting = false
     topic.update(info)
     for (const call of calls) {
       this.#waitingBytes -= call.bytes
@@ -251,7 +252,7 @@ export class Intake implements Disposable {
       if (problem === undefined) this.#enter(call)
       else call.end(problem === 'unknownPartition' ? noPartition(call, info) : problem)
     }
-    topic.isAsking = topic.waiting.length > 0
+    topic.isRequesting = topic.waiting.length > 0
   }
 
   #failWaiting(topic: TopicState, cause: unknown): void {

@@ -29,7 +29,7 @@ export class Identification {
   readonly #core: ClientCore
   readonly #accumulator: Accumulator<BatchBytes, SendCall>
   readonly #onOver: () => void
-  #isAsking = false
+  #isRequesting = false
 
   constructor({ core, accumulator, onOver }: IdentificationOptions) {
     this.#core = core
@@ -38,7 +38,7 @@ export class Identification {
   }
 
   /** Sends one InitProducerId request. Rejects with KafkaError. */
-  async ask(signal: AbortSignal): Promise<void> {
+  async request(signal: AbortSignal): Promise<void> {
     const { brokers, options } = this.#core
     const timeoutMs = options.requestTimeoutMs * shareForOneBroker
     const response = await brokers.request('any', InitProducerId, newProducer, {
@@ -56,24 +56,24 @@ export class Identification {
 
   /** Retries in the background until it succeeds, fails permanently, or no records are left. */
   start(): void {
-    if (this.#isAsking) return
-    this.#isAsking = true
+    if (this.#isRequesting) return
+    this.#isRequesting = true
     this.#core.scope.spawn('producer id', async signal => {
       try {
-        await this.#askUntilAnswered(signal)
+        await this.#requestWithRetries(signal)
       } finally {
-        this.#isAsking = false
+        this.#isRequesting = false
         this.#onOver()
       }
     })
   }
 
-  async #askUntilAnswered(signal: AbortSignal): Promise<void> {
+  async #requestWithRetries(signal: AbortSignal): Promise<void> {
     const { env, options } = this.#core
     const backoff = new Backoff(options.retry, env.random)
     while (!signal.aborted && !this.#accumulator.isEmpty) {
       try {
-        await this.ask(signal)
+        await this.request(signal)
         return
       } catch (error) {
         if (signal.aborted) return

@@ -8,7 +8,6 @@ import { abortedError, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
-import { CallMaker } from './call-maker.ts'
 import { Flushes } from './flushes.ts'
 import { Intake } from './intake.ts'
 import type {
@@ -24,6 +23,7 @@ import type {
 import type { ProducerOptions } from './producer-options.ts'
 import { type ResolvedProducerOptions, resolveProducerOptions } from './resolve-options.ts'
 import type { SendCall } from './send-call.ts'
+import { SendCallFactory } from './send-call-factory.ts'
 import { Sender } from './sender.ts'
 
 export interface CloseOptions {
@@ -41,7 +41,7 @@ const maxRequestBytes = 1024 * 1024
 export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #core: ClientCore
   readonly #options: ResolvedProducerOptions
-  readonly #calls: CallMaker<K, V>
+  readonly #calls: SendCallFactory<K, V>
   readonly #flushes = new Flushes()
   readonly #intake: Intake
   readonly #sender: Sender
@@ -62,7 +62,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     })
     this.#core = core
     this.#options = options
-    this.#calls = new CallMaker(given, options)
+    this.#calls = new SendCallFactory(given, options)
     const onReady = (): void => this.#sender.wake()
     this.#intake = new Intake({ core, accumulator, options, onReady })
     this.#sender = new Sender({ core, accumulator, flushes: this.#flushes, intake: this.#intake })

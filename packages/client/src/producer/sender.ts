@@ -72,7 +72,7 @@ export class Sender implements Disposable {
 
   /** Asks for a producer id now. Rejects with KafkaError. */
   identify(signal: AbortSignal): Promise<void> {
-    return this.#identification.ask(signal)
+    return this.#identification.request(signal)
   }
 
   /**

@@ -12,9 +12,9 @@ export class TopicState implements PartitionsView {
   readonly name: string
   /** In the order they were made; the first is what the cluster is being asked for. */
   readonly waiting: SendCall[] = []
-  isAsking = false
+  isRequesting = false
   /** Why it is not known yet. */
-  trouble: Failure | undefined
+  lookupFailure: Failure | undefined
   readonly #queueOf: (partition: number) => PartitionQueue<BatchBytes, SendCall>
   readonly #queues: PartitionQueue<BatchBytes, SendCall>[] = []
   #info: TopicInfo | undefined

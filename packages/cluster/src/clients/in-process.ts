@@ -12,11 +12,11 @@ import {
 
 /** The network of an in-process client: maps advertised addresses to the in-process network. */
 export class InProcessNetwork implements Network {
-  readonly #within: Network
+  readonly #inProcessNetwork: Network
   readonly #brokerIdAt: (address: Address) => number | undefined
 
-  constructor(within: Network, brokerIdAt: (address: Address) => number | undefined) {
-    this.#within = within
+  constructor(network: Network, brokerIdAt: (address: Address) => number | undefined) {
+    this.#inProcessNetwork = network
     this.#brokerIdAt = brokerIdAt
   }
 
@@ -26,7 +26,8 @@ export class InProcessNetwork implements Network {
 
   async connect(address: Address, signal?: AbortSignal): Promise<ByteStream> {
     const brokerId = this.#brokerIdAt(address)
-    if (brokerId !== undefined) return this.#within.connect({ kind: 'peer', brokerId }, signal)
+    if (brokerId !== undefined)
+      return this.#inProcessNetwork.connect({ kind: 'peer', brokerId }, signal)
     throw new NetworkError('refused', `no broker of this cluster is at ${addressText(address)}`)
   }
 }

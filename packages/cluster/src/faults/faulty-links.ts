@@ -62,7 +62,7 @@ export class FaultyLinks implements Network {
   }
 }
 
-interface Parcel {
+interface DelayedWrite {
   readonly dueMs: number
   readonly deliver: () => void
 }
@@ -71,7 +71,7 @@ interface Parcel {
 class Lane {
   readonly #clock: Clock
   readonly #fault: () => LinkFault
-  #parcels: Parcel[] = []
+  #delayedWrites: DelayedWrite[] = []
   /** Accumulates the loss fraction; a parcel is lost each time it reaches 1. */
   #lostShare = 0
   #timer: Timer | undefined
@@ -87,28 +87,28 @@ class Lane {
     const isLost = this.#lostShare >= 1
     if (isLost) this.#lostShare -= 1
     const takesMs = delayMs + (isLost ? resendMs : 0)
-    this.#parcels.push({ dueMs: this.#clock.monotonicMs() + takesMs, deliver })
+    this.#delayedWrites.push({ dueMs: this.#clock.monotonicMs() + takesMs, deliver })
     this.go()
   }
 
   go(): void {
     this.#timer?.cancel()
     while (!this.#fault().isCut) {
-      const [first] = this.#parcels
+      const [first] = this.#delayedWrites
       if (first === undefined) return
       const leftMs = first.dueMs - this.#clock.monotonicMs()
       if (leftMs > 0) {
         this.#timer = this.#clock.setTimer(leftMs, () => this.go())
         return
       }
-      this.#parcels.shift()
+      this.#delayedWrites.shift()
       first.deliver()
     }
   }
 
   end(): void {
     this.#timer?.cancel()
-    this.#parcels = []
+    this.#delayedWrites = []
   }
 }
 

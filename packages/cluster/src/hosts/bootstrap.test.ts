@@ -2,13 +2,13 @@
 
 import { NetworkError, silentLogger } from '@klamm/base/env'
 import { expect, test } from 'vitest'
-import { type Meeting, meetVoters, nextStep } from './bootstrap.ts'
-import type { Greeting, Standing } from './handshake.ts'
+import { type BootstrapOptions, bootstrapWithVoters, nextStep } from './bootstrap.ts'
+import type { BootstrapState, Greeting } from './handshake.ts'
 
 interface Voter {
-  readonly standing: Standing
+  readonly standing: BootstrapState
   /** Its last answers from the others, by index; old ones count as long as nobody asks again. */
-  readonly heard: readonly (Standing | undefined)[]
+  readonly heard: readonly (BootstrapState | undefined)[]
   readonly outcome: 'start' | 'join' | undefined
   /** Its disk was lost when others could have relied on what it had promised. */
   readonly hasForgotten: boolean
@@ -96,9 +96,9 @@ test.each([
 })
 
 test('voters meet without a pause, though who is done stops listening', async () => {
-  const listening = new Map<number, Meeting['network']>()
+  const listening = new Map<number, BootstrapOptions['network']>()
   const meet = async (brokerId: number): Promise<string> => {
-    const network: Meeting['network'] = {
+    const network: BootstrapOptions['network'] = {
       standing: 'empty',
       onCall: undefined,
       async ask(id) {
@@ -109,7 +109,7 @@ test('voters meet without a pause, though who is done stops listening', async ()
       },
     }
     listening.set(brokerId, network)
-    const end = await meetVoters('empty', {
+    const end = await bootstrapWithVoters('empty', {
       others: [1, 2, 3].filter(id => id !== brokerId),
       network,
       note: () => new Promise(resolve => setImmediate(resolve)),

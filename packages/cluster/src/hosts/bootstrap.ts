@@ -9,7 +9,7 @@
 // no promises.
 
 import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
-import type { Standing } from './handshake.ts'
+import type { BootstrapState } from './handshake.ts'
 import type { PeerHosts } from './peer-hosts.ts'
 
 /** Pause between polls, in ms: the first one, the increase per round, and the maximum. */
@@ -22,17 +22,17 @@ export type Step = 'ask' | 'note' | 'start' | 'join'
 
 /** `others` has the standings of the other voters; undefined for one that has not responded. */
 export function nextStep(
-  own: Exclude<Standing, 'started'>,
-  others: readonly (Standing | undefined)[],
+  own: Exclude<BootstrapState, 'started'>,
+  others: readonly (BootstrapState | undefined)[],
 ): Step {
   if (own === 'empty' && others.includes('started')) return 'join'
-  const wanted: readonly (Standing | undefined)[] =
+  const wanted: readonly (BootstrapState | undefined)[] =
     own === 'empty' ? ['empty', 'waiting'] : ['waiting', 'started']
   if (!others.every(standing => wanted.includes(standing))) return 'ask'
   return own === 'empty' ? 'note' : 'start'
 }
 
-export interface Meeting {
+export interface BootstrapOptions {
   /** The ids of the other voters. */
   readonly others: readonly number[]
   /** Must be listening already. Its greetings carry this voter's standing. */
@@ -48,12 +48,12 @@ export interface Meeting {
  * Resolves with 'start' (as an initial voter) or 'join' (as a new replica). A poll also sends this
  * voter's standing, so there are no pauses once all voters are up. Rejects with `signal.reason`.
  */
-export async function meetVoters(
-  first: Exclude<Standing, 'started'>,
-  meeting: Meeting,
+export async function bootstrapWithVoters(
+  first: Exclude<BootstrapState, 'started'>,
+  meeting: BootstrapOptions,
 ): Promise<'start' | 'join'> {
   const { others, network, note, clock, log, signal } = meeting
-  const seen = new Map<number, Standing | undefined>(others.map(id => [id, undefined]))
+  const seen = new Map<number, BootstrapState | undefined>(others.map(id => [id, undefined]))
   const news = new Notifier(clock)
   let own = first
   const step = (): Step => nextStep(own, [...seen.values()])
@@ -63,7 +63,7 @@ export async function meetVoters(
   }
   try {
     for (let round = 0; ; round++) {
-      const missing = await askAll(meeting, seen)
+      const missing = await pollAll(meeting, seen)
       if (step() === 'ask') {
         if (round % logEveryRounds === 0) {
           log.info('waiting for all voters before bootstrapping the new cluster', { missing })
@@ -84,9 +84,9 @@ export async function meetVoters(
 }
 
 /** Resolves with the voters that did not respond, which a starting voter briefly does not. */
-async function askAll(
-  { others, network, signal }: Meeting,
-  seen: Map<number, Standing | undefined>,
+async function pollAll(
+  { others, network, signal }: BootstrapOptions,
+  seen: Map<number, BootstrapState | undefined>,
 ): Promise<number[]> {
   const missing = await Promise.all(
     others.map(async id => {

@@ -16,7 +16,7 @@ export const maxGreetingBytes = 4 * 1024
  * A broker's bootstrap state: its directory is `empty`; it is `waiting` once it has seen that all
  * voters are new too; or it has `started` at some time.
  */
-export type Standing = 'empty' | 'waiting' | 'started'
+export type BootstrapState = 'empty' | 'waiting' | 'started'
 
 const greetingSchema = z.object({
   klamm: z.literal(formatVersion),
@@ -32,7 +32,7 @@ export interface Greeting {
   readonly brokerId: number
   /** The advertised peer address. */
   readonly address: Address & { readonly kind: 'tcp' }
-  readonly standing: Standing
+  readonly standing: BootstrapState
 }
 
 /** Encodes a greeting with a length prefix, like all inter-broker frames. */

@@ -10,13 +10,13 @@ import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isFirstStart, isUnused, markFirstStart } from '../directory/first-start.ts'
 import { defaultPort, ObserveServer } from '../metrics/http.ts'
 import { nodeReport } from '../metrics/node-report.ts'
-import type { AskStates } from '../metrics/routes.ts'
+import type { RequestStates } from '../metrics/routes.ts'
 import { listenError } from '../node/listen-error.ts'
 import type { NodeOptions } from '../node/node-options.ts'
 import { openNode } from '../node/open-node.ts'
-import { meetVoters } from './bootstrap.ts'
+import { bootstrapWithVoters } from './bootstrap.ts'
 import type { BrokerSettings } from './broker-file.ts'
-import type { Standing } from './handshake.ts'
+import type { BootstrapState } from './handshake.ts'
 import { PeerHosts } from './peer-hosts.ts'
 
 /** A broker and its metrics and health endpoint. */
@@ -89,7 +89,7 @@ async function peerSockets({ tls }: BrokerSettings['peers'], log: Logger): Promi
 /** If several brokers share a host, the first one gets the default port. */
 async function openServer(
   { metrics, metricsToken: token }: BrokerSettings,
-  states: AskStates,
+  states: RequestStates,
   log: Logger,
 ): Promise<ObserveServer | undefined> {
   if (metrics !== undefined) return ObserveServer.open({ ...metrics, token }, states)
@@ -115,7 +115,7 @@ async function firstRound(
   signal: AbortSignal,
 ): Promise<void> {
   const others = [...voters.keys()].filter(id => id !== brokerId)
-  const own = standingOf(dataDirectory)
+  const own = bootstrapStateOf(dataDirectory)
   if (own === 'started') return
   network.standing = own
   // The broker is not running yet, so connections are closed after the greeting.
@@ -126,7 +126,14 @@ async function firstRound(
     })
   try {
     const note = (): Promise<void> => markFirstStart(dataDirectory)
-    const end = await meetVoters(own, { others, network, note, clock: nodeClock, log, signal })
+    const end = await bootstrapWithVoters(own, {
+      others,
+      network,
+      note,
+      clock: nodeClock,
+      log,
+      signal,
+    })
     if (end === 'start') network.expectOthers()
     else log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')
   } finally {
@@ -134,7 +141,7 @@ async function firstRound(
   }
 }
 
-function standingOf(dataDirectory: string): Standing {
+function bootstrapStateOf(dataDirectory: string): BootstrapState {
   if (isFirstStart(dataDirectory)) return 'waiting'
   return isUnused(dataDirectory) ? 'empty' : 'started'
 }

@@ -15,11 +15,11 @@ import {
 } from '@klamm/base/env'
 import { DecodeError, FrameReader } from '@klamm/protocol'
 import {
+  type BootstrapState,
   type Greeting,
   greetingFrame,
   maxGreetingBytes,
   readGreeting,
-  type Standing,
 } from './handshake.ts'
 
 export interface PeerHostsOptions {
@@ -58,7 +58,7 @@ export class PeerHosts implements Network {
   readonly #refusals: LogThrottle
   /** Deadline for those retries. Undefined: the period starts with the next connection attempt. */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
-  standing: Standing = 'started'
+  standing: BootstrapState = 'started'
   /** Called for every accepted incoming connection. */
   onCall: ((greeting: Greeting) => void) | undefined
 
@@ -80,7 +80,7 @@ export class PeerHosts implements Network {
             onStream(stream)
             return
           }
-          this.#refusals.tell(others =>
+          this.#refusals.log(others =>
             log.warn('rejected a broker with the wrong cluster id or certificate', {
               error: foreign,
               others,
@@ -89,7 +89,7 @@ export class PeerHosts implements Network {
           stream.end()
         },
         (error: unknown) => {
-          this.#refusals.tell(others =>
+          this.#refusals.log(others =>
             log.warn('rejected an inter-broker connection: the handshake failed', {
               error,
               others,
@@ -128,7 +128,7 @@ export class PeerHosts implements Network {
   }
 
   /** Fetches another broker's standing. Rejects with NetworkError if it is unreachable. */
-  async ask(brokerId: number, signal?: AbortSignal): Promise<Standing> {
+  async ask(brokerId: number, signal?: AbortSignal): Promise<BootstrapState> {
     const { stream, greeting } = await this.#call({ kind: 'peer', brokerId }, signal)
     stream.destroy()
     return greeting.standing

@@ -2,11 +2,11 @@
 
 import type { ChildProcess } from 'node:child_process'
 import type { FromNode, ToNode } from './control-messages.ts'
-import type { NodeBody } from './remote-node.ts'
+import type { NodeHost } from './remote-node.ts'
 
 type NodeProcess = Pick<ChildProcess, 'on' | 'kill' | 'send' | 'connected'>
 
-export class ProcessBody implements NodeBody {
+export class ProcessBody implements NodeHost {
   readonly #process: NodeProcess
   readonly #exited = Promise.withResolvers<void>()
 
@@ -14,7 +14,7 @@ export class ProcessBody implements NodeBody {
     this.#process = process
   }
 
-  handle({ onMessage, onExit }: Parameters<NodeBody['handle']>[0]): void {
+  handle({ onMessage, onExit }: Parameters<NodeHost['handle']>[0]): void {
     const exited = (reason: Error): void => {
       process.off('exit', this.#continue)
       this.#exited.resolve()

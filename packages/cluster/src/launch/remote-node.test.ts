@@ -5,12 +5,12 @@ import { expect, test } from 'vitest'
 import { reportWith } from '../metrics/testing/reports.ts'
 import { handOverMs } from '../node/open-node.ts'
 import type { ToNode } from './control-messages.ts'
-import { flushLimitMs, type NodeBody, RemoteNode } from './remote-node.ts'
+import { flushLimitMs, type NodeHost, RemoteNode } from './remote-node.ts'
 
-type Handlers = Parameters<NodeBody['handle']>[0]
+type Handlers = Parameters<NodeHost['handle']>[0]
 
 /** Does nothing but write down what it is told. */
-class Body implements NodeBody {
+class Body implements NodeHost {
   readonly log: unknown[] = []
   handlers: Handlers | undefined
 

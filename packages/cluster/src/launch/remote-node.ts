@@ -8,7 +8,7 @@ import type { FromNode, ToNode } from './control-messages.ts'
 import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
 
 /** The thread or process that a node runs in. */
-export interface NodeBody {
+export interface NodeHost {
   /** Sets the event handlers. `onExit` is called once, last. */
   handle(handlers: {
     readonly onMessage: (message: FromNode) => void
@@ -33,7 +33,7 @@ export const flushLimitMs = 20_000
 export class RemoteNode implements NodeHandle {
   readonly brokerId: number
   readonly started: Promise<void>
-  readonly #body: NodeBody
+  readonly #body: NodeHost
   readonly #clock: Clock
   readonly #ready = Promise.withResolvers<void>()
   readonly #stopped = Promise.withResolvers<void>()
@@ -46,7 +46,7 @@ export class RemoteNode implements NodeHandle {
   #isEnding = false
   #hasEnded = false
 
-  constructor(brokerId: number, body: NodeBody, events: NodeEvents, clock: Clock) {
+  constructor(brokerId: number, body: NodeHost, events: NodeEvents, clock: Clock) {
     this.brokerId = brokerId
     this.#body = body
     this.#clock = clock

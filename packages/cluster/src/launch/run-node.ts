@@ -12,7 +12,7 @@ import type { StopKind } from './launcher.ts'
 
 /** The channel to the parent that launched the node. */
 export interface NodeParent {
-  say(message: FromNode): void
+  post(message: FromNode): void
   /** Calls back with each message from the parent, from now on. */
   listen(onMessage: (message: ToNode) => void): void
   /** Closes the channel after the node has stopped. */
@@ -30,19 +30,19 @@ export async function runNode(
   options: NodeOptions,
   networks: ProcessNetworks,
 ): Promise<void> {
-  const failed = (error: unknown): void => parent.say({ kind: 'failed', message: textOf(error) })
+  const failed = (error: unknown): void => parent.post({ kind: 'failed', message: textOf(error) })
   const faults = new NodeFaults(networks.peers, nodeClock)
   const { peers, intercept, disk } = faults
   const surroundings = { ...networks, peers, intercept, disk, lockTimeoutMs: leftOverMs }
   const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
     const operator = error instanceof ConfigError
-    parent.say({ kind: 'notStarted', message: textOf(error), operator })
+    parent.post({ kind: 'notStarted', message: textOf(error), operator })
     parent.leave()
   })
   if (broker === undefined) return
-  parent.say({ kind: 'started', ports: portsOf(broker) })
+  parent.post({ kind: 'started', ports: portsOf(broker) })
   broker.ready().then(
-    () => parent.say({ kind: 'ready' }),
+    () => parent.post({ kind: 'ready' }),
     () => {
       // Stopped before it was ready; the parent already knows.
     },
@@ -52,7 +52,7 @@ export async function runNode(
     if (isStopping) return
     isStopping = true
     await broker.stop(handOverMs(how)).catch(failed)
-    parent.say({ kind: 'stopped' })
+    parent.post({ kind: 'stopped' })
     parent.leave()
   }
   parent.listen(message => {
@@ -60,8 +60,8 @@ export async function runNode(
     else if (message.kind === 'faults') {
       faults.set(message.faults)
       broker.checkDiskSpace()
-      parent.say({ kind: 'faulty' })
-    } else if (!isStopping) parent.say({ kind: 'report', report: nodeReport(broker) })
+      parent.post({ kind: 'faulty' })
+    } else if (!isStopping) parent.post({ kind: 'report', report: nodeReport(broker) })
   })
 }
 

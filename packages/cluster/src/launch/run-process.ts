@@ -25,7 +25,7 @@ export async function runProcess(): Promise<void> {
   let said = Promise.resolve()
 
   const parent = {
-    say: (news: FromNode): void => {
+    post: (news: FromNode): void => {
       said = new Promise(resolve => {
         if (process.connected) process.send?.(news, undefined, undefined, () => resolve())
         else resolve()

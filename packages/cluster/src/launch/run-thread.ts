@@ -18,7 +18,7 @@ port.on('message', (message: ToThread) => {
 })
 
 const parent = {
-  say: port.postMessage.bind(port),
+  post: port.postMessage.bind(port),
   listen: (onMessage: (message: ToNode) => void) => {
     port.on('message', (message: ToThread) => {
       if (message.kind !== 'freeze') onMessage(message)

@@ -3,14 +3,14 @@
 import type { Worker } from 'node:worker_threads'
 import type { Clock } from '@klamm/base/env'
 import type { FromNode, FromThread, ToThread } from './control-messages.ts'
-import type { NodeBody } from './remote-node.ts'
+import type { NodeHost } from './remote-node.ts'
 
 export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
 
 /** How long `kill` waits for the thread to freeze before terminating it, in ms. */
 export const freezeLimitMs = 1_000
 
-export class ThreadBody implements NodeBody {
+export class ThreadBody implements NodeHost {
   readonly #worker: NodeThread
   readonly #clock: Clock
   /** 1 while the thread must stay frozen; the thread waits on it with Atomics.wait. */
@@ -26,7 +26,7 @@ export class ThreadBody implements NodeBody {
     this.#clock = clock
   }
 
-  handle({ onMessage, onExit }: Parameters<NodeBody['handle']>[0]): void {
+  handle({ onMessage, onExit }: Parameters<NodeHost['handle']>[0]): void {
     let reason: Error | undefined
     this.#worker.on('message', (message: FromNode | FromThread) => {
       if (message.kind === 'frozen') this.#frozen.resolve()

@@ -7,7 +7,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { type AddressInfo, isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { nodeModule, tcpListenOptions } from '@klamm/base/node'
-import { type AskStates, answerTo } from './routes.ts'
+import { answerTo, type RequestStates } from './routes.ts'
 
 /** The conventional port of metrics exporters for Kafka brokers. */
 export const defaultPort = 9404
@@ -30,7 +30,10 @@ export class ObserveServer implements AsyncDisposable {
   }
 
   /** Rejects with ConfigError when the port is in use. */
-  static async open({ host, port, token }: HttpAddress, states: AskStates): Promise<ObserveServer> {
+  static async open(
+    { host, port, token }: HttpAddress,
+    states: RequestStates,
+  ): Promise<ObserveServer> {
     const server = nodeModule('http').createServer((request, response) => {
       if (isAllowed(request, token)) void respond(request, response, states)
       else response.writeHead(401, { 'www-authenticate': 'Bearer' }).end()
@@ -47,7 +50,10 @@ export class ObserveServer implements AsyncDisposable {
   }
 
   /** Like `open`, but resolves with undefined if the port is in use. */
-  static async openIfFree(at: HttpAddress, states: AskStates): Promise<ObserveServer | undefined> {
+  static async openIfFree(
+    at: HttpAddress,
+    states: RequestStates,
+  ): Promise<ObserveServer | undefined> {
     try {
       return await ObserveServer.open(at, states)
     } catch (error) {
@@ -80,7 +86,7 @@ function isAllowed({ headers }: IncomingMessage, token: string | undefined): boo
 async function respond(
   { method, url = '/', headers }: IncomingMessage,
   response: ServerResponse,
-  states: AskStates,
+  states: RequestStates,
 ): Promise<void> {
   if (method !== 'GET' && method !== 'HEAD') {
     response.writeHead(405, { allow: 'GET, HEAD' }).end()

@@ -22,12 +22,12 @@ export interface HealthPage extends ClusterHealth {
 }
 
 /** Collects the brokers' states. A broker that does not respond in time has no report. */
-export type AskStates = () => Promise<readonly NodeState[]>
+export type RequestStates = () => Promise<readonly NodeState[]>
 
 export const paths = ['/metrics', '/livez', '/readyz', '/healthz'] as const
 
 /** `target` is the request's path and query string. */
-export async function answerTo(target: string, states: AskStates): Promise<Answer> {
+export async function answerTo(target: string, states: RequestStates): Promise<Answer> {
   const { pathname, searchParams } = new URL(target, 'http://localhost')
   switch (pathname) {
     case '/metrics': {

@@ -46,7 +46,7 @@ export interface ProcessNetworks {
 }
 
 /** The parts of a broker's environment that the launcher provides. */
-interface Surroundings extends ProcessNetworks {
+interface LauncherEnv extends ProcessNetworks {
   readonly intercept?: Intercept
   /** Wraps the storage engine, for fault injection. */
   readonly disk?: (engine: StorageEngine) => StorageEngine
@@ -65,7 +65,7 @@ const pollMs = 100
  */
 export async function openNode(
   options: NodeOptions,
-  surroundings: Surroundings,
+  surroundings: LauncherEnv,
   onFailure: (error: unknown) => void,
   storage?: StorageEngine,
 ): Promise<Broker> {
@@ -78,7 +78,7 @@ export async function openNode(
 
 async function open(
   options: NodeOptions,
-  { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 }: Surroundings,
+  { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 }: LauncherEnv,
   onFailure: (error: unknown) => void,
   storage: StorageEngine | undefined,
 ): Promise<Broker> {
@@ -106,7 +106,7 @@ async function open(
       voters,
       contacts: options.contacts,
       listeners: await Promise.all(listeners.map(plan => listenerOf(plan, config, log))),
-      within: clients,
+      inProcessNetwork: clients,
       runId: options.runId,
       firstUsers,
       peerEndpoint: options.peerEndpoint,
@@ -210,7 +210,7 @@ const lastResort =
   '; restore the directory from a backup or, as a last resort and only while the other brokers ' +
   'are healthy, move it aside: the broker then replicates everything from them'
 
-function adviceForDamage({ brokerId, voters, dataDirectory }: NodeOptions): string {
+function corruptionAdvice({ brokerId, voters, dataDirectory }: NodeOptions): string {
   if (voters.some(({ nodeId }) => nodeId !== brokerId)) return lastResort
   if (dataDirectory === undefined) return ''
   return (
@@ -222,7 +222,7 @@ function adviceForDamage({ brokerId, voters, dataDirectory }: NodeOptions): stri
 function operatorError(error: unknown, options: NodeOptions): unknown {
   if (error instanceof StorageError) {
     const { brokerId } = options
-    const advice = error.code === 'corrupt' ? adviceForDamage(options) : ''
+    const advice = error.code === 'corrupt' ? corruptionAdvice(options) : ''
     return new ConfigError(`broker ${brokerId}: ${error.message}${advice}`, { cause: error })
   }
   return listenError(error)

@@ -10,7 +10,7 @@ import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
 import { interrupt, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
-import { startSpec, wantedCluster } from './plan/settings.ts'
+import { desiredCluster, startSpec } from './plan/settings.ts'
 import {
   type CheckedProvision,
   checkChange,
@@ -22,7 +22,7 @@ import { stateOf } from './state.ts'
 import type { AskedPlan, ZoneCut } from './supervisor/control-server.ts'
 import type { ProvisionStatus } from './supervisor/provisioner.ts'
 import { logName, type SupervisorProgram, spawnSupervisor } from './upgrade/next-supervisor.ts'
-import { versionHere } from './upgrade/version.ts'
+import { installedVersion } from './upgrade/version.ts'
 
 /** Every operating system limits the length of a Unix socket path. */
 const maxSocketPath = 100
@@ -77,11 +77,11 @@ export class ProvisionedCluster {
     const { begunWith, spec: before } = await readJournal(this.#directory)
     const checked = checkProvision(spec, before)
     await checkFiles(checked)
-    const version = versionHere()
+    const version = installedVersion()
     const asked: AskedPlan = { spec, version }
     const steps = await this.#request<readonly string[]>('/plan', asked)
     if (steps !== undefined) return steps
-    const wanted = wantedCluster(checked, {}, version)
+    const wanted = desiredCluster(checked, {}, version)
     checkChange(before, checked)
     const first = { kind: begunWith === undefined ? 'create' : 'start' } as const
     const others = begunWith === undefined ? planSteps(wanted, newCluster(wanted)) : []
@@ -145,7 +145,7 @@ export class ProvisionedCluster {
    * Ensures that the supervisor runs this Klamm version, by requesting a handover if it does not.
    */
   async #ensureSameVersion(): Promise<void> {
-    const version = versionHere()
+    const version = installedVersion()
     const isOurs = async () =>
       (await this.#request<ProvisionStatus>('/status'))?.version === version
     if (await isOurs()) return

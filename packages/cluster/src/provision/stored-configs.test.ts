@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { wantedCluster } from './plan/settings.ts'
+import { desiredCluster } from './plan/settings.ts'
 import {
   checkChange,
   checkProvision,
@@ -51,7 +51,7 @@ test('the warnings name rejected configs and those without effect, but no value'
 })
 
 test('a config that is only stored is passed at start, which an older controller allows', () => {
-  const { revision, live } = wantedCluster(checkStored(spec), {}, 'v')
+  const { revision, live } = desiredCluster(checkStored(spec), {}, 'v')
   expect(revision['num.io.threads']).toBe('4')
   expect(live['num.io.threads']).toBeUndefined()
 })

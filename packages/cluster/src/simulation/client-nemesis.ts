@@ -32,7 +32,7 @@ export class ClientNemesis {
     const { world, faults } = this.#options
     for (const fault of faults) {
       world.scheduler.after(fault.atMs, () => {
-        if (!this.#isStopped) this.#doHarm(fault)
+        if (!this.#isStopped) this.#inject(fault)
       })
     }
   }
@@ -43,7 +43,7 @@ export class ClientNemesis {
     for (const client of this.#options.clients) client.wake()
   }
 
-  #doHarm({ kind, client: name, broker: brokerId, durationMs }: ClientFault): void {
+  #inject({ kind, client: name, broker: brokerId, durationMs }: ClientFault): void {
     const { world, clients, brokers } = this.#options
     const { scheduler, network, trace } = world
     const broker = `broker-${brokerId}`

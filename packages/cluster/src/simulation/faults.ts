@@ -79,14 +79,14 @@ export interface ClientFault {
   readonly durationMs: number
 }
 
-export interface Harm {
+export interface FaultAction {
   readonly faults: readonly Fault[]
   readonly cuts: readonly Cut[]
   readonly clientFaults: readonly ClientFault[]
 }
 
 /** The frequency and severity of faults. */
-export interface HarmSettings {
+export interface FaultSettings {
   /** Mean time between two faults, in ms. */
   readonly meanFaultMs: number
   /** The maximum duration of a network partition, a freeze or a downtime, in ms. */
@@ -104,7 +104,7 @@ export interface HarmSettings {
  * Enables bit flips and disables all faults that lose data. Corruption can stay undetected for
  * long, and the corrupt replica could become the only one if other replicas lost data meanwhile.
  */
-export function withFlips<T extends HarmSettings>(settings: T): T {
+export function withFlips<T extends FaultSettings>(settings: T): T {
   const harmless = { killProcess: 0, cutPower: 0, killAll: 0, failFlush: 0, replaceDisk: 0 }
   return {
     ...settings,
@@ -132,8 +132,8 @@ const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 
 /** Shorter than the leader's session timeout, or a new leader would be elected. */
 const maxLeaderAwayMs = 2_500
 
-export interface HarmOptions {
-  readonly settings: HarmSettings
+export interface FaultActionOptions {
+  readonly settings: FaultSettings
   readonly brokerIds: readonly number[]
   readonly clients: readonly string[]
   readonly durationMs: number
@@ -141,7 +141,7 @@ export interface HarmOptions {
 
 const moments: readonly Moment[] = ['ack', 'deletion', 'election', 'join']
 
-export function harmOf(random: Random, options: HarmOptions): Harm {
+export function randomFaultAction(random: Random, options: FaultActionOptions): FaultAction {
   return {
     faults: faultsOf(random.fork('faults'), options),
     cuts: moments.flatMap(after => cutsOf(after, random.fork(`cuts after ${after}`), options)),
@@ -149,7 +149,10 @@ export function harmOf(random: Random, options: HarmOptions): Harm {
   }
 }
 
-function faultsOf(random: Random, { settings, brokerIds, durationMs }: HarmOptions): Fault[] {
+function faultsOf(
+  random: Random,
+  { settings, brokerIds, durationMs }: FaultActionOptions,
+): Fault[] {
   const { meanFaultMs, maxFaultMs, weights } = settings
   return timesOf(random, meanFaultMs, durationMs).flatMap(atMs => {
     const kind = pickKind(random, weights)
@@ -165,7 +168,7 @@ function faultsOf(random: Random, { settings, brokerIds, durationMs }: HarmOptio
   })
 }
 
-function cutsOf(after: Moment, random: Random, { settings, brokerIds }: HarmOptions): Cut[] {
+function cutsOf(after: Moment, random: Random, { settings, brokerIds }: FaultActionOptions): Cut[] {
   const probability = settings.cutProbabilities[after]
   if (probability === 0) return []
   const cuts: Cut[] = []
@@ -190,7 +193,7 @@ function cutsOf(after: Moment, random: Random, { settings, brokerIds }: HarmOpti
   return cuts
 }
 
-function clientFaultsOf(random: Random, options: HarmOptions): ClientFault[] {
+function clientFaultsOf(random: Random, options: FaultActionOptions): ClientFault[] {
   const { settings, brokerIds, clients, durationMs } = options
   const kinds = settings.clientFaults ?? clientFaultKinds
   if (clients.length === 0 || kinds.length === 0) return []
@@ -217,7 +220,7 @@ function spanMs(random: Random, maxMs: number): number {
   return 100 + random.float() ** 2 * maxMs
 }
 
-function pickKind(random: Random, weights: HarmSettings['weights']): FaultKind | undefined {
+function pickKind(random: Random, weights: FaultSettings['weights']): FaultKind | undefined {
   const total = faultKinds.reduce((sum, kind) => sum + weights[kind], 0)
   let at = random.float() * total
   for (const kind of faultKinds) {

@@ -1,6 +1,6 @@
 // Injects the planned faults into brokers until `heal`, which undoes them all.
 
-import type { Conditions, Cut, Fault, Harm, Moment } from './faults.ts'
+import type { Conditions, Cut, Fault, FaultAction, Moment } from './faults.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** The maximum wall clock skew, in ms. */
@@ -12,7 +12,7 @@ const handOverMs = 5_000
 /** The maximum bit flips per fault. */
 const maxFlips = 3
 /** The fraction of graceful shutdowns that do not wait for leadership transfers. */
-const hurriedShare = 0.3
+const immediateShutdownShare = 0.3
 /** The flush latency of a healthy disk. */
 const quickFlush = { meanExtraFlushMs: 0.5 }
 /** A broker that is unreachable for this many ms has lost its leaderships. */
@@ -21,16 +21,16 @@ const replacedAfterMs = 4_000
 export class Nemesis {
   readonly #cluster: SimCluster
   readonly #conditions: Conditions
-  readonly #harm: Harm
+  readonly #apply: FaultAction
   readonly #counts: Record<Moment, number> = { ack: 0, deletion: 0, election: 0, join: 0 }
   #isStopped = true
   /** The only broker whose disk gets bit flips. */
-  #rotten: number | undefined
+  #bitFlipBroker: number | undefined
 
-  constructor(cluster: SimCluster, conditions: Conditions, harm: Harm) {
+  constructor(cluster: SimCluster, conditions: Conditions, harm: FaultAction) {
     this.#cluster = cluster
     this.#conditions = conditions
-    this.#harm = harm
+    this.#apply = harm
   }
 
   start(): void {
@@ -41,7 +41,7 @@ export class Nemesis {
     brokerIds.forEach((id, i) => {
       this.#cluster.node(id).disk.set({ meanExtraFlushMs: meanExtraFlushMs[i] ?? 0.5 })
     })
-    for (const fault of this.#harm.faults) this.#later(fault.atMs, () => this.#doHarm(fault))
+    for (const fault of this.#apply.faults) this.#later(fault.atMs, () => this.#inject(fault))
   }
 
   /** Stops injecting faults, restores network, disks and clocks, and starts all stopped brokers. */
@@ -67,7 +67,7 @@ export class Nemesis {
   reached(moment: Moment, broker?: number, leader?: number): void {
     if (this.#isStopped) return
     this.#counts[moment] += 1
-    for (const cut of this.#harm.cuts) {
+    for (const cut of this.#apply.cuts) {
       if (cut.after !== moment || cut.count !== this.#counts[moment]) continue
       if (leader !== undefined) this.#holdUp(leader, cut.leaderAwayMs ?? 0)
       if (cut.isSpared === true) continue
@@ -94,7 +94,7 @@ export class Nemesis {
     })
   }
 
-  #doHarm(fault: Fault): void {
+  #inject(fault: Fault): void {
     const { kind, victim, other, durationMs, absenceMs, share } = fault
     const { world, brokerIds } = this.#cluster
     const { network } = world
@@ -112,7 +112,7 @@ export class Nemesis {
         for (const id of brokerIds) this.#crash(id, 'power', absenceMs)
         break
       case 'restart':
-        this.#restart(victim, share < hurriedShare ? 0 : handOverMs, absenceMs)
+        this.#restart(victim, share < immediateShutdownShare ? 0 : handOverMs, absenceMs)
         break
       case 'isolate':
         this.#partition([[a], this.#others(victim)], durationMs)
@@ -176,9 +176,9 @@ export class Nemesis {
    */
   #flipBits(victim: number, count: number, absenceMs: number): void {
     if (!this.#cluster.isRedundant()) return
-    this.#rotten ??= victim
-    const { disk } = this.#cluster.node(this.#rotten)
-    this.#restart(this.#rotten, handOverMs, absenceMs, () => {
+    this.#bitFlipBroker ??= victim
+    const { disk } = this.#cluster.node(this.#bitFlipBroker)
+    this.#restart(this.#bitFlipBroker, handOverMs, absenceMs, () => {
       const segments = disk.names.filter(name => name.startsWith('segment-'))
       if (segments.length === 0) return
       for (let i = 0; i < count; i++) disk.flipBit(disk.random.pick(segments))

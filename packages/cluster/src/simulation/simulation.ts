@@ -10,9 +10,9 @@ import { ClientNemesis } from './client-nemesis.ts'
 import {
   type ClientFaultKind,
   type FaultKind,
+  type FaultSettings,
   faultKinds,
-  type HarmSettings,
-  harmOf,
+  randomFaultAction,
   withFlips,
 } from './faults.ts'
 import { Nemesis } from './nemesis.ts'
@@ -50,7 +50,7 @@ const clientFaultOf: Partial<Record<FaultKind, ClientFaultKind>> = {
  * Injects a fault every few seconds. Unless the kinds are given, most seeds disable some kinds, so
  * that the others coincide more often.
  */
-function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): HarmSettings {
+function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): FaultSettings {
   const faults = asked ?? faultKinds
   const weightOf = (kind: FaultKind): number => {
     if (!faults.includes(kind)) return 0
@@ -58,12 +58,12 @@ function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): Ha
     return random.chance(0.3) ? 0 : 0.1 + random.float()
   }
   const weights = Object.fromEntries(faultKinds.map(kind => [kind, weightOf(kind)]))
-  const settings: HarmSettings = {
+  const settings: FaultSettings = {
     meanFaultMs: 1_000 + random.below(9_000),
     maxFaultMs: 1_000 + random.below(15_000),
     meanClientFaultMs: random.pick([3_000, 20_000]),
     clientFaults: faults.flatMap(kind => clientFaultOf[kind] ?? []),
-    weights: weights as HarmSettings['weights'],
+    weights: weights as FaultSettings['weights'],
     cutProbabilities: { ack: 0, deletion: 0, election: 0, join: 0 },
   }
   // Bit flips and faults that lose data never occur in the same run, see `withFlips`.
@@ -80,7 +80,7 @@ export class Simulation {
   readonly #world: SimWorld
   readonly #cluster: SimCluster
   readonly #nemesis: Nemesis
-  readonly #settings: HarmSettings
+  readonly #settings: FaultSettings
   readonly #programs: ProgramMachine[] = []
   readonly #clientNemeses: ClientNemesis[] = []
   readonly #failures: unknown[] = []
@@ -100,7 +100,7 @@ export class Simulation {
     this.#env = world.node(observer).start()
     const random = world.random('harm')
     this.#settings = settingsOf(random.fork('settings'), faults)
-    const harm = harmOf(random, {
+    const harm = randomFaultAction(random, {
       settings: this.#settings,
       brokerIds,
       clients: [],
@@ -143,13 +143,13 @@ export class Simulation {
       name,
       brokers: this.#brokers,
       start,
-      meanLifeMs: this.#isHealed || !this.#areMortal ? undefined : meanLifeMs,
+      meanLifeMs: this.#isHealed || !this.#mayKillPrograms ? undefined : meanLifeMs,
       onFailure: error => this.#failures.push(error),
     })
     this.#programs.push(program)
     if (this.#isHealed) return
     const { brokerIds } = this.#cluster
-    const { clientFaults } = harmOf(world.random(`harm/${name}`), {
+    const { clientFaults } = randomFaultAction(world.random(`harm/${name}`), {
       settings: this.#settings,
       brokerIds,
       clients: [name],
@@ -208,7 +208,7 @@ export class Simulation {
   }
 
   /** Whether programs may be killed. */
-  get #areMortal(): boolean {
+  get #mayKillPrograms(): boolean {
     const { faults = faultKinds } = this.#options
     return faults.includes('killProcess') || faults.includes('cutPower')
   }

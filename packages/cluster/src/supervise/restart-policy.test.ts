@@ -17,7 +17,7 @@ test('a broker that breaks again and again is started ever more rarely, but for 
   const policy = new RestartPolicy(seededRandom(1))
   const waits = Array.from({ length: 50 }, (_, i) => {
     policy.started(i)
-    return policy.broke(crash, i)
+    return policy.recordCrash(crash, i)
   })
   expect(steps(waits.slice(0, 5))).toEqual([1, 2, 3, 4, 5])
   expect(Math.max(...waits.map(waitMs => waitMs ?? Number.POSITIVE_INFINITY))).toBe(30_000)
@@ -26,15 +26,15 @@ test('a broker that breaks again and again is started ever more rarely, but for 
 test('one that has run for a while is started at once, one that did not start is not', () => {
   const policy = new RestartPolicy(seededRandom(1))
   policy.started(0)
-  const waits = [policy.broke(crash, 10), policy.broke(crash, 10 + steadyMs)]
+  const waits = [policy.recordCrash(crash, 10), policy.recordCrash(crash, 10 + steadyMs)]
   policy.started(steadyMs)
-  waits.push(policy.broke(crash, 2 * steadyMs))
+  waits.push(policy.recordCrash(crash, 2 * steadyMs))
   expect(steps(waits)).toEqual([1, 2, 1])
 })
 
 test('what an operator has to mend is tried a few times in a row, then no more', () => {
   const policy = new RestartPolicy(seededRandom(1))
-  const refused = () => policy.broke(refusal, 0) !== undefined
+  const refused = () => policy.recordCrash(refusal, 0) !== undefined
   const tries = Array.from({ length: maxRefusals }, refused)
   expect(tries).toEqual([...tries.slice(1).map(() => true), false])
   policy.started(0)

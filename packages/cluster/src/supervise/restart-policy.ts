@@ -31,7 +31,7 @@ export class RestartPolicy {
   }
 
   /** Records a crash. Returns the delay before the restart in ms, or undefined to give up. */
-  broke(error: Error, nowMs: number): number | undefined {
+  recordCrash(error: Error, nowMs: number): number | undefined {
     const hasRunMs = this.#startedMs === undefined ? 0 : nowMs - this.#startedMs
     this.#startedMs = undefined
     if (hasRunMs >= steadyMs) this.#backoff.succeeded()

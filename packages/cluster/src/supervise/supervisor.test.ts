@@ -40,21 +40,23 @@ const givenUp = 'the broker will not be restarted: fix the error and start it ma
 
 test('a broker that broke is started again, and meanwhile it is said why', async () => {
   const { supervisor, log, passes } = supervised(1, 2)
-  supervisor.broke(2, crash)
-  expect(supervisor.troubleOf(2)).toBe('it crashed and is restarting: the process ended (SIGKILL)')
-  expect(supervisor.troubleOf(1)).toBeUndefined()
+  supervisor.recordCrash(2, crash)
+  expect(supervisor.crashReason(2)).toBe(
+    'it crashed and is restarting: the process ended (SIGKILL)',
+  )
+  expect(supervisor.crashReason(1)).toBeUndefined()
   const next = supervisor.nextStart(2)
   await passes(1_000)
   await next
   expect(log).toEqual([told, 'start 2'])
-  expect(supervisor.troubleOf(2)).toBeUndefined()
-  expect([1, 2].map(brokerId => supervisor.breaksOf(brokerId))).toEqual([0, 1])
+  expect(supervisor.crashReason(2)).toBeUndefined()
+  expect([1, 2].map(brokerId => supervisor.crashCount(brokerId))).toEqual([0, 1])
 })
 
 test('one that breaks while it starts is told of twice, and started once', async () => {
   const { supervisor, log, clock, passes } = supervised(1)
-  supervisor.broke(1, crash)
-  supervisor.broke(1, new Error('it does not answer'))
+  supervisor.recordCrash(1, crash)
+  supervisor.recordCrash(1, new Error('it does not answer'))
   await passes(60_000)
   expect(log.filter(line => line === 'start 1')).toHaveLength(1)
   expect(clock.pendingTimers).toBe(0)
@@ -63,8 +65,8 @@ test('one that breaks while it starts is told of twice, and started once', async
 test('one that is stopped on purpose is not started again, also if it broke before', async () => {
   const { supervisor, log, clock, passes } = supervised(1, 2)
   expect(await supervisor.release(1)).toBe(false)
-  supervisor.broke(1, crash)
-  supervisor.broke(2, crash)
+  supervisor.recordCrash(1, crash)
+  supervisor.recordCrash(2, crash)
   const next = expect(supervisor.nextStart(2)).rejects.toThrow('broker 2 was stopped')
   expect(await supervisor.release(2)).toBe(true)
   await next
@@ -77,7 +79,7 @@ test('a stop waits for the start that is under way', async () => {
   const { supervisor, log, outcomes, passes } = supervised(1)
   const { promise, resolve } = Promise.withResolvers<void>()
   outcomes.push(() => promise)
-  supervisor.broke(1, crash)
+  supervisor.recordCrash(1, crash)
   await passes(1_000)
   const released = supervisor.release(1).then(() => log.push('released'))
   await passes(0)
@@ -91,12 +93,12 @@ test('what only an operator can mend is given up, and the last one is the end of
   const { supervisor, log, outcomes, clock, passes } = supervised(1, 2)
   for (const brokerId of [1, 2]) {
     outcomes.push(...Array.from({ length: 5 }, () => () => Promise.reject(refusal)))
-    supervisor.broke(brokerId, crash)
+    supervisor.recordCrash(brokerId, crash)
     const next = expect(supervisor.nextStart(brokerId)).rejects.toThrow(refusal)
     for (let i = 0; i < 5; i++) await passes(30_000)
     await next
     expect(clock.pendingTimers).toBe(0)
-    expect(supervisor.troubleOf(brokerId)).toBe(
+    expect(supervisor.crashReason(brokerId)).toBe(
       'it crashed and will not be restarted: the directory is in use',
     )
     expect(log.slice(-2).includes(givenUp)).toBe(true)

@@ -51,13 +51,13 @@ export class Supervisor {
   }
 
   /** Records a crash and schedules a restart. */
-  broke(brokerId: number, error: Error): void {
+  recordCrash(brokerId: number, error: Error): void {
     const entry = this.#brokers.get(brokerId)
     if (entry === undefined || entry.isAbandoned) return
     const { clock, log, onAllLost } = this.#options
     if (entry.error === undefined) entry.breaks += 1
     entry.error = error
-    const waitMs = entry.policy.broke(error, clock.monotonicMs())
+    const waitMs = entry.policy.recordCrash(error, clock.monotonicMs())
     const fields = { broker: brokerId, error }
     if (waitMs === undefined) {
       entry.isAbandoned = true
@@ -94,7 +94,7 @@ export class Supervisor {
   }
 
   /** Describes why a crashed broker is down, for health reports. */
-  troubleOf(brokerId: number): string | undefined {
+  crashReason(brokerId: number): string | undefined {
     const entry = this.#brokers.get(brokerId)
     if (entry?.error === undefined) return undefined
     const future = entry.isAbandoned ? 'will not be restarted' : 'is restarting'
@@ -102,7 +102,7 @@ export class Supervisor {
   }
 
   /** The number of crashes since the broker was last started deliberately. */
-  breaksOf(brokerId: number): number {
+  crashCount(brokerId: number): number {
     return this.#brokers.get(brokerId)?.breaks ?? 0
   }
 
@@ -123,7 +123,7 @@ export class Supervisor {
     try {
       await this.#options.start(brokerId)
     } catch (error) {
-      this.broke(brokerId, error instanceof Error ? error : new Error(String(error)))
+      this.recordCrash(brokerId, error instanceof Error ? error : new Error(String(error)))
     }
   }
 

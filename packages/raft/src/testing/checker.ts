@@ -275,7 +275,7 @@ export class Checker {
       'RAFT-8 commit rule',
       () => `${describe(host)} committed ${index}`,
     )
-    this.#committedBy = core.membership.inForce
+    this.#committedBy = core.membership.effective
     const holders = this.#holders(index)
     const { length } = this.#committedBy.voters
     demand(
@@ -319,7 +319,7 @@ export class Checker {
       break
     }
     demand(
-      sameVoters(core.membership.inForce, expected),
+      sameVoters(core.membership.effective, expected),
       'RAFT-12 membership',
       () => `${describe(host)} has another configuration in force than its log`,
     )

@@ -8,7 +8,7 @@ import { describePacket, describeReady } from '../describe.ts'
 import type { Packet } from '../message.ts'
 import { RaftNode } from '../raft-node.ts'
 import type { Ready } from '../ready.ts'
-import { type Rules, soundRules } from '../rules.ts'
+import { type Rules, standardRules } from '../rules.ts'
 import {
   bootstrapState,
   type Configuration,
@@ -90,7 +90,7 @@ export class Cluster {
     this.#options = options
     this.config = options.config
     this.faults = options.faults
-    this.#rules = { ...soundRules, ...options.rules }
+    this.#rules = { ...standardRules, ...options.rules }
     this.#habits = options.habits ?? soundHabits
     this.#random = options.random.fork('cluster')
     const voters: VoterId[] = []

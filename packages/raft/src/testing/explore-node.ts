@@ -10,7 +10,7 @@ import type { Packet } from '../message.ts'
 import { coreOf, RaftNode } from '../raft-node.ts'
 import type { Write } from '../ready.ts'
 import { becomeFollower } from '../roles.ts'
-import { type Rules, soundRules } from '../rules.ts'
+import { type Rules, standardRules } from '../rules.ts'
 import { applyWrite } from '../stored-state.ts'
 import type { Entry, PersistedState, Role, Term, VoterId, VoterKey } from '../types.ts'
 
@@ -70,7 +70,7 @@ export class NodeAutomaton {
     options: { readonly rules: Partial<Rules>; readonly writesAtOnce: boolean },
   ) {
     this.#id = id
-    this.#rules = { ...soundRules, ...options.rules }
+    this.#rules = { ...standardRules, ...options.rules }
     this.#writesAtOnce = options.writesAtOnce
     this.start = this.#intern(this.#boot(disk), undefined)
   }
@@ -212,7 +212,7 @@ function fingerprint(live: Live): string {
     logKey(core.log.entriesFrom(1)),
     core.log.commitIndex,
     core.appliedIndex,
-    core.log.handedIndex,
+    core.log.issuedIndex,
     followers,
     core.writes.fingerprint(base),
     diskKey(live.disk),

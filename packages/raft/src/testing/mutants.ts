@@ -4,7 +4,7 @@
 
 import { InvariantError } from '@klamm/base'
 import type { Rules } from '../rules.ts'
-import { soundRules } from '../rules.ts'
+import { standardRules } from '../rules.ts'
 import { bootstrapState } from '../types.ts'
 import type { DriverHabits } from './cluster.ts'
 import { simulate } from './simulate.ts'
@@ -28,7 +28,7 @@ export const mutants = {
     about: 'responds to a vote request before the vote is durable (etcd, NATS)',
     rules: {
       mustHold: (message, durableTerm) =>
-        message.kind !== 'voteResponse' && soundRules.mustHold(message, durableTerm),
+        message.kind !== 'voteResponse' && standardRules.mustHold(message, durableTerm),
     },
   },
   'raft-term-forgotten': {
@@ -66,7 +66,7 @@ export const mutants = {
     about: 'a follower acknowledges entries before the flush',
     rules: {
       mustHold: (message, durableTerm) =>
-        message.kind !== 'appendAccepted' && soundRules.mustHold(message, durableTerm),
+        message.kind !== 'appendAccepted' && standardRules.mustHold(message, durableTerm),
     },
   },
   'raft-append-ack-aba': {
@@ -75,7 +75,7 @@ export const mutants = {
       mayRelease: (held, persistedId, diskEndIndex) =>
         held.message.kind === 'appendAccepted'
           ? diskEndIndex >= held.message.matchIndex
-          : soundRules.mayRelease(held, persistedId, diskEndIndex),
+          : standardRules.mayRelease(held, persistedId, diskEndIndex),
     },
     fromSeed: 20,
   },
@@ -151,7 +151,7 @@ export const mutants = {
   },
   'raft-applies-undurable': {
     about: 'entries count as durable as soon as they are passed to storage',
-    rules: { durableIndex: handedIndex => handedIndex },
+    rules: { durableIndex: issuedIndex => issuedIndex },
   },
 } as const satisfies Record<string, Mutant>
 
@@ -168,5 +168,5 @@ export function failureOf(mutant: Mutant, seed: number): Error | undefined {
 }
 
 function soundCut(firstNew: number, provenIndex: number, lastIndex: number): number | undefined {
-  return soundRules.cutFrom(firstNew, provenIndex, lastIndex)
+  return standardRules.cutFrom(firstNew, provenIndex, lastIndex)
 }

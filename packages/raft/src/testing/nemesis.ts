@@ -272,7 +272,7 @@ export class Nemesis {
     const configurations = [snapshot.configuration]
     for (const entry of entries)
       if (entry.kind === 'config') configurations.push(entry.configuration)
-    const inForce = host.node === undefined ? [] : [coreOf(host.node).membership.inForce]
+    const inForce = host.node === undefined ? [] : [coreOf(host.node).membership.effective]
     return [...configurations.slice(-2), ...inForce].filter(({ voters }) => voters.length > 0)
   }
 

@@ -112,7 +112,7 @@ export class FetchSessionCache {
       return new FailedFetch('FETCH_SESSION_TOPIC_ID_ERROR')
     }
     this.#update(session, request.partitions, request.forgotten)
-    if (request.partitions.length > 0 && !session.isFollower && !this.#hasRoomFor(0)) {
+    if (request.partitions.length > 0 && !session.isFollower && !this.#hasCapacityFor(0)) {
       this.#remove(session)
       return new FailedFetch('FETCH_SESSION_ID_NOT_FOUND')
     }
@@ -140,7 +140,7 @@ export class FetchSessionCache {
   #open(request: SessionRequest, nowMs: number): FetchSession | undefined {
     const { owner, isFollower, usesTopicIds, connection, partitions } = request
     if (partitions.length === 0) return undefined
-    if (!isFollower && !this.#hasRoomFor(partitions.length)) return undefined
+    if (!isFollower && !this.#hasCapacityFor(partitions.length)) return undefined
     if (this.#sessions.size >= this.#options.maxSlots && !this.#evictFor(request, nowMs)) {
       return undefined
     }
@@ -174,7 +174,7 @@ export class FetchSessionCache {
     if (!session.isFollower) this.#clientPartitions -= session.size
   }
 
-  #hasRoomFor(partitionCount: number): boolean {
+  #hasCapacityFor(partitionCount: number): boolean {
     return this.#clientPartitions + partitionCount <= this.#options.maxPartitions
   }
 
@@ -193,11 +193,11 @@ export class FetchSessionCache {
       if (isStale || session.connection.aborted) return this.#evict(session)
       const isOld = nowMs - session.createdMs > evictionMs
       if (!isOld && !(request.isFollower && !session.isFollower)) continue
-      if (least === undefined || isWorthLess(session, least)) least = session
+      if (least === undefined || ranksLower(session, least)) least = session
     }
     if (least === undefined) return false
     const newcomer = { isFollower: request.isFollower, size: request.partitions.length }
-    return isWorthLess(newcomer, least) ? false : this.#evict(least)
+    return ranksLower(newcomer, least) ? false : this.#evict(least)
   }
 
   #evict(session: FetchSession): true {
@@ -214,9 +214,9 @@ export class FetchSessionCache {
   }
 }
 
-type Worth = Pick<FetchSession, 'isFollower' | 'size'>
+type SessionRank = Pick<FetchSession, 'isFollower' | 'size'>
 
-function isWorthLess(a: Worth, b: Worth): boolean {
+function ranksLower(a: SessionRank, b: SessionRank): boolean {
   return a.isFollower === b.isFollower ? a.size < b.size : b.isFollower
 }
 
@@ -239,7 +239,10 @@ class FullFetch implements FetchContext {
     const session = this.#open(nowMs)
     const included: number[] = []
     for (let i = 0; i < answers.length; i++) {
-      session?.tell(sessionKey(this.partitions[i] as FetchPartition), answers[i] as PartitionAnswer)
+      session?.updateResponseData(
+        sessionKey(this.partitions[i] as FetchPartition),
+        answers[i] as PartitionAnswer,
+      )
       included.push(i)
     }
     return { error: 'NONE', sessionId: session?.id ?? noSession, included }
@@ -271,7 +274,7 @@ class IncrementalFetch implements FetchContext {
     const included: number[] = []
     for (let i = 0; i < answers.length; i++) {
       const key = this.#keys[i] as string
-      if (this.#session.tell(key, answers[i] as PartitionAnswer)) included.push(i)
+      if (this.#session.updateResponseData(key, answers[i] as PartitionAnswer)) included.push(i)
     }
     return { error: 'NONE', sessionId, included }
   }

@@ -68,7 +68,7 @@ class CachedPartition {
   }
 
   /** Whether an incremental response must include the partition. Records the values as sent. */
-  tell(answer: PartitionAnswer): boolean {
+  updateResponseData(answer: PartitionAnswer): boolean {
     // A follower discards a response to a fetch of an earlier leader epoch, so the offsets are sent
     // again in a new one. It cannot join the ISR without the log start offset. Consumers send -1.
     const { currentLeaderEpoch, logStartOffset } = this.request
@@ -167,11 +167,11 @@ export class FetchSession {
   }
 
   /** Whether the response must include the partition; see `CachedPartition`. */
-  tell(key: string, answer: PartitionAnswer): boolean {
+  updateResponseData(key: string, answer: PartitionAnswer): boolean {
     const cached = this.#partitions.get(key)
     // Forgotten by a later request while this one was waiting.
     if (cached === undefined) return true
-    const hasNews = cached.tell(answer)
+    const hasNews = cached.updateResponseData(answer)
     if (answer.sizeInBytes > 0) {
       this.#partitions.delete(key)
       this.#partitions.set(key, cached)

@@ -6,7 +6,7 @@ import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 /**
  * Bounds the delay of events that wake no fetch: a new high watermark, a chance to join the ISR.
  */
-export const usualWaitMs = 500
+export const defaultWaitMs = 500
 const longestWaitMs = 3_000
 
 /** Estimated partition count at which the scan costs more than the request itself. */
@@ -18,9 +18,9 @@ export function wantedWaitMs(
   quietMs: number,
 ): number {
   // Omitted partitions, such as throttled ones, have to wait until this request completes.
-  if (asked < manyPartitions || asked < followed) return usualWaitMs
+  if (asked < manyPartitions || asked < followed) return defaultWaitMs
   // Use one normal wait first: its response reports that the last records are committed.
-  return quietMs < usualWaitMs ? usualWaitMs : longestWaitMs
+  return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 
 /**
@@ -29,10 +29,10 @@ export function wantedWaitMs(
  */
 export function isFollowerIdle(
   leader: PartitionLeader | undefined,
-  { replicaId, hasRoom }: { readonly replicaId: number; readonly hasRoom: boolean },
+  { replicaId, hasDiskSpace }: { readonly replicaId: number; readonly hasDiskSpace: boolean },
   followersStart: number,
 ): boolean {
-  if (!hasRoom || leader?.partition.isr.includes(replicaId) !== true) return false
+  if (!hasDiskSpace || leader?.partition.isr.includes(replicaId) !== true) return false
   return leader.highWatermark === leader.logEndOffset && followersStart >= leader.logStartOffset
 }
 
@@ -41,5 +41,5 @@ export function isFollowerIdle(
  * counts from the start of its fetch, so the wait must be a small part of the allowed lag.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
-  return Math.max(usualWaitMs, replicaLagTimeMaxMs / 10)
+  return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)
 }

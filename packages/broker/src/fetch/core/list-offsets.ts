@@ -21,7 +21,7 @@ export function isEarliest(timestamp: number): boolean {
   return timestamp === earliestTimestamp || timestamp === earliestLocalTimestamp
 }
 
-export interface OffsetQuestion {
+export interface OffsetQuery {
   readonly timestamp: number
   /** -1 if absent. */
   readonly currentLeaderEpoch: number
@@ -54,7 +54,7 @@ export type OffsetAnswer =
  * clients saw earlier (KIP-207). `log` is undefined if this broker knows of no leader.
  */
 export function listOffset(
-  question: OffsetQuestion,
+  question: OffsetQuery,
   log: ReadableLog | undefined,
   clientHighWatermark: number | undefined,
 ): OffsetAnswer {

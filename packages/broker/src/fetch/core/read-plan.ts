@@ -49,7 +49,7 @@ export type ReadStep =
   | { readonly kind: 'askLeader' }
   | { readonly kind: 'error'; readonly error: ErrorName }
 
-const nothing: ReadStep = { kind: 'nothing' }
+const noRead: ReadStep = { kind: 'nothing' }
 
 /**
  * Invariant: the data read fits in `maxBytes`, or is a single batch (KIP-74: an oversized batch is
@@ -96,10 +96,10 @@ export class ReadPlan {
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
     }
     const endOffset = readableEnd(log, isolation)
-    if (fetchOffset >= endOffset) return nothing
+    if (fetchOffset >= endOffset) return noRead
     const maxBytes = Math.min(Math.max(0, request.partitionMaxBytes), this.remainingBytes)
     const atLeastOne = this.#readBytes === 0
-    if (maxBytes === 0 && !atLeastOne) return nothing
+    if (maxBytes === 0 && !atLeastOne) return noRead
     return { kind: 'read', fromOffset: fetchOffset, endOffset, maxBytes, atLeastOne }
   }
 

@@ -33,7 +33,7 @@ export interface ProducerEntry {
  * A producer has at most this many requests in flight to a partition, so a retry is always among
  * the last batches (max.in.flight.requests.per.connection of an idempotent producer).
  */
-const maxRememberedBatches = 5
+const maxRetainedBatches = 5
 
 export class ProducerRecord {
   readonly producerId: number
@@ -49,7 +49,7 @@ export class ProducerRecord {
   }
 
   static of(entry: ProducerEntry, wallMs: number): ProducerRecord {
-    assert(entry.batches.length <= maxRememberedBatches, 'a producer entry has too many batches')
+    assert(entry.batches.length <= maxRetainedBatches, 'a producer entry has too many batches')
     const producer = new ProducerRecord(entry.producerId)
     producer.#producerEpoch = entry.producerEpoch
     producer.#batches = [...entry.batches]
@@ -102,7 +102,7 @@ export class ProducerRecord {
     this.#enter(batch.producerEpoch)
     // The records of a coordinator in a transaction (offset commits) carry no sequences.
     if (batch.baseSequence >= 0) {
-      if (this.#batches.length === maxRememberedBatches) this.#batches.shift()
+      if (this.#batches.length === maxRetainedBatches) this.#batches.shift()
       this.#batches.push({
         firstSequence: batch.baseSequence,
         lastSequence: addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset),

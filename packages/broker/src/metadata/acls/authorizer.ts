@@ -31,7 +31,7 @@ const implied: { readonly [O in Acl['operation']]?: readonly AclOperation[] } = 
   alterConfigs: ['describeConfigs'],
 }
 
-const everybody = `User:${anyName}`
+const wildcardPrincipal = `User:${anyName}`
 
 export function isAllowed(
   acls: AclsImage,
@@ -45,7 +45,7 @@ export function isAllowed(
   if (asker.alias !== undefined && policy.superUsers.has(asker.alias)) return true
   let isAnyFound = false
   let isAnyAllowing = false
-  for (const acl of acls.about(resourceType, name)) {
+  for (const acl of acls.matching(resourceType, name)) {
     isAnyFound = true
     if (!isFor(acl, asker)) continue
     const isSame = acl.operation === 'all' || acl.operation === operation
@@ -80,5 +80,5 @@ export function isAnyAllowed(
 
 function isFor({ principal, host }: Acl, asker: Requester): boolean {
   const isNamed = principal === asker.principal || principal === asker.alias
-  return (isNamed || principal === everybody) && isHostMatching(host, asker.host)
+  return (isNamed || principal === wildcardPrincipal) && isHostMatching(host, asker.host)
 }

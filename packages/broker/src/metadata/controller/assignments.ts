@@ -4,7 +4,7 @@ import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import { type ExistingReplicas, placeReplicas } from '../placement/placement.ts'
 import type { PartitionRecord, TopicId } from '../records/records.ts'
-import { hasRoom } from './cordon.ts'
+import { hasDiskSpace } from './cordon.ts'
 import { type ControllerState, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 
@@ -13,7 +13,7 @@ export type Assignment =
   | { readonly kind: 'assigned'; readonly replicas: readonly (readonly number[])[] }
   | { readonly kind: 'refused'; readonly result: ItemResult }
 
-export interface Wanted {
+export interface AssignmentRequest {
   readonly partitionCount: number
   readonly replicationFactor: number
   /** Replicas of the topic's existing partitions. */
@@ -21,12 +21,16 @@ export interface Wanted {
 }
 
 /** Places the replicas automatically. */
-export function placed(state: ControllerState, wanted: Wanted, random: Random): Assignment {
+export function placed(
+  state: ControllerState,
+  wanted: AssignmentRequest,
+  random: Random,
+): Assignment {
   const { cluster } = state.image
   const brokers = cluster.sortedIds().flatMap(id => {
     const broker = cluster.broker(id)
     if (broker === undefined) return []
-    return [{ id, zone: broker.zone, fenced: !cluster.isActive(id) || !hasRoom(state, id) }]
+    return [{ id, zone: broker.zone, fenced: !cluster.isActive(id) || !hasDiskSpace(state, id) }]
   })
   const placement = placeReplicas({ ...wanted, brokers }, random)
   if (placement.kind === 'placed') return { kind: 'assigned', replicas: placement.replicas }

@@ -7,9 +7,9 @@ import { type ControllerState, ElectionConfigs } from './state.ts'
 
 export interface BrokerMoves {
   /** Brokers that leave every ISR and lose their leaderships. */
-  readonly going: ReadonlySet<number>
+  readonly leaving: ReadonlySet<number>
   /** A broker that may lead from now on, although the image does not show that yet. */
-  readonly coming?: number
+  readonly joining?: number
   /** A broker in `going` that may have lost data (unclean shutdown): it also leaves every ELR. */
   readonly lost?: number
   /** A broker in `going` whose disks are empty. */
@@ -24,12 +24,12 @@ export function partitionChangesFor(
   const { cluster, topics } = state.image
   const configs = new ElectionConfigs(state)
   const mayLead = (id: number) =>
-    !moves.going.has(id) && (id === moves.coming || cluster.isActive(id))
+    !moves.leaving.has(id) && (id === moves.joining || cluster.isActive(id))
   const records: PartitionChangeRecord[] = []
   for (const topic of topics.values()) {
     for (let index = 0; index < topic.partitions.length; index++) {
       const partition = topic.partitions[index]
-      if (partition === undefined || !isConcerned(partition, moves)) continue
+      if (partition === undefined || !isAffected(partition, moves)) continue
       const config = configs.of(topic.name)
       const election = config.uncleanLeaderElection ? 'unclean' : 'online'
       const target = targetOf(partition, moves)
@@ -41,9 +41,9 @@ export function partitionChangesFor(
   return records
 }
 
-function isConcerned(partition: PartitionImage, moves: BrokerMoves): boolean {
-  if (moves.coming !== undefined && partition.leader === noLeader) return true
-  for (const id of moves.going) if (partition.isr.includes(id)) return true
+function isAffected(partition: PartitionImage, moves: BrokerMoves): boolean {
+  if (moves.joining !== undefined && partition.leader === noLeader) return true
+  for (const id of moves.leaving) if (partition.isr.includes(id)) return true
   return (
     (moves.lost !== undefined && partition.elr.includes(moves.lost)) ||
     (moves.emptied !== undefined && partition.lastKnownElr.includes(moves.emptied))
@@ -53,7 +53,7 @@ function isConcerned(partition: PartitionImage, moves: BrokerMoves): boolean {
 function targetOf(partition: PartitionImage, moves: BrokerMoves): PartitionTarget {
   const { lost, emptied } = moves
   return {
-    isr: partition.isr.filter(id => !moves.going.has(id)),
+    isr: partition.isr.filter(id => !moves.leaving.has(id)),
     ...(lost === undefined ? {} : { lost }),
     ...(emptied === undefined ? {} : { emptied }),
   }

@@ -221,12 +221,12 @@ test.each([
   ['was heard of just now', 100_000, 9_000],
 ])(
   'a new controller whose predecessor %s fences it after what is left',
-  (_how, heardMs, leftMs) => {
+  (_how, lastContactMs, leftMs) => {
     const c = new TestCluster({ sessionTimeoutMs: 9_000 })
     for (const id of [1, 2, 3]) c.register(id)
     for (const id of [1, 2, 3]) c.heartbeat(id)
     c.nowMs = 100_000
-    c.failOver({ brokerId: 1, heardMs })
+    c.failOver({ brokerId: 1, lastContactMs })
     const fencedAt = new Map<number, number>()
     for (let ms = 0; ms <= 9_000; ms += 1_000) {
       for (const id of c.commit(c.controller.expireSessions(100_000 + ms))) fencedAt.set(id, ms)
@@ -248,7 +248,7 @@ test('a predecessor that is heard of again has a whole session', () => {
   const c = new TestCluster({ sessionTimeoutMs: 9_000 })
   c.register(1)
   c.heartbeat(1)
-  c.failOver({ brokerId: 1, heardMs: c.nowMs - 60_000 })
+  c.failOver({ brokerId: 1, lastContactMs: c.nowMs - 60_000 })
   const startMs = c.nowMs
   const fencedAt: number[] = []
   for (; c.nowMs <= startMs + 12_000; c.nowMs += 1_000) {

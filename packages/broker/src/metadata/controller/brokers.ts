@@ -43,7 +43,7 @@ export function unregisterBroker(state: ControllerState, brokerId: number): Outc
     const reply = refused('BROKER_ID_NOT_REGISTERED', `Broker ${brokerId} is not registered.`)
     return { records: [], reply }
   }
-  const moves = { going: new Set([brokerId]), lost: brokerId, emptied: brokerId }
+  const moves = { leaving: new Set([brokerId]), lost: brokerId, emptied: brokerId }
   const changes = partitionChangesFor(state, moves)
   if (state.image.cluster.isActive(brokerId) && changes.some(({ leader }) => leader === noLeader)) {
     const message = `Broker ${brokerId} is running and is the only eligible leader of some partitions. Reassign them first.`
@@ -58,8 +58,8 @@ export function fencingRecords(
   state: ControllerState,
   brokers: readonly BrokerImage[],
 ): MetadataRecord[] {
-  const going = new Set(brokers.map(broker => broker.id))
-  const records: MetadataRecord[] = partitionChangesFor(state, { going })
+  const leaving = new Set(brokers.map(broker => broker.id))
+  const records: MetadataRecord[] = partitionChangesFor(state, { leaving })
   for (const { id, epoch } of brokers) {
     records.push({
       kind: 'brokerChange',
@@ -161,12 +161,12 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
  */
 function movesOfRestart(request: RegisterBrokerRequest, existing: BrokerImage): BrokerMoves {
   const { brokerId } = request
-  const going = new Set([brokerId])
+  const leaving = new Set([brokerId])
   const keepsDirs =
     request.logDirs.length === 0 || existing.logDirs.every(dir => request.logDirs.includes(dir))
-  if (!keepsDirs) return { going, lost: brokerId, emptied: brokerId }
+  if (!keepsDirs) return { leaving, lost: brokerId, emptied: brokerId }
   const isClean = request.previousBrokerEpoch === existing.epoch
-  return isClean ? { going } : { going, lost: brokerId }
+  return isClean ? { leaving } : { leaving, lost: brokerId }
 }
 
 function registration(

@@ -13,15 +13,15 @@ import type { ItemResult, NamedQuotaEntity, Outcome, QuotaAlteration } from './t
 
 interface Limit {
   readonly of: 'client' | 'ip'
-  readonly isWhole: boolean
+  readonly isInteger: boolean
 }
 
 const limits: ReadonlyMap<string, Limit> = new Map([
-  ['producer_byte_rate', { of: 'client', isWhole: true }],
-  ['consumer_byte_rate', { of: 'client', isWhole: true }],
-  ['request_percentage', { of: 'client', isWhole: false }],
-  ['controller_mutation_rate', { of: 'client', isWhole: false }],
-  ['connection_creation_rate', { of: 'ip', isWhole: true }],
+  ['producer_byte_rate', { of: 'client', isInteger: true }],
+  ['consumer_byte_rate', { of: 'client', isInteger: true }],
+  ['request_percentage', { of: 'client', isInteger: false }],
+  ['controller_mutation_rate', { of: 'client', isInteger: false }],
+  ['connection_creation_rate', { of: 'ip', isInteger: true }],
 ])
 
 /**
@@ -104,7 +104,7 @@ function problemWithChanges({ entity, changes }: QuotaAlteration): string | unde
     if (limit?.of !== kind) return `Invalid configuration key ${key}`
     if (!Number.isFinite(value)) return `Quota ${key} must be a finite number`
     if (value <= 0) return `Quota ${key} must be greater than 0`
-    if (limit.isWhole && !Number.isInteger(value)) return `${key} cannot be a fractional value.`
+    if (limit.isInteger && !Number.isInteger(value)) return `${key} cannot be a fractional value.`
   }
   return undefined
 }

@@ -88,7 +88,7 @@ export class Controller {
     for (const { id, epoch, inControlledShutdown } of image.cluster.brokers.values()) {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
-      this.#heartbeats.heard(id, epoch, -1, sinceMs)
+      this.#heartbeats.touch(id, epoch, -1, sinceMs)
       // The shutdown was decided no later than this offset. Waiting for the moving log end instead
       // might never finish.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
@@ -203,7 +203,7 @@ export class Controller {
     assert(nextOffset > this.#image.position.offset, 'broker epochs increase monotonically')
     const outcome = registerBroker(this.#state(), request, nextOffset, nowMs)
     const { error, brokerEpoch } = outcome.reply
-    if (error === 'NONE') this.#heartbeats.heard(request.brokerId, brokerEpoch, -1, nowMs)
+    if (error === 'NONE') this.#heartbeats.touch(request.brokerId, brokerEpoch, -1, nowMs)
     return outcome
   }
 
@@ -214,7 +214,7 @@ export class Controller {
   heartbeat(request: HeartbeatRequest, nowMs: number): Outcome<HeartbeatReply> {
     const { brokerId, brokerEpoch, currentMetadataOffset, cordonedLogDirs } = request
     if (this.#image.cluster.broker(brokerId)?.epoch === brokerEpoch) {
-      this.#heartbeats.heard(brokerId, brokerEpoch, currentMetadataOffset, nowMs)
+      this.#heartbeats.touch(brokerId, brokerEpoch, currentMetadataOffset, nowMs)
       this.#heartbeats.cordoned(brokerId, (cordonedLogDirs ?? []).length > 0, nowMs)
     }
     return heartbeat(this.#state(), request, nowMs)
@@ -270,10 +270,10 @@ export class Controller {
  * remains for it to send a heartbeat. If its process has exited, the session is expired.
  */
 function sessionStartMs(
-  { heardMs }: Predecessor,
+  { lastContactMs }: Predecessor,
   { sessionTimeoutMs }: ControllerOptions,
   nowMs: number,
 ): number {
-  if (heardMs === Number.NEGATIVE_INFINITY) return heardMs
-  return Math.max(heardMs, nowMs - (sessionTimeoutMs / 3) * 2)
+  if (lastContactMs === Number.NEGATIVE_INFINITY) return lastContactMs
+  return Math.max(lastContactMs, nowMs - (sessionTimeoutMs / 3) * 2)
 }

@@ -18,14 +18,14 @@ const graceMs = 5_000
  * is removed from its other ISRs only once: a caught-up replica may rejoin, and would otherwise
  * flap with every heartbeat.
  */
-export function relief(
+export function cordonRecords(
   state: ControllerState,
   brokerId: number,
   nowMs: number,
 ): PartitionChangeRecord[] {
   const { heartbeats, image } = state
   if (!heartbeats.isCordoned(brokerId, nowMs - graceMs)) return []
-  const isFirst = heartbeats.relieved(brokerId)
+  const isFirst = heartbeats.markCordonApplied(brokerId)
   const mayLead = (id: number) => image.cluster.isActive(id) && !heartbeats.isCordoned(id)
   const configs = new ElectionConfigs(state)
   const records: PartitionChangeRecord[] = []
@@ -47,7 +47,7 @@ export function relief(
 }
 
 /** Whether the broker's disk space allows it to take replicas or leaderships. */
-export function hasRoom({ heartbeats, image }: ControllerState, brokerId: number): boolean {
+export function hasDiskSpace({ heartbeats, image }: ControllerState, brokerId: number): boolean {
   if (!heartbeats.isCordoned(brokerId)) return true
   // If all active brokers are cordoned, disk space is ignored.
   return ![...image.cluster.brokers.keys()].some(id => {

@@ -6,7 +6,7 @@ import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
 import { type Assignment, checked, newPartition, placed } from './assignments.ts'
 import { problemWithTopicConfigs } from './config-schema.ts'
-import { ReplicaRoom } from './replica-limits.ts'
+import { ReplicaBudget } from './replica-limits.ts'
 import {
   type Admit,
   admitAll,
@@ -28,7 +28,7 @@ export function createTopics(
 ): Outcome<readonly CreatedTopic[]> {
   const records: MetadataRecord[] = []
   const names = new NameCheck(state, request.topics)
-  const room = new ReplicaRoom(state)
+  const replicaBudget = new ReplicaBudget(state)
   const reply: CreatedTopic[] = []
   const isAdmitted = request.validateOnly ? admitAll : admit
   for (const topic of names.distinct) {
@@ -37,7 +37,7 @@ export function createTopics(
       reply.push(failed(topic.name, problem))
       continue
     }
-    reply.push(createTopic(state, topic, room, records, random, isAdmitted))
+    reply.push(createTopic(state, topic, replicaBudget, records, random, isAdmitted))
     names.taken(topic.name)
   }
   return { records: request.validateOnly ? [] : records, reply }
@@ -46,7 +46,7 @@ export function createTopics(
 function createTopic(
   state: ControllerState,
   topic: NewTopic,
-  room: ReplicaRoom,
+  replicaBudget: ReplicaBudget,
   records: MetadataRecord[],
   random: Random,
   admit: Admit,
@@ -68,7 +68,7 @@ function createTopic(
     const message = 'Excessively large number of partitions per request.'
     return failed(topic.name, refused('POLICY_VIOLATION', message))
   }
-  const overfull = room.take(replicas)
+  const overfull = replicaBudget.take(replicas)
   if (overfull !== undefined) return failed(topic.name, overfull)
   if (!admit(replicas.length)) return failed(topic.name, tooManyChanges)
   const topicId = freshId(state, random)
@@ -170,7 +170,7 @@ function failed(name: string, { error, message }: ItemResult): CreatedTopic {
 /** Validates the topic names of one request. */
 class NameCheck {
   readonly #state: ControllerState
-  readonly #twice = new Set<string>()
+  readonly #duplicates = new Set<string>()
   /** Topic names by collision key; built lazily, for the first name that can collide. */
   #colliding: Map<string, string> | undefined
   /** The topics without duplicates, in request order. */
@@ -180,14 +180,14 @@ class NameCheck {
     this.#state = state
     const byName = new Map<string, NewTopic>()
     for (const topic of topics) {
-      if (byName.has(topic.name)) this.#twice.add(topic.name)
+      if (byName.has(topic.name)) this.#duplicates.add(topic.name)
       else byName.set(topic.name, topic)
     }
     this.distinct = [...byName.values()]
   }
 
   problemWith(name: string): ItemResult | undefined {
-    if (this.#twice.has(name)) return refused('INVALID_REQUEST', 'Duplicate topic name.')
+    if (this.#duplicates.has(name)) return refused('INVALID_REQUEST', 'Duplicate topic name.')
     const problem = problemWithTopicName(name)
     if (problem !== undefined) return refused('INVALID_TOPIC_EXCEPTION', problem)
     if (name === '__cluster_metadata') {

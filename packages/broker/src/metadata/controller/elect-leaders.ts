@@ -3,7 +3,7 @@
 import type { PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
 import { noLeader, type PartitionChangeRecord } from '../records/records.ts'
-import { hasRoom } from './cordon.ts'
+import { hasDiskSpace } from './cordon.ts'
 import { changePartition, type Election } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ElectedPartition, ElectLeadersRequest, ItemResult, Outcome } from './types.ts'
@@ -48,7 +48,7 @@ export function electLeaders(
 export function balanceLeaders(state: ControllerState, limit: number): Outcome<number> {
   const wants = ({ leader, replicas, isr }: PartitionImage) => {
     const preferred = replicas[0] ?? noLeader
-    return leader !== preferred && isr.includes(preferred) && hasRoom(state, preferred)
+    return leader !== preferred && isr.includes(preferred) && hasDiskSpace(state, preferred)
   }
   return electWhere(state, limit, 'preferred', wants, () => true)
 }

@@ -4,7 +4,7 @@ import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
 import { partitionChangesFor } from './broker-moves.ts'
 import { fencingRecords } from './brokers.ts'
-import { relief } from './cordon.ts'
+import { cordonRecords } from './cordon.ts'
 import type { ControllerState } from './state.ts'
 import type { HeartbeatReply, HeartbeatRequest, Outcome } from './types.ts'
 
@@ -78,7 +78,9 @@ function recordsFor(
     case 'shutDown':
       return broker.fenced ? [] : fencingRecords(state, [broker])
     case 'unfenced':
-      return broker.fenced ? unfencingRecords(state, broker) : relief(state, broker.id, nowMs)
+      return broker.fenced
+        ? unfencingRecords(state, broker)
+        : cordonRecords(state, broker.id, nowMs)
     case 'controlledShutdown':
       return broker.inControlledShutdown ? [] : shutdownRecords(state, broker)
   }
@@ -87,7 +89,7 @@ function recordsFor(
 /** Unfences the broker and elects it for leaderless partitions where possible. */
 function unfencingRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { fenced: false })]
-  const moves = { going: new Set<number>(), coming: broker.id }
+  const moves = { leaving: new Set<number>(), joining: broker.id }
   for (const record of partitionChangesFor(state, moves)) records.push(record)
   return records
 }
@@ -95,7 +97,7 @@ function unfencingRecords(state: ControllerState, broker: BrokerImage): Metadata
 /** The broker also leaves every ISR; otherwise leaders would wait for its session to expire. */
 function shutdownRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { inControlledShutdown: true })]
-  for (const record of partitionChangesFor(state, { going: new Set([broker.id]) })) {
+  for (const record of partitionChangesFor(state, { leaving: new Set([broker.id]) })) {
     records.push(record)
   }
   return records

@@ -17,7 +17,7 @@ interface Session {
   /** Time since which it has reported a full disk; undefined if it has free space. */
   cordonedSinceMs: number | undefined
   /** Whether it was already removed from the ISRs that can spare it since its disk filled up. */
-  isRelieved: boolean
+  isCordonApplied: boolean
 }
 
 /** Sessions by broker id. Times are monotonic. */
@@ -32,7 +32,7 @@ export class BrokerHeartbeats {
   }
 
   /** Records a contact from the broker with this epoch. */
-  heard(brokerId: number, brokerEpoch: number, metadataOffset: number, nowMs: number): void {
+  touch(brokerId: number, brokerEpoch: number, metadataOffset: number, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined && session.brokerEpoch === brokerEpoch) {
       session.contactMs = nowMs
@@ -46,23 +46,23 @@ export class BrokerHeartbeats {
       shutdownOffset: undefined,
       lossOffset: -1,
       cordonedSinceMs: undefined,
-      isRelieved: false,
+      isCordonApplied: false,
     })
   }
 
-  /** Records whether the broker reports a full disk; see `relief`. */
+  /** Records whether the broker reports a full disk; see `cordonRecords`. */
   cordoned(brokerId: number, isCordoned: boolean, nowMs: number): void {
     const session = this.#sessions.get(brokerId)
     if (session === undefined) return
     session.cordonedSinceMs = isCordoned ? (session.cordonedSinceMs ?? nowMs) : undefined
-    if (!isCordoned) session.isRelieved = false
+    if (!isCordoned) session.isCordonApplied = false
   }
 
   /** Returns true on the first call after the broker was cordoned. */
-  relieved(brokerId: number): boolean {
+  markCordonApplied(brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
-    if (session === undefined || session.isRelieved) return false
-    session.isRelieved = true
+    if (session === undefined || session.isCordonApplied) return false
+    session.isCordonApplied = true
     return true
   }
 

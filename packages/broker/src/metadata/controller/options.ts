@@ -26,5 +26,5 @@ export const defaultControllerOptions = {
 export interface Predecessor {
   readonly brokerId: number
   /** Monotonic time of its last contact; -Infinity if its process is known to have exited. */
-  readonly heardMs: number
+  readonly lastContactMs: number
 }

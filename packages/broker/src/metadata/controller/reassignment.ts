@@ -5,7 +5,7 @@ import { isReassigning, type PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, type PartitionTarget } from './partition-change.ts'
-import { ReplicaRoom } from './replica-limits.ts'
+import { ReplicaBudget } from './replica-limits.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ItemResult, Outcome, ReassignedPartition, Reassignment } from './types.ts'
 
@@ -17,7 +17,7 @@ export function alterPartitionReassignments(
 ): Outcome<readonly ReassignedPartition[]> {
   const configs = new ElectionConfigs(state)
   const records: PartitionChangeRecord[] = []
-  const room = new ReplicaRoom(state)
+  const replicaBudget = new ReplicaBudget(state)
   const seen = new Set<string>()
   const reply = reassignments.map((reassignment): ReassignedPartition => {
     const { topicName, partitionIndex } = reassignment
@@ -25,7 +25,7 @@ export function alterPartitionReassignments(
     const result = seen.has(key)
       ? refused('INVALID_REQUEST', 'Duplicate partition in request.')
       : (problemWithCount(state, reassignment, mayChangeReplicaCount) ??
-        reassign(state, reassignment, { configs, room }, records))
+        reassign(state, reassignment, { configs, replicaBudget }, records))
     seen.add(key)
     return { topicName, partitionIndex, ...result }
   })
@@ -49,7 +49,10 @@ function problemWithCount(
 function reassign(
   state: ControllerState,
   { topicName, partitionIndex, replicas }: Reassignment,
-  { configs, room }: { readonly configs: ElectionConfigs; readonly room: ReplicaRoom },
+  {
+    configs,
+    replicaBudget,
+  }: { readonly configs: ElectionConfigs; readonly replicaBudget: ReplicaBudget },
   records: PartitionChangeRecord[],
 ): ItemResult {
   const topic = state.image.topics.byName(topicName)
@@ -62,7 +65,7 @@ function reassign(
   if (problem !== undefined) return problem
   const target = targetFor(partition, replicas)
   if (losesAll(partition, target.replicas)) return noSurvivor
-  const overfull = room.take([replicas.filter(id => !partition.replicas.includes(id))])
+  const overfull = replicaBudget.take([replicas.filter(id => !partition.replicas.includes(id))])
   if (overfull !== undefined) return overfull
   const record = changed(state, topic, partitionIndex, target, configs)
   if (record !== undefined) records.push(record)

@@ -8,7 +8,7 @@ import { type ControllerState, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 
 /** Tracks the replicas added by one request. */
-export class ReplicaRoom {
+export class ReplicaBudget {
   readonly #state: ControllerState
   /** Replica counts by broker id; computed only once a broker with a limit is involved. */
   #counts: Map<number, number> | undefined

@@ -39,7 +39,7 @@ export function alterScramCredentials(
     }))
     return { records: [], reply }
   }
-  const problem = image.users.haveBeen ? undefined : problemOfFirst(state)
+  const problem = image.users.hasEverHadUsers ? undefined : problemOfFirst(state)
   if (problem !== undefined) {
     const refusal = refused('POLICY_VIOLATION', problem)
     return { records: [], reply: [...byUser.keys()].map(user => ({ user, ...refusal })) }

@@ -6,7 +6,7 @@ import { isTrue } from '../../config/topic-config.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
 import { type Assignment, checked, newPartition, placed } from './assignments.ts'
-import { ReplicaRoom } from './replica-limits.ts'
+import { ReplicaBudget } from './replica-limits.ts'
 import {
   type Admit,
   admitAll,
@@ -72,13 +72,13 @@ export function createPartitions(
   admit: Admit,
 ): Outcome<readonly CreatedPartitions[]> {
   const records: MetadataRecord[] = []
-  const room = new ReplicaRoom(state)
+  const replicaBudget = new ReplicaBudget(state)
   const twice = repeated(request.topics.map(({ name }) => name))
   const isAdmitted = request.validateOnly ? admitAll : admit
   const reply = request.topics.map(topic => {
     const result = twice.has(topic.name)
       ? refused('INVALID_REQUEST', 'Duplicate topic name.')
-      : addPartitions(state, topic, room, records, random, isAdmitted)
+      : addPartitions(state, topic, replicaBudget, records, random, isAdmitted)
     return { name: topic.name, ...result }
   })
   return { records: request.validateOnly ? [] : records, reply }
@@ -87,7 +87,7 @@ export function createPartitions(
 function addPartitions(
   state: ControllerState,
   more: MorePartitions,
-  room: ReplicaRoom,
+  replicaBudget: ReplicaBudget,
   records: MetadataRecord[],
   random: Random,
   admit: Admit,
@@ -109,7 +109,7 @@ function addPartitions(
   if (records.length + added > state.options.maxRecordsPerOperation) {
     return refused('POLICY_VIOLATION', 'Excessively large number of partitions per request.')
   }
-  const overfull = room.take(assignment.replicas)
+  const overfull = replicaBudget.take(assignment.replicas)
   if (overfull !== undefined) return overfull
   if (!admit(added)) return tooManyChanges
   assignment.replicas.forEach((ids, index) => {

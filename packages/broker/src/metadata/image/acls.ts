@@ -38,7 +38,7 @@ export class AclsImage {
   }
 
   /** All ACLs that apply to the resource, for any principal and operation. */
-  *about(resourceType: AclResourceType, name: string): Generator<Acl> {
+  *matching(resourceType: AclResourceType, name: string): Generator<Acl> {
     yield* this.#rules(resourceType, 'literal', name)
     if (name !== anyName) yield* this.#rules(resourceType, 'literal', anyName)
     for (const length of this.#lengths(resourceType)) {

@@ -83,7 +83,7 @@ export class ClusterDelta {
   }
 
   replayRegister(record: RegisterBrokerRecord): void {
-    const brokers = this.#own()
+    const brokers = this.#mutable()
     const before = brokers.get(record.brokerId)
     assert(
       before === undefined || record.brokerEpoch >= before.epoch,
@@ -103,13 +103,13 @@ export class ClusterDelta {
   }
 
   replayUnregister({ brokerId, brokerEpoch }: UnregisterBrokerRecord): void {
-    const brokers = this.#own()
+    const brokers = this.#mutable()
     assert(brokers.get(brokerId)?.epoch === brokerEpoch, 'the broker to unregister has this epoch')
     brokers.delete(brokerId)
   }
 
   replayChange(record: BrokerChangeRecord): void {
-    const brokers = this.#own()
+    const brokers = this.#mutable()
     const before = present(brokers.get(record.brokerId), 'a changed broker is registered')
     assert(before.epoch === record.brokerEpoch, 'a broker change has the current broker epoch')
     brokers.set(record.brokerId, {
@@ -123,7 +123,7 @@ export class ClusterDelta {
     return this.#brokers === undefined ? this.#image : new ClusterImage(this.#brokers)
   }
 
-  #own(): Map<number, BrokerImage> {
+  #mutable(): Map<number, BrokerImage> {
     this.#brokers ??= new Map(this.#image.brokers)
     return this.#brokers
   }

@@ -12,7 +12,7 @@ export interface ResourceConfigs {
   readonly values: ReadonlyMap<string, string>
 }
 
-const nothing: ReadonlyMap<string, string> = new Map()
+const noConfigs: ReadonlyMap<string, string> = new Map()
 
 export class ConfigsImage {
   static readonly empty = new ConfigsImage(PersistentMap.empty())
@@ -25,7 +25,7 @@ export class ConfigsImage {
 
   /** Values set for the resource; empty when nothing was. */
   of(type: ConfigResourceType, name: string): ReadonlyMap<string, string> {
-    return this.#byResource.get(keyOf(type, name))?.values ?? nothing
+    return this.#byResource.get(keyOf(type, name))?.values ?? noConfigs
   }
 
   /** Resources with at least one value, sorted by type and name. */
@@ -71,7 +71,7 @@ export class ConfigsDelta {
   }
 
   replay({ resourceType, resourceName, name, value }: ConfigRecord): void {
-    const { values } = this.#own(resourceType, resourceName)
+    const { values } = this.#mutable(resourceType, resourceName)
     if (value === undefined) values.delete(name)
     else values.set(name, value)
   }
@@ -79,7 +79,7 @@ export class ConfigsDelta {
   /** Removes all configs of a deleted resource. */
   forget(type: ConfigResourceType, name: string): void {
     if (this.#image.of(type, name).size === 0 && !this.#changed.has(keyOf(type, name))) return
-    this.#own(type, name).values.clear()
+    this.#mutable(type, name).values.clear()
   }
 
   apply(): ConfigsImage {
@@ -90,7 +90,7 @@ export class ConfigsDelta {
     return this.#image.with(changes)
   }
 
-  #own(type: ConfigResourceType, name: string): ChangedConfigs {
+  #mutable(type: ConfigResourceType, name: string): ChangedConfigs {
     const key = keyOf(type, name)
     let own = this.#changed.get(key)
     if (own === undefined) {

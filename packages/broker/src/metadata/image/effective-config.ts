@@ -4,7 +4,7 @@ import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { isTrue, numberOf, type TopicConfig, topicConfig } from '../../config/topic-config.ts'
 import type { MetadataImage } from './image.ts'
 
-const nothing: ReadonlyMap<string, string> = new Map()
+const noConfigs: ReadonlyMap<string, string> = new Map()
 
 /** The config layers of one broker; `staticConfigs` is its startup config. */
 export function brokerLayers(
@@ -27,7 +27,7 @@ export function clusterLayers(
   image: MetadataImage,
   staticConfigs: ReadonlyMap<string, string>,
 ): BrokerLayers {
-  return { broker: nothing, brokerDefault: image.configs.of('broker', ''), static: staticConfigs }
+  return { broker: noConfigs, brokerDefault: image.configs.of('broker', ''), static: staticConfigs }
 }
 
 export function topicConfigOf(

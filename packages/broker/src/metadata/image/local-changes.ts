@@ -47,8 +47,8 @@ export function localChanges({ topics }: MetadataChanges, brokerId: number): Loc
     if (named === undefined) continue
     const count = Math.max(before?.partitions.length ?? 0, after?.partitions.length ?? 0)
     for (let index = 0; index < count; index++) {
-      const partition = mine(after, index, brokerId)
-      const previous = mine(before, index, brokerId)
+      const partition = localPartition(after, index, brokerId)
+      const previous = localPartition(before, index, brokerId)
       if (partition === previous) continue
       const place = { topicId: named.id, topicName: named.name, partitionIndex: index }
       if (partition === undefined) {
@@ -68,7 +68,7 @@ export function localChanges({ topics }: MetadataChanges, brokerId: number): Loc
 }
 
 /** The partition, if the broker has a replica of it. */
-function mine(
+function localPartition(
   topic: TopicImage | undefined,
   partitionIndex: number,
   brokerId: number,

@@ -12,7 +12,7 @@ export interface EntityQuotas {
   readonly limits: ReadonlyMap<string, number>
 }
 
-const nothing: ReadonlyMap<string, number> = new Map()
+const noQuotas: ReadonlyMap<string, number> = new Map()
 
 export class QuotasImage {
   static readonly empty = new QuotasImage(PersistentMap.empty())
@@ -29,7 +29,7 @@ export class QuotasImage {
 
   /** The quotas set on exactly this entity, whose parts must be in `quotaEntityTypes` order. */
   of(entity: readonly QuotaEntityPart[]): ReadonlyMap<string, number> {
-    return this.#byEntity.get(keyOf(entity))?.limits ?? nothing
+    return this.#byEntity.get(keyOf(entity))?.limits ?? noQuotas
   }
 
   /** All quotas, sorted by entity. */

@@ -135,14 +135,14 @@ export class TopicsDelta {
   }
 
   replayPartition(record: PartitionRecord): void {
-    const { partitions } = this.#own(record.topicId)
+    const { partitions } = this.#mutable(record.topicId)
     const isNext = record.partitionIndex === partitions.length
     assert(isNext, 'partitions are added in index order', () => `${record.partitionIndex}`)
     partitions.push(partitionFromRecord(record))
   }
 
   replayPartitionChange(record: PartitionChangeRecord): void {
-    const { partitions } = this.#own(record.topicId)
+    const { partitions } = this.#mutable(record.topicId)
     const before = present(partitions[record.partitionIndex], 'a changed partition exists')
     partitions[record.partitionIndex] = partitionAfter(before, record)
   }
@@ -162,7 +162,7 @@ export class TopicsDelta {
   }
 
   /** Returns the topic with a mutable copy of its partition list. */
-  #own(topicId: TopicId): ChangedTopic {
+  #mutable(topicId: TopicId): ChangedTopic {
     const changed = this.#changed.get(topicId)
     if (changed !== undefined) return changed
     assert(!this.#changed.has(topicId), 'a removed topic does not change')

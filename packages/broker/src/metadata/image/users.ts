@@ -29,7 +29,7 @@ export class UsersImage {
    */
   readonly decoyKey: string
   /** Computed lazily. */
-  #ways: readonly ScramProfile[] | undefined
+  #profiles: readonly ScramProfile[] | undefined
 
   constructor(credentials: PersistentMap<UserCredential>, decoyKey: string) {
     this.#credentials = credentials
@@ -41,7 +41,7 @@ export class UsersImage {
   }
 
   /** Whether a user has ever existed: deleting all users does not make the cluster open again. */
-  get haveBeen(): boolean {
+  get hasEverHadUsers(): boolean {
     return !this.isEmpty || this.decoyKey !== ''
   }
 
@@ -50,7 +50,7 @@ export class UsersImage {
   }
 
   /** Undefined if the user has no credentials. */
-  wayOf(user: string): ScramProfile | undefined {
+  profileOf(user: string): ScramProfile | undefined {
     const way: { [M in ScramMechanismName]?: number } = {}
     for (const mechanism of scramMechanisms) {
       const credential = this.credentialOf(user, mechanism)
@@ -60,16 +60,18 @@ export class UsersImage {
   }
 
   /** The distinct combinations of mechanisms and iteration counts among all users. */
-  get ways(): readonly ScramProfile[] {
-    if (this.#ways === undefined) {
+  get profiles(): readonly ScramProfile[] {
+    if (this.#profiles === undefined) {
       const found = new Map<string, ScramProfile>()
       for (const { user } of this.#credentials.values()) {
-        const way = this.wayOf(user)
+        const way = this.profileOf(user)
         if (way !== undefined) found.set(JSON.stringify(way), way)
       }
-      this.#ways = [...found.keys()].sort().map(key => present(found.get(key), 'a key has a way'))
+      this.#profiles = [...found.keys()]
+        .sort()
+        .map(key => present(found.get(key), 'a key has a way'))
     }
-    return this.#ways
+    return this.#profiles
   }
 
   /** Sorted by mechanism and user. */

@@ -29,7 +29,7 @@ export async function listening(
     kind: 'client',
     name: undefined,
     identify: () => ({ principal: anonymous }),
-    census: new ConnectionCounts(),
+    connectionCounts: new ConnectionCounts(),
     network,
     address,
     clock,

@@ -3,7 +3,7 @@
 import { assert } from '@klamm/base'
 
 /** The lag allowed for a follower with a full disk, in ms: space may be freed shortly. */
-const noRoomLagMs = 5_000
+const diskFullLagMs = 5_000
 
 /** A fetch from a follower whose log matches the leader's up to the fetch offset. */
 export interface FetchedState {
@@ -13,7 +13,7 @@ export interface FetchedState {
   readonly fetchOffset: number
   readonly logStartOffset: number
   readonly leaderEndOffset: number
-  readonly hasRoom: boolean
+  readonly hasDiskSpace: boolean
   readonly nowMs: number
 }
 
@@ -29,7 +29,7 @@ export class FollowerProgress {
   #lastFetchMs = Number.NEGATIVE_INFINITY
   #lastFetchLeaderEndOffset = 0
   #lastCaughtUpMs: number
-  #hasRoom = true
+  #hasDiskSpace = true
   /** The high watermark in the last response; see `PartitionLeader.highWatermarkSent`. */
   lastSentHighWatermark = -1
   /** Consumers were redirected to this follower, so it needs a new high watermark promptly. */
@@ -65,8 +65,8 @@ export class FollowerProgress {
   }
 
   /** Whether the follower had free disk space at its last fetch. */
-  get hasRoom(): boolean {
-    return this.#hasRoom
+  get hasDiskSpace(): boolean {
+    return this.#hasDiskSpace
   }
 
   fetched(fetch: FetchedState): void {
@@ -83,12 +83,12 @@ export class FollowerProgress {
     this.#logEndOffset = fetchOffset
     this.#logStartOffset = fetch.logStartOffset
     this.#lastFetchMs = nowMs
-    this.#hasRoom = fetch.hasRoom
+    this.#hasDiskSpace = fetch.hasDiskSpace
     this.#lastFetchLeaderEndOffset = leaderEndOffset
   }
 
   /** The controller removed the follower from the ISR: do not wait for it until it catches up. */
-  expelled(): void {
+  removedFromIsr(): void {
     this.#lastCaughtUpMs = Number.NEGATIVE_INFINITY
   }
 
@@ -97,7 +97,7 @@ export class FollowerProgress {
    * limit is shorter if its disk is full.
    */
   isCaughtUp(leaderEndOffset: number, nowMs: number, maxLagMs: number): boolean {
-    const limitMs = this.#hasRoom ? maxLagMs : Math.min(maxLagMs, noRoomLagMs)
+    const limitMs = this.#hasDiskSpace ? maxLagMs : Math.min(maxLagMs, diskFullLagMs)
     return this.#logEndOffset >= leaderEndOffset || nowMs - this.#lastCaughtUpMs <= limitMs
   }
 }

@@ -41,7 +41,7 @@ export interface ReplicaFetch {
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
   /** False if the follower's disk is currently full. */
-  readonly hasRoom?: boolean
+  readonly hasDiskSpace?: boolean
   readonly nowMs: number
 }
 

@@ -47,7 +47,7 @@ export class PartitionLeader {
   #minInsyncReplicas: number
   #logStartOffset: number
   #highWatermark: number
-  #hasDistantConsumers = false
+  #hasFollowerConsumers = false
   #durableEndOffset: number
   #logEndOffset: number
   #nowMs: number
@@ -185,7 +185,7 @@ export class PartitionLeader {
    * all earlier records, which may advance the high watermark and expand the ISR.
    */
   followerFetched(fetch: ReplicaFetch): ReplicaFetchResult {
-    this.#saw(fetch.nowMs)
+    this.#observeTime(fetch.nowMs)
     const error = this.#problemWithFetch(fetch)
     if (error !== undefined) return { kind: 'error', error }
     const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
@@ -199,11 +199,11 @@ export class PartitionLeader {
       fetchOffset: fetch.fetchOffset,
       logStartOffset: fetch.logStartOffset,
       leaderEndOffset: this.#logEndOffset,
-      hasRoom: fetch.hasRoom !== false,
+      hasDiskSpace: fetch.hasDiskSpace !== false,
       nowMs: fetch.nowMs,
     })
     // A follower with a full disk keeps fetching but makes no progress.
-    if (fetch.hasRoom === false) this.#maybeShrinkIsr()
+    if (fetch.hasDiskSpace === false) this.#maybeShrinkIsr()
     // Propose first: a joining replica bounds the high watermark from now on (KIP-497).
     this.#maybeExpandIsr()
     this.#advanceHighWatermark()
@@ -234,12 +234,12 @@ export class PartitionLeader {
     const follower = this.#followers.get(replicaId)
     if (follower === undefined) return
     follower.hasConsumers = true
-    this.#hasDistantConsumers = true
+    this.#hasFollowerConsumers = true
   }
 
   /** Whether any follower serves consumers, and so needs each new high watermark immediately. */
-  get hasDistantConsumers(): boolean {
-    return this.#hasDistantConsumers
+  get hasFollowerConsumers(): boolean {
+    return this.#hasFollowerConsumers
   }
 
   /** Records the high watermark sent to the follower (KIP-392). */
@@ -285,7 +285,7 @@ export class PartitionLeader {
     assert(partition.leaderEpoch === this.leaderEpoch, 'an update must have the same leader epoch')
     const { isr } = this.#isr.committed
     if (!this.#isr.updated(partition)) return
-    for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.expelled()
+    for (const id of isr) if (!partition.isr.includes(id)) this.#followers.get(id)?.removedFromIsr()
     this.#changed()
   }
 
@@ -306,12 +306,12 @@ export class PartitionLeader {
    * at least twice per that interval.
    */
   tick(nowMs: number): void {
-    this.#saw(nowMs)
+    this.#observeTime(nowMs)
     this.#maybeShrinkIsr()
     this.#advanceHighWatermark()
   }
 
-  #saw(nowMs: number): void {
+  #observeTime(nowMs: number): void {
     this.#nowMs = Math.max(this.#nowMs, nowMs)
   }
 
@@ -378,7 +378,7 @@ export class PartitionLeader {
       follower.logEndOffset >= this.leaderEpochStartOffset &&
       follower.logStartOffset >= this.#logStartOffset &&
       this.#nowMs - follower.lastFetchMs <= this.#replicaLagTimeMaxMs &&
-      (follower.hasRoom || this.#isMissed(follower)) &&
+      (follower.hasDiskSpace || this.#isMissed(follower)) &&
       this.#isEligible(follower)
     )
   }
@@ -450,7 +450,7 @@ export class PartitionLeader {
 
   #isAboutToJoin(follower: FollowerProgress): boolean {
     return (
-      follower.hasRoom &&
+      follower.hasDiskSpace &&
       this.#isEligible(follower) &&
       follower.isCaughtUp(this.#logEndOffset, this.#nowMs, this.#replicaLagTimeMaxMs)
     )

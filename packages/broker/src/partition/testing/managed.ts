@@ -43,7 +43,7 @@ export async function managed(options: ManagedOptions = {}) {
     log: silentLogger,
     store,
     staticConfigs: new Map(),
-    refusal: () => undefined,
+    diskRejection: () => undefined,
     propose: partition => note(`propose ${partition.topicName}`),
     reportLosses(replicas) {
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -67,7 +67,7 @@ export async function managed(options: ManagedOptions = {}) {
   }
   const begin = () => {
     cluster.register(1, { incarnation })
-    if (manager.mayServe) cluster.heartbeat(1)
+    if (manager.mayUnfence) cluster.heartbeat(1)
     return publish()
   }
   const partition = (name: string) => {

@@ -59,9 +59,9 @@ export async function openReplica(
     logger: silentLogger,
     replicaLagTimeMaxMs: 30_000,
     traffic: new TopicTraffic(),
-    refusal: () => disk.refusal,
+    diskRejection: () => disk.refusal,
     propose: (_partition, _leader, proposal) => proposals.push(proposal),
-    onDamage: (_partition, error) => damages.push(error),
+    onCorruption: (_partition, error) => damages.push(error),
   })
   return { clock, store, partition, proposals, damages, disk }
 }

@@ -38,9 +38,9 @@ export async function openReplicas(count: number) {
       logger: silentLogger,
       replicaLagTimeMaxMs: 30_000,
       traffic: new TopicTraffic(),
-      refusal: () => undefined,
+      diskRejection: () => undefined,
       propose: () => {},
-      onDamage: () => {},
+      onCorruption: () => {},
     })
   })
   return { clock, partitions }

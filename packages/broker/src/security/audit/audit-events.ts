@@ -153,7 +153,7 @@ export function auditEvents(
   context: { readonly access: Access; readonly clientId: string | null },
   { items, ...about }: Pick<AuditEvent, 'time' | 'broker' | 'api' | 'items'>,
 ): AuditEvent[] {
-  const { principal, host } = context.access.asker
+  const { principal, host } = context.access.requester
   const client = context.clientId === null ? null : shortened(context.clientId)
   const event = { ...about, user: shortened(principal), host, client }
   const refused = items.filter(({ error }) => error !== 'NONE')

@@ -31,7 +31,7 @@ function logging() {
     random: seededRandom(1),
     image: () => state.image,
     topicsOnDemand: { ensure: name => ensured.push(name) },
-    ask: async (brokerId, schema, _version, request) => {
+    send: async (brokerId, schema, _version, request) => {
       expect([brokerId, schema.name]).toEqual([2, 'Produce'])
       if (state.isCutOff) throw new NetworkError('closed', 'cut off')
       if (state.errorCode === errorCodes.NONE) stored.push(...timesIn(request as never))

@@ -23,7 +23,7 @@ export interface AuditLogOptions {
   readonly image: () => MetadataImage
   readonly topicsOnDemand: TopicsOnDemand
   /** Sends an inter-broker request to a broker, possibly this one. */
-  readonly ask: <S extends ApiSchema>(
+  readonly send: <S extends ApiSchema>(
     brokerId: number,
     schema: S,
     version: number,
@@ -134,7 +134,7 @@ export class AuditLog implements AsyncDisposable {
 
   /** Produces one batch. If the response is lost, the retry may duplicate the events. */
   async #isStored(events: readonly Waiting[], signal: AbortSignal): Promise<boolean> {
-    const { image, topicsOnDemand, ask } = this.#options
+    const { image, topicsOnDemand, send } = this.#options
     const topic = image().topics.byName(auditTopic)
     if (topic === undefined) topicsOnDemand.ensure(auditTopic)
     const leader = topic?.partitions[0]?.leader ?? -1
@@ -143,7 +143,7 @@ export class AuditLog implements AsyncDisposable {
     const topicData = [{ name: auditTopic, topicId: topic?.id ?? '', partitionData }]
     const request = { transactionalId: null, acks: -1, timeoutMs, topicData }
     try {
-      const answer = await ask(leader, Produce, produceVersion, request, signal)
+      const answer = await send(leader, Produce, produceVersion, request, signal)
       return answer.responses[0]?.partitionResponses[0]?.errorCode === errorCodes.NONE
     } catch (error) {
       if (error instanceof NetworkError || error instanceof KafkaError) return false

@@ -7,8 +7,8 @@ import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/pro
 import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
 
 /** The default for clusters without users. */
-const usualIterations = 4_096
-const usualWay: ScramProfile = { 'SCRAM-SHA-512': usualIterations }
+const defaultIterations = 4_096
+const defaultProfile: ScramProfile = { 'SCRAM-SHA-512': defaultIterations }
 
 /** The same salt length as Kafka's own tool uses. */
 const saltBytes = 16
@@ -26,7 +26,7 @@ export function verifierFor(
 
 /** Selects the SCRAM credential against which the user's PLAIN password is checked. */
 export function mechanismOf(users: UsersImage, user: string): ScramMechanism {
-  return wayFor(users, user)['SCRAM-SHA-512'] === undefined ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
+  return profileFor(users, user)['SCRAM-SHA-512'] === undefined ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
 }
 
 export function credentialIn(verifier: ScramVerifier): ScramCredential {
@@ -51,8 +51,8 @@ function verifierIn({ iterations, salt, storedKey, serverKey }: ScramCredential)
 function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): ScramVerifier {
   const made = (what: string): Buffer => decoyBytes(users, `${what}/${mechanism}/${user}`)
   const length = digestBytes[mechanism]
-  const way = wayFor(users, user)
-  const [any = usualIterations] = Object.values(way)
+  const way = profileFor(users, user)
+  const [any = defaultIterations] = Object.values(way)
   return {
     iterations: way[mechanism] ?? any,
     salt: made('salt').subarray(0, saltBytes),
@@ -62,10 +62,10 @@ function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): S
 }
 
 /** An unknown user gets the mechanisms and iteration counts of some existing user. */
-function wayFor(users: UsersImage, user: string): ScramProfile {
-  const { ways } = users
-  const chosen = ways[decoyBytes(users, `way/${user}`).readUInt32BE() % ways.length]
-  return users.wayOf(user) ?? chosen ?? usualWay
+function profileFor(users: UsersImage, user: string): ScramProfile {
+  const { profiles } = users
+  const chosen = profiles[decoyBytes(users, `way/${user}`).readUInt32BE() % profiles.length]
+  return users.profileOf(user) ?? chosen ?? defaultProfile
 }
 
 function decoyBytes(users: UsersImage, what: string): Buffer {

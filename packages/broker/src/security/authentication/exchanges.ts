@@ -17,13 +17,13 @@ import { mechanismOf, verifierFor } from './credentials.ts'
 export type Step =
   | { readonly kind: 'more'; readonly token: Uint8Array }
   | {
-      readonly kind: 'proven'
+      readonly kind: 'authenticated'
       readonly token: Uint8Array
       readonly user: string
       /** How long the authentication is valid, in ms. Default: indefinitely. */
       readonly validMs?: number
     }
-  | { readonly kind: 'refused' }
+  | { readonly kind: 'failed' }
 
 /** Handles the next token; the signal cancels the step. Not called after the exchange ends. */
 export type Exchange = (token: Uint8Array, signal: AbortSignal) => Step | Promise<Step>
@@ -46,7 +46,7 @@ export interface ExchangeNeeds {
 /** The same nonce size as in Kafka. Encoded in characters that SCRAM messages allow. */
 const nonceBytes = 24
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
 export function scramExchange(
   mechanism: ScramMechanism,
@@ -61,7 +61,7 @@ export function scramExchange(
       return { kind: 'more', token: server.challenge(verifierFor(users(), user, mechanism)) }
     }
     const token = server.finish(message)
-    return token === undefined ? { kind: 'refused' } : { kind: 'proven', token, user }
+    return token === undefined ? { kind: 'failed' } : { kind: 'authenticated', token, user }
   }
 }
 
@@ -72,7 +72,7 @@ export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
     const verifier = verifierFor(users(), user, mechanism)
     const salted = await secrets.salted(scramHashes[mechanism], password, verifier, signal)
     const isRight = isPasswordOf(mechanism, verifier, salted)
-    return isRight ? { kind: 'proven', token: nothing, user } : { kind: 'refused' }
+    return isRight ? { kind: 'authenticated', token: noBytes, user } : { kind: 'failed' }
   }
 }
 
@@ -80,6 +80,8 @@ export function plainExchange({ users, secrets }: ExchangeNeeds): Exchange {
 export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
   return async message => {
     const found = await checkToken?.(readBearerMessage(message), clock.wallMs())
-    return found === undefined ? { kind: 'refused' } : { kind: 'proven', token: nothing, ...found }
+    return found === undefined
+      ? { kind: 'failed' }
+      : { kind: 'authenticated', token: noBytes, ...found }
   }
 }

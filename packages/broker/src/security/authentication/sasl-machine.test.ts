@@ -32,7 +32,7 @@ function after(sequence: readonly Event[], nowMs = 0): { machine: SaslMachine; i
     if (request === 'handshake') machine.chose(what)
     if (request !== 'authenticate' || what === 'more') continue
     if (what === 'refused') machine.refused()
-    else machine.proven({ principal: what, validMs: 1_000 }, nowMs)
+    else machine.authenticated({ principal: what, validMs: 1_000 }, nowMs)
   }
   return { machine, isClosed: false }
 }
@@ -76,6 +76,6 @@ test('a proof that has expired lets nothing pass but the next one', () => {
   expect(machine.allows(keys.metadata, 1_000)).toBe(false)
   expect(machine.allows(keys.handshake, 1_000)).toBe(true)
   machine.chose('PLAIN')
-  expect(machine.proven({ principal: { ...alice }, validMs: 1_000 }, 2_000)).toBe(true)
+  expect(machine.authenticated({ principal: { ...alice }, validMs: 1_000 }, 2_000)).toBe(true)
   expect(machine.allows(keys.metadata, 2_999)).toBe(true)
 })

@@ -20,7 +20,7 @@ const saslHandshake = 17
 const apiVersions = 18
 const saslAuthenticate = 36
 
-export interface Proof {
+export interface Authentication {
   readonly principal: Principal
   /** How long the authentication is valid, in ms; Infinity for no expiry. */
   readonly validMs: number
@@ -74,7 +74,7 @@ export class SaslMachine {
   }
 
   /** Returns false, and fails the session, if the principal differs from the previous one. */
-  proven({ principal, validMs }: Proof, nowMs: number): boolean {
+  authenticated({ principal, validMs }: Authentication, nowMs: number): boolean {
     const before = this.#principal ?? principal
     if (before.type !== principal.type || before.name !== principal.name) {
       this.#enter('over')

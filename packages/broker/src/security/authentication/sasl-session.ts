@@ -102,10 +102,10 @@ export class SaslSession {
     const { maxReauthMs, failureDelayMs, clock } = this.#options
     const step = await this.#step(token, signal)
     if (step.kind === 'more') return answer({ authBytes: step.token })
-    if (step.kind === 'proven') {
+    if (step.kind === 'authenticated') {
       const principal = { type: 'User', name: step.user }
       const validMs = Math.floor(Math.min(maxReauthMs, step.validMs ?? Number.POSITIVE_INFINITY))
-      if (this.#machine.proven({ principal, validMs }, clock.monotonicMs())) {
+      if (this.#machine.authenticated({ principal, validMs }, clock.monotonicMs())) {
         const sessionLifetimeMs = Number.isSafeInteger(validMs) ? validMs : 0
         return answer({ authBytes: step.token, sessionLifetimeMs })
       }
@@ -124,9 +124,9 @@ export class SaslSession {
 
   async #step(token: Uint8Array, signal: AbortSignal): Promise<Step> {
     try {
-      return (await this.#exchange?.(token, signal)) ?? { kind: 'refused' }
+      return (await this.#exchange?.(token, signal)) ?? { kind: 'failed' }
     } catch (error) {
-      if (error instanceof DecodeError) return { kind: 'refused' }
+      if (error instanceof DecodeError) return { kind: 'failed' }
       throw error
     }
   }

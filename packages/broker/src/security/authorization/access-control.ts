@@ -16,13 +16,13 @@ export interface AccessControlOptions {
 }
 
 /** Maximum cached clients; each combination of user and address counts as one. */
-const maxAskers = 10_000
+const maxRequesters = 10_000
 /** Maximum cached decisions across all clients, which take some tens of MB. */
 const maxDecisions = 200_000
 
 export class AccessControl implements AccessSource {
   readonly #options: AccessControlOptions
-  readonly #byAsker = new Map<string, Access>()
+  readonly #byRequester = new Map<string, Access>()
   /** Decisions cached since the cache was last cleared. */
   #decisionCount = 0
   /** The image from which the rules were derived. */
@@ -40,11 +40,11 @@ export class AccessControl implements AccessSource {
     // No host starts with a brace, so the two kinds of keys cannot be equal.
     const key =
       alias === undefined ? `${host} ${principal}` : JSON.stringify({ host, principal, alias })
-    let access = this.#byAsker.get(key)
+    let access = this.#byRequester.get(key)
     if (access === undefined) {
-      if (this.#byAsker.size >= maxAskers) this.#forget()
+      if (this.#byRequester.size >= maxRequesters) this.#forget()
       access = new Access({ principal, alias, host }, this)
-      this.#byAsker.set(key, access)
+      this.#byRequester.set(key, access)
     }
     return access
   }
@@ -66,13 +66,13 @@ export class AccessControl implements AccessSource {
     return this.#options.image().topics.byId(topicId)?.name
   }
 
-  remembered(): void {
+  onCached(): void {
     this.#decisionCount += 1
     if (this.#decisionCount >= maxDecisions) this.#forget()
   }
 
   #forget(): void {
-    this.#byAsker.clear()
+    this.#byRequester.clear()
     this.#decisionCount = 0
   }
 }
@@ -82,7 +82,7 @@ export class AccessControl implements AccessSource {
  * up authentication does not intend all clients to have full access.
  */
 function policyOf({ users }: MetadataImage, layers: BrokerLayers): AclPolicy | undefined {
-  if (!users.haveBeen && !brokerValue('authorizer.class.name', layers)) return undefined
+  if (!users.hasEverHadUsers && !brokerValue('authorizer.class.name', layers)) return undefined
   const superUsers = new Set([`${owner.type}:${owner.name}`, ...superUsersIn(layers)])
   const allowsWithoutAcl = isTrue(brokerValue('allow.everyone.if.no.acl.found', layers))
   return { superUsers, allowsWithoutAcl }

@@ -11,10 +11,10 @@ const rules = { acls: MetadataImage.empty.acls, policy }
 
 test('each decision is remembered once, and none about a name that no topic could have', () => {
   let count = 0
-  const remembered = () => {
+  const onCached = () => {
     count += 1
   }
-  const access = new Access(asker, { rules, topicName: () => undefined, remembered })
+  const access = new Access(asker, { rules, topicName: () => undefined, onCached })
   for (const length of [1, 249, 249, 250, 30_000]) {
     expect(access.may('read', 'group', 'g'.repeat(length))).toBe(true)
   }

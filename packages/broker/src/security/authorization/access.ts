@@ -22,7 +22,7 @@ export interface AccessSource {
   readonly rules: AccessRules | undefined
   topicName(topicId: string): string | undefined
   /** Called when a decision is added to a cache. */
-  remembered(): void
+  onCached(): void
 }
 
 /** Maximum cached decisions per client, which could otherwise invent unlimited resource names. */
@@ -32,13 +32,13 @@ const maxDecisions = 10_000
 const maxNameLength = 249
 
 export class Access {
-  readonly asker: Requester
+  readonly requester: Requester
   readonly #source: AccessSource
   readonly #decisions = new Map<string, boolean>()
   #decidedBy: AccessRules | undefined
 
   constructor(asker: Requester, source: AccessSource) {
-    this.asker = asker
+    this.requester = asker
     this.#source = source
   }
 
@@ -50,7 +50,7 @@ export class Access {
   may(operation: AclOperation, type: AclResourceType, name: string): boolean {
     const { rules } = this.#source
     if (rules === undefined) return true
-    const decide = () => isAllowed(rules.acls, rules.policy, this.asker, operation, type, name)
+    const decide = () => isAllowed(rules.acls, rules.policy, this.requester, operation, type, name)
     if (name.length > maxNameLength) return decide()
     return this.#decided(rules, `${operation} ${type} ${name}`, decide)
   }
@@ -60,7 +60,7 @@ export class Access {
     const { rules } = this.#source
     if (rules === undefined) return true
     return this.#decided(rules, `${operation} any ${type}`, () =>
-      isAnyAllowed(rules.acls, rules.policy, this.asker, operation, type),
+      isAnyAllowed(rules.acls, rules.policy, this.requester, operation, type),
     )
   }
 
@@ -78,7 +78,7 @@ export class Access {
     if (decision === undefined) {
       decision = decide()
       this.#decisions.set(question, decision)
-      this.#source.remembered()
+      this.#source.onCached()
     }
     return decision
   }
@@ -87,5 +87,5 @@ export class Access {
 /** Full access, for inter-broker requests. */
 export const unrestricted = new Access(
   { principal: 'User:ANONYMOUS', host: '' },
-  { rules: undefined, topicName: () => undefined, remembered: () => {} },
+  { rules: undefined, topicName: () => undefined, onCached: () => {} },
 )

@@ -1,7 +1,7 @@
 // The type of a row in the access table: the permissions that one API requires.
 
 import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
-import type { Need, Question } from './required-acls.ts'
+import type { AclContext, Need } from './required-acls.ts'
 
 /** A request list whose items are authorized individually. */
 export interface Items {
@@ -18,7 +18,11 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
   readonly waits?: boolean
   readonly items?: readonly Items[]
   /** Removes from the response any data that the client may not see. */
-  shown?(response: ResponseOf<S>, question: Question, request: RequestOf<S>): ResponseOf<S>
+  filterResponse?(
+    response: ResponseOf<S>,
+    question: AclContext,
+    request: RequestOf<S>,
+  ): ResponseOf<S>
   /** Describes further permissions that `shown` or the handler itself checks. */
   readonly inside?: string
 }

@@ -40,7 +40,7 @@ import {
   producerId,
   topic,
 } from './required-acls.ts'
-import { shownCreated, shownGroups, shownOffsets } from './response-filters.ts'
+import { filterCreated, filterGroups, filterOffsets } from './response-filters.ts'
 
 /** Open to all clients, even before authentication. */
 const unauthenticated: AccessRow = {}
@@ -68,7 +68,7 @@ export const accessTable = {
     }),
     items: [{ asked: 'groups', answered: 'groups', need: group('describe') }],
     inside: 'Describe Topic',
-    shown: shownOffsets,
+    filterResponse: filterOffsets,
   }),
   FindCoordinator: row(FindCoordinator, {
     whole: coordinator(({ key }, { apiVersion }) => (apiVersion < 4 ? key : undefined)),
@@ -83,7 +83,7 @@ export const accessTable = {
   }),
   ListGroups: row(ListGroups, {
     inside: 'Describe Cluster or Describe Group',
-    shown: shownGroups,
+    filterResponse: filterGroups,
   }),
   SaslHandshake: unauthenticated,
   ApiVersions: unauthenticated,
@@ -96,7 +96,7 @@ export const accessTable = {
       },
     ],
     inside: 'DescribeConfigs Topic',
-    shown: shownCreated,
+    filterResponse: filterCreated,
   }),
   DeleteTopics: row(DeleteTopics, {
     items: [

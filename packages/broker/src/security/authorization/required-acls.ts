@@ -13,7 +13,7 @@ import type { Access } from './access.ts'
 /**
  * The client's permissions and the API version, which determines the fields that name a resource.
  */
-export interface Question {
+export interface AclContext {
   readonly access: Access
   readonly apiVersion: number
 }
@@ -24,7 +24,7 @@ export interface Need<T, Request = unknown> {
   /**
    * Returns the authorization error for the request item `asked`, or undefined if it is allowed.
    */
-  refusal(asked: T, question: Question, request: Request): ErrorName | undefined
+  refusal(asked: T, question: AclContext, request: Request): ErrorName | undefined
 }
 
 const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
@@ -40,7 +40,7 @@ const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
 export function need<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
-  nameOf: (asked: T, question: Question, request: Request) => string | undefined,
+  nameOf: (asked: T, question: AclContext, request: Request) => string | undefined,
 ): Need<T, Request> {
   return {
     text: textOf(operation, type),
@@ -71,7 +71,7 @@ export function topic(operation: AclOperation): Need<string | AskedTopic> {
   return need(operation, 'topic', nameOf)
 }
 
-function nameOf(asked: string | AskedTopic, { access }: Question): string | undefined {
+function nameOf(asked: string | AskedTopic, { access }: AclContext): string | undefined {
   if (typeof asked === 'string') return asked
   const { name, topic = '', topicId = zeroUuid } = asked
   return topicId === zeroUuid ? (name ?? topic) : access.topicName(topicId)
@@ -152,7 +152,7 @@ const transactionalKey = 1
 
 /** Requires Describe on the group or transactional id, depending on the key type. */
 export function coordinator<T>(
-  keyOf: (asked: T, question: Question) => string | undefined,
+  keyOf: (asked: T, question: AclContext) => string | undefined,
 ): Need<T, { readonly keyType: number }> {
   const ofGroup = need<T>('describe', 'group', keyOf)
   const ofTransaction = need<T>('describe', 'transactionalId', keyOf)

@@ -9,12 +9,12 @@ import {
   type OffsetFetchResponse,
 } from '@klamm/protocol'
 import { clusterResource } from '../../metadata/index.ts'
-import { type Question, topic } from './required-acls.ts'
+import { type AclContext, topic } from './required-acls.ts'
 
 /** Omits groups that the client may not describe. */
-export function shownGroups(
+export function filterGroups(
   response: ListGroupsResponse,
-  { access }: Question,
+  { access }: AclContext,
 ): ListGroupsResponse {
   if (access.may('describe', 'cluster', clusterResource)) return response
   const groups = response.groups.filter(({ groupId }) => access.may('describe', 'group', groupId))
@@ -22,9 +22,9 @@ export function shownGroups(
 }
 
 /** Hides a created topic's counts and configs from a client without DescribeConfigs (KIP-525). */
-export function shownCreated(
+export function filterCreated(
   response: CreateTopicsResponse,
-  { access }: Question,
+  { access }: AclContext,
   _request: CreateTopicsRequest,
 ): CreateTopicsResponse {
   const topics = response.topics.map(created => {
@@ -44,17 +44,17 @@ export function shownCreated(
 }
 
 /** Topics that the client may not describe get an error if requested, and are omitted otherwise. */
-export function shownOffsets(
+export function filterOffsets(
   response: OffsetFetchResponse,
-  question: Question,
+  question: AclContext,
   request: OffsetFetchRequest,
 ): OffsetFetchResponse {
   return {
     ...response,
-    topics: shownTopics(response.topics, request.topics === null, question),
+    topics: filterTopics(response.topics, request.topics === null, question),
     groups: response.groups.map((group, i) => ({
       ...group,
-      topics: shownTopics(group.topics, request.groups[i]?.topics === null, question),
+      topics: filterTopics(group.topics, request.groups[i]?.topics === null, question),
     })),
   }
 }
@@ -65,10 +65,10 @@ interface CommittedTopic {
   readonly partitions: OffsetFetchResponse['topics'][number]['partitions']
 }
 
-function shownTopics<T extends CommittedTopic>(
+function filterTopics<T extends CommittedTopic>(
   topics: readonly T[],
   isAll: boolean,
-  question: Question,
+  question: AclContext,
 ): readonly T[] {
   const refused = (asked: T) => describing.refusal(asked, question, undefined) !== undefined
   if (isAll) return topics.filter(asked => !refused(asked))

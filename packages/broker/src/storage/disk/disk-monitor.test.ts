@@ -61,18 +61,21 @@ function watching() {
 test('when the disk runs full clients read how much is missing, until there is room', async () => {
   const { watch, disk, said, wait } = watching()
   watch.start()
-  expect([watch.isFull, watch.refusal('client')]).toEqual([false, undefined])
+  expect([watch.isFull, watch.rejection('client')]).toEqual([false, undefined])
   disk.freeMiB = 300
   await wait(250)
   expect(watch.isFull).toBe(true)
-  expect(watch.refusal('client')).toBe(
+  expect(watch.rejection('client')).toBe(
     'the disk of the broker is full: 300 MiB free, 500 MiB reserved',
   )
-  expect([watch.refusal('follower'), watch.refusal('coordinator')]).toEqual([undefined, undefined])
+  expect([watch.rejection('follower'), watch.rejection('coordinator')]).toEqual([
+    undefined,
+    undefined,
+  ])
   // The reserve is a config that may change at any time.
   disk.reserveMiB = 200
   await wait(250)
-  expect(watch.refusal('client')).toBeUndefined()
+  expect(watch.rejection('client')).toBeUndefined()
   expect(said).toEqual([
     'warn: the disk is full: rejecting produce requests; fetches continue',
     'info: disk space recovered: accepting produce requests again',
@@ -91,17 +94,17 @@ test('a disk that is filled faster than the clock moves is noticed by the bytes'
   watch.start()
   disk.freeMiB = 300
   disk.appendedBytes = 7 * mebibyte
-  expect(watch.refusal('client')).toBeUndefined()
+  expect(watch.rejection('client')).toBeUndefined()
   disk.appendedBytes = 8 * mebibyte
-  expect(watch.refusal('client')).toMatch(/^the disk of the broker is full: 300 MiB free/)
+  expect(watch.rejection('client')).toMatch(/^the disk of the broker is full: 300 MiB free/)
 })
 
 test('clients are held back while the disk is slower than they are, others are not', () => {
   const { watch, disk } = watching()
   watch.start()
   disk.queuedBytes = maxBytesWaitingForDisk
-  expect(watch.refusal('client')).toBe('the disk is slower than the producers')
-  expect(watch.refusal('coordinator')).toBeUndefined()
+  expect(watch.rejection('client')).toBe('the disk is slower than the producers')
+  expect(watch.rejection('coordinator')).toBeUndefined()
 })
 
 test('every look lets waiting commits go on, and none comes after the end', async () => {
@@ -120,13 +123,13 @@ test('a volume that is smaller than its disk is full when the files of the broke
   expect(watch.isFull).toBe(false)
   disk.usedMiB = 361
   await wait(5_000)
-  expect(watch.refusal('client')).toBe(
+  expect(watch.rejection('client')).toBe(
     'the disk of the broker is full: 39 MiB free, 40 MiB reserved',
   )
   expect(watch.usage()).toEqual({ freeBytes: 39 * mebibyte, usedBytes: 361 * mebibyte })
   disk.volumeMiB = 500
   await wait(250)
-  expect(watch.refusal('client')).toBeUndefined()
+  expect(watch.rejection('client')).toBeUndefined()
   // What others have taken of the disk is not there either.
   disk.freeMiB = 20
   await wait(5_000)

@@ -4,7 +4,7 @@
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import { maxBytesWaitingForDisk } from '../../limits.ts'
 import type { SegmentStore } from '../segments/segment-store.ts'
-import { type Appender, DiskRoom, nextLookMs } from './disk-space.ts'
+import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
 
 /**
  * Free space is also checked after this many appended bytes, because a fast disk fills up between
@@ -30,7 +30,7 @@ export interface DiskMonitorOptions {
 export class DiskMonitor implements AsyncDisposable {
   readonly #options: DiskMonitorOptions
   readonly #scope: TaskScope
-  readonly #room = new DiskRoom()
+  readonly #space = new DiskSpace()
   #freeBytes = Number.POSITIVE_INFINITY
   /** The store's `appendedBytes` at the last check. */
   #appendedBytes = 0
@@ -44,13 +44,13 @@ export class DiskMonitor implements AsyncDisposable {
 
   /** Runs the first check synchronously, then checks periodically. */
   start(): void {
-    this.look()
+    this.check()
     this.#scope.spawn('watching the disk', signal => this.#run(signal))
   }
 
   /** Whether client appends are rejected for lack of disk space. */
   get isFull(): boolean {
-    return this.#room.isRefused('client')
+    return this.#space.isRefused('client')
   }
 
   /** Whether the write backlog is so large that produce and replication must pause. */
@@ -77,13 +77,13 @@ export class DiskMonitor implements AsyncDisposable {
   }
 
   /** The error message for an append that must be rejected; undefined if it is accepted. */
-  refusal(appender: Appender): string | undefined {
+  rejection(appender: Appender): string | undefined {
     const { store } = this.#options
     if (appender === 'client' && this.isBehind) {
       return 'the disk is slower than the producers'
     }
-    if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.look()
-    if (!this.#room.isRefused(appender)) return undefined
+    if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.check()
+    if (!this.#space.isRefused(appender)) return undefined
     const free = `the disk of the broker is full: ${mebibytes(this.#freeBytes)} free`
     return `${free}, ${mebibytes(this.#reserveBytes)} reserved`
   }
@@ -94,9 +94,9 @@ export class DiskMonitor implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.#options.clock.sleep(nextLookMs(this.#freeBytes, this.#reserveBytes), signal)
+      await this.#options.clock.sleep(nextCheckMs(this.#freeBytes, this.#reserveBytes), signal)
       this.#options.store.resume()
-      this.look()
+      this.check()
     }
   }
 
@@ -108,7 +108,7 @@ export class DiskMonitor implements AsyncDisposable {
   }
 
   /** Measures free space and updates which appends are rejected. */
-  look(): void {
+  check(): void {
     const { engine, store, log, volumeBytes } = this.#options
     this.#appendedBytes = store.appendedBytes
     const before = this.#volumeBytes
@@ -121,8 +121,8 @@ export class DiskMonitor implements AsyncDisposable {
     const unwritten = store.queuedBytes
     this.#freeBytes = Math.max(0, freeBytes - unwritten)
     const reserveBytes = this.#reserveBytes
-    if (!this.#room.look(this.#freeBytes, reserveBytes, diskFreeBytes - unwritten)) return
-    const { refused } = this.#room
+    if (!this.#space.update(this.#freeBytes, reserveBytes, diskFreeBytes - unwritten)) return
+    const { refused } = this.#space
     const room = { freeBytes: this.#freeBytes, reserveBytes, refused }
     if (refused.length === 0)
       log.info('disk space recovered: accepting produce requests again', room)

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
-import { DiskRoom, nextLookMs } from './disk-space.ts'
+import { DiskSpace, nextCheckMs } from './disk-space.ts'
 
 const mebibyte = 1024 * 1024
 
 test('clients are refused first and let in last, and not at the same point', () => {
-  const room = new DiskRoom()
+  const room = new DiskSpace()
   const refusedAt = (freeMiB: number) => {
-    room.look(freeMiB * mebibyte, 400 * mebibyte)
+    room.update(freeMiB * mebibyte, 400 * mebibyte)
     return room.refused
   }
   expect(refusedAt(400)).toEqual([])
@@ -23,34 +23,34 @@ test('clients are refused first and let in last, and not at the same point', () 
 })
 
 test('it is told whether a look has changed anything', () => {
-  const room = new DiskRoom()
-  const looks = [600, 300, 300, 700].map(free => room.look(free * mebibyte, 500 * mebibyte))
+  const room = new DiskSpace()
+  const looks = [600, 300, 300, 700].map(free => room.update(free * mebibyte, 500 * mebibyte))
   expect(looks).toEqual([false, true, false, true])
 })
 
 test('without a reserve the last mebibytes are kept all the same', () => {
-  const room = new DiskRoom()
-  room.look(17 * mebibyte, 0)
+  const room = new DiskSpace()
+  room.update(17 * mebibyte, 0)
   expect(room.refused).toEqual([])
-  room.look(15 * mebibyte, 0)
+  room.update(15 * mebibyte, 0)
   expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
 })
 
 test('of a small volume on a large disk coordinators have some when clients have none', () => {
-  const room = new DiskRoom()
+  const room = new DiskSpace()
   const refusedAt = (freeMiB: number) => {
-    room.look(freeMiB * mebibyte, 8 * mebibyte, 1_000 * mebibyte)
+    room.update(freeMiB * mebibyte, 8 * mebibyte, 1_000 * mebibyte)
     return room.refused
   }
   expect(refusedAt(8)).toEqual([])
   expect(refusedAt(7)).toEqual(['client'])
   expect(refusedAt(1)).toEqual(['client', 'follower', 'coordinator'])
-  room.look(1_000 * mebibyte, 8 * mebibyte, 15 * mebibyte)
+  room.update(1_000 * mebibyte, 8 * mebibyte, 15 * mebibyte)
   expect(room.refused).toEqual(['client', 'follower', 'coordinator'])
 })
 
 test('the less room there is, the sooner it looks again', () => {
   const reserve = 500 * mebibyte
-  const waits = [Infinity, 100_000, 3_000, 400].map(free => nextLookMs(free * mebibyte, reserve))
+  const waits = [Infinity, 100_000, 3_000, 400].map(free => nextCheckMs(free * mebibyte, reserve))
   expect(waits).toEqual([5_000, 5_000, 1_250, 250])
 })

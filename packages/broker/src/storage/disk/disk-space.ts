@@ -22,14 +22,14 @@ const fillBytesPerMs = 2 * 1024 * 1024
 const minCheckMs = 250
 const maxCheckMs = 5_000
 
-export class DiskRoom {
+export class DiskSpace {
   readonly #refused = new Set<Appender>()
 
   /**
    * Updates the rejected sources and returns whether they changed. `freeBytes` and `reserveBytes`
    * refer to the volume, which may be smaller than its disk; `diskFreeBytes` refers to the disk.
    */
-  look(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
+  update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false
     for (const appender of appenders) {
       const wasRefused = this.#refused.has(appender)
@@ -58,7 +58,7 @@ export class DiskRoom {
 }
 
 /** Delay until the next disk space check, in ms: it is due before the reserve can be reached. */
-export function nextLookMs(freeBytes: number, reserveBytes: number): number {
+export function nextCheckMs(freeBytes: number, reserveBytes: number): number {
   const ms = (freeBytes - reserveBytes) / fillBytesPerMs
   return Math.min(Math.max(ms, minCheckMs), maxCheckMs)
 }

@@ -19,7 +19,7 @@ import { currentBootId, lock } from './directory-lock.ts'
 import { damageOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { salvage, unflushedAmong } from './salvage.ts'
-import { bornFile, SpareFiles, spareFile } from './spare-files.ts'
+import { createdMarkerFile, SpareFiles, spareFile } from './spare-files.ts'
 import {
   type FlushPoint,
   readMarker,
@@ -139,8 +139,8 @@ export class DataDirectory {
   }
 
   /** Whether `syncNew` has ever completed for this environment. */
-  isBorn(name: string): boolean {
-    return existsSync(join(this.path, name, bornFile))
+  isCreationDurable(name: string): boolean {
+    return existsSync(join(this.path, name, createdMarkerFile))
   }
 
   /**
@@ -151,7 +151,7 @@ export class DataDirectory {
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
     const directory = join(this.path, name)
-    const [born, spare] = [join(directory, bornFile), join(directory, spareFile)]
+    const [born, spare] = [join(directory, createdMarkerFile), join(directory, spareFile)]
     if (existsSync(spare)) await promises.rename(spare, born)
     else await promises.writeFile(born, '')
     await sync(directory)
@@ -193,7 +193,7 @@ export class DataDirectory {
   }
 
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
-    if (this.#spares.areTooMuch) {
+    if (this.#spares.isSpaceLow) {
       this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
     }
     try {
@@ -248,7 +248,7 @@ export function environmentNames(path: string, without?: ReadonlySet<string>): s
 function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true
-  if (!existsSync(file) || existsSync(join(directory, bornFile))) return false
+  if (!existsSync(file) || existsSync(join(directory, createdMarkerFile))) return false
   return damageOf(file, true) !== undefined
 }
 

@@ -96,7 +96,9 @@ class Engine implements StorageEngine {
         if (environment.hasFailed) this.#hasFailed = true
         else if (isAppendOnly) this.#reusable.add(name)
       },
-      ...(this.#directory.isBorn(name) ? {} : { born: this.#directory.syncNew(name) }),
+      ...(this.#directory.isCreationDurable(name)
+        ? {}
+        : { created: this.#directory.syncNew(name) }),
     })
     this.#open.set(name, environment)
     this.#reusable.delete(name)

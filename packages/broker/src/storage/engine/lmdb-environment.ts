@@ -110,7 +110,7 @@ export interface LmdbEnvironmentOptions {
   readonly log: Logger
   readonly onClosed: () => void
   /** For a new environment: resolves when its creation is durable. Commits wait for it. */
-  readonly born?: Promise<void>
+  readonly created?: Promise<void>
   /**
    * Called before `sync` flushes, while no commit is in flight. The returned function is called
    * after the flush, and `sync` waits for it.
@@ -137,10 +137,10 @@ export class LmdbEnvironment implements Environment {
     this.name = options.name
     this.#options = options
     this.#database = options.database
-    if (options.born === undefined) return
-    options.direct?.notBefore(options.born)
+    if (options.created === undefined) return
+    options.direct?.notBefore(options.created)
     // A failure is reported by the commits, which all wait for it.
-    this.#settled = options.born.catch(() => {})
+    this.#settled = options.created.catch(() => {})
   }
 
   get hasFailed(): boolean {
@@ -323,7 +323,7 @@ export class LmdbEnvironment implements Environment {
   async #outcome(written: Promise<unknown>): Promise<void> {
     try {
       await written
-      await this.#options.born
+      await this.#options.created
     } catch (error) {
       throw this.#fail(error)
     }
@@ -404,7 +404,7 @@ interface Growing {
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
 /** Keeps the native code's target buffer alive, even if allocating its replacement fails. */
-const lent: Uint8Array[] = []
+const pinnedBuffers: Uint8Array[] = []
 
 /**
  * Reads a value into `target`; returns true if its length matches exactly. For this one call
@@ -414,7 +414,7 @@ const lent: Uint8Array[] = []
 function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
   if (target.length > maxDirectBytes) return false
   let own: Uint8Array | undefined
-  lent.push(target)
+  pinnedBuffers.push(target)
   addon.setGlobalBuffer(target)
   try {
     own = database.getBinaryFast(key)
@@ -422,7 +422,7 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
   } finally {
     if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
     else (database as Database & Growing)._allocateGetBuffer(maxDirectBytes)
-    lent.pop()
+    pinnedBuffers.pop()
   }
 }
 

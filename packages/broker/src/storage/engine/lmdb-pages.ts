@@ -14,7 +14,7 @@ const pageFlag = { branch: 1, leaf: 2 }
 const overflowFlag = 1
 /** LMDB's own limit. */
 const maxDepth = 32
-const usualPageBytes = 4_096
+const defaultPageBytes = 4_096
 
 export interface Entry {
   readonly key: Buffer
@@ -39,7 +39,7 @@ export class LmdbPages implements Disposable {
     this.#descriptor = openSync(file, 'r')
     this.#fileBytes = fstatSync(this.#descriptor).size
     const first = readMetaPage(this.#descriptor, 0)
-    this.pageBytes = first?.pageBytes ?? usualPageBytes
+    this.pageBytes = first?.pageBytes ?? defaultPageBytes
     this.metas = [first, readMetaPage(this.#descriptor, this.pageBytes)]
       .filter(meta => meta !== undefined)
       .sort((a, b) => b.transaction - a.transaction)

@@ -63,13 +63,13 @@ test('they go when the disk has other use for their room', async () => {
   const spares = open()
   await spares.keep(dropped('a'))
   await spares.keep(dropped('b'))
-  expect(spares.areTooMuch).toBe(false)
+  expect(spares.isSpaceLow).toBe(false)
   freeBytes -= 1
-  expect(spares.areTooMuch).toBe(true)
+  expect(spares.isSpaceLow).toBe(true)
   expect(await spares.keep(dropped('c'))).toBe(false)
   await spares.giveUp()
   expect(kept()).toEqual(['c'])
-  expect(spares.areTooMuch).toBe(false)
+  expect(spares.isSpaceLow).toBe(false)
 })
 
 test('what was never known to be whole, or lacks a part, is of no use', async () => {

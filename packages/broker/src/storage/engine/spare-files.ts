@@ -23,7 +23,7 @@ import { join } from 'node:path'
 import { freeBytes, sync } from '../disk/disk-files.ts'
 
 /** Marks an environment whose creation is durable. */
-export const bornFile = 'born'
+export const createdMarkerFile = 'born'
 /** Marks an environment whose file may hold stale contents. */
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
@@ -57,7 +57,7 @@ export class SpareFiles {
   }
 
   /** Whether free disk space is too low to keep the spare files. */
-  get areTooMuch(): boolean {
+  get isSpaceLow(): boolean {
     const [name] = this.#names
     return name !== undefined && !this.#hasSpaceToKeep(join(this.#path, name))
   }
@@ -73,10 +73,10 @@ export class SpareFiles {
 
   /** Keeps the files of a dropped environment as a spare. Returns false if they are not kept. */
   async keep(dropped: string): Promise<boolean> {
-    const isKnown = existsSync(join(dropped, bornFile))
+    const isKnown = existsSync(join(dropped, createdMarkerFile))
     const isEnough = this.#names.length >= maxSpares
     if (!isKnown || isEnough || !this.#hasSpaceToKeep(dropped)) return false
-    await promises.rename(join(dropped, bornFile), join(dropped, spareFile))
+    await promises.rename(join(dropped, createdMarkerFile), join(dropped, spareFile))
     await promises.rm(join(dropped, 'lock.mdb'), { force: true })
     // Make the marker durable before the directory is renamed.
     await sync(dropped)

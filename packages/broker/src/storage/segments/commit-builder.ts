@@ -175,13 +175,13 @@ export class CommitBuilder {
   }
 
   #writeStart(writer: IndexRecordWriter, change: Change): void {
-    const { state, offset, removed, remembered } = change
+    const { state, offset, removed, retainedHeaders } = change
     const recorded = this.#recorded(state.number)
     recorded.startOffset = offset
     recorded.fingerprint = subtractFingerprints(recorded.fingerprint, removed)
-    recorded.remembered = remembered
+    recorded.retainedHeaders = retainedHeaders
     writer.start(state.number, offset, recorded.fingerprint)
-    writer.remembered(state.number, remembered)
+    writer.retainedHeaders(state.number, retainedHeaders)
   }
 
   #recorded(number: number): RecordedLog {
@@ -200,7 +200,7 @@ function rowsOf(item: Queued): number {
     case 'create':
       return item.replaced === undefined ? 1 : 2
     case 'start':
-      return 1 + item.remembered.size
+      return 1 + item.retainedHeaders.size
     default:
       return 1
   }

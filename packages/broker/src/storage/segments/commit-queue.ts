@@ -29,7 +29,7 @@ const openAheadShare = 0.75
 const spareBytes = 1024 * 1024
 
 export interface CommitQueueOptions {
-  readonly maker: CommitBuilder
+  readonly builder: CommitBuilder
   readonly segments: Segments
   readonly log: Logger
   readonly segmentBytes: number
@@ -127,9 +127,9 @@ export class CommitQueue {
     offset: number,
     more: Partial<Change> = {},
   ): Promise<void> {
-    const { removed = 0, remembered = nothing, replaced, cleanEndOffset = 0 } = more
+    const { removed = 0, retainedHeaders = emptyIndex, replaced, cleanEndOffset = 0 } = more
     const done = newDone()
-    this.#push({ kind, state, offset, removed, remembered, replaced, cleanEndOffset, done })
+    this.#push({ kind, state, offset, removed, retainedHeaders, replaced, cleanEndOffset, done })
     return done.promise
   }
 
@@ -234,7 +234,7 @@ export class CommitQueue {
   }
 
   #roll(sealed: Segment | undefined): void {
-    const { segments, maker, log } = this.#options
+    const { segments, builder, log } = this.#options
     if (sealed !== undefined) {
       segments.sealed(sealed)
       // If commits are not flushed, this bounds the work of the final flush at a clean shutdown.
@@ -244,7 +244,7 @@ export class CommitQueue {
     }
     const { id, environment } = this.#ahead ?? this.#openNext()
     this.#ahead = undefined
-    this.#active = segments.add(id, environment, maker.sequence)
+    this.#active = segments.add(id, environment, builder.sequence)
     log.debug('rolled a new segment', { segment: environment.name })
   }
 
@@ -258,7 +258,7 @@ export class CommitQueue {
     const segment = this.#active
     assert(segment !== undefined, 'a commit requires an active segment')
     const isCheckpoint = segment.bytes === 0
-    const commit = this.#options.maker.make(this.#take(), segment, isCheckpoint)
+    const commit = this.#options.builder.make(this.#take(), segment, isCheckpoint)
     this.#inFlight += 1
     const committed = segment.environment.commit(commit.puts)
     const written = this.#options.pace?.written(committed, commit.queuedBytes) ?? committed
@@ -361,7 +361,7 @@ export class CommitQueue {
 }
 
 /** A shared empty index; never modified. */
-const nothing = new BatchIndex()
+const emptyIndex = new BatchIndex()
 
 function newDone(): PromiseWithResolvers<void> {
   const done = Promise.withResolvers<void>()

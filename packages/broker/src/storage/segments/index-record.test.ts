@@ -29,7 +29,7 @@ test('a record is read back as it was written', () => {
   expect([0, 1].map(i => record.number(row('watermark'), i as 0 | 1))).toEqual([2 ** 43, 7])
   expect(record.logNumber(row('delete'))).toBe(0xffff_ffff)
   const { index } = appendedOne().state
-  for (const kind of ['batch', 'replacement', 'remembered'] as const) {
+  for (const kind of ['batch', 'replacement', 'retainedHeader'] as const) {
     expect([record.baseOffset(row(kind)), record.endOffset(row(kind))]).toEqual([20, 24])
     expect(record.fingerprint(row(kind))).toBe(index.fingerprint(0, index.end))
     const read = new BatchIndex()
@@ -103,7 +103,7 @@ function written(): Uint8Array {
   appended.valueIndex = 2
   writer.log(11, new TextEncoder().encode(longId), 5)
   writer.state(11, state)
-  writer.remembered(11, appended.state.index)
+  writer.retainedHeaders(11, appended.state.index)
   writer.truncate(11, 8, 2 ** 51)
   writer.batch('batch', appended)
   writer.start(12, 2 ** 52, 3)

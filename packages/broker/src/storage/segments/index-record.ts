@@ -16,14 +16,14 @@
 //
 //   log         start           creates the log; its id is at byte 32
 //   truncate    to, sum         sets the log end offset
-//   start       start, sum      sets the log start offset; `remembered` rows follow
+//   start       start, sum      sets the log start offset; `retainedHeader` rows follow
 //   replace     from, to, sum   the `replacement` rows that follow replace all batches in the range
 //   watermark   high watermark, clean end   the offsets up to which it is committed and compacted
 //   damage                      marks the log as corrupt: it must no longer be served
 //   delete                      permanently deletes the log with this number
 //
 // `sum` is the sum of the fingerprints of all batches in the log after the change. The first record
-// of a segment starts with a checkpoint: the `log`, `state` and `remembered` rows of every log.
+// of a segment starts with a checkpoint: the `log`, `state` and `retainedHeader` rows of every log.
 // Earlier segments can therefore be removed whole, in any order.
 
 import { constants } from '@klamm/base'
@@ -52,7 +52,7 @@ export const rowKind = constants({
   batch: 1,
   replacement: 2,
   /** The retained header of a deleted batch below the log start offset. */
-  remembered: 3,
+  retainedHeader: 3,
   log: 4,
   state: 5,
   truncate: 6,
@@ -127,10 +127,10 @@ export class IndexRecordWriter {
     this.#next(state.number, rowKind[kind])
   }
 
-  remembered(logNumber: number, index: BatchIndex): void {
+  retainedHeaders(logNumber: number, index: BatchIndex): void {
     for (let n = index.first; n < index.end; n = index.next(n)) {
       index.copyRow(n, this.#doubles, headerDoubles + this.#row * rowDoubles)
-      this.#next(logNumber, rowKind.remembered)
+      this.#next(logNumber, rowKind.retainedHeader)
     }
   }
 

@@ -22,7 +22,7 @@ export interface RecoveredState {
   readonly endOffset: number
   readonly highWatermark: number
   readonly cleanEndOffset: number
-  readonly remembered: BatchIndex
+  readonly retainedHeaders: BatchIndex
 }
 
 /** A range of consecutive positions in an index. */
@@ -42,7 +42,7 @@ export class LogState {
   readonly index = new BatchIndex()
   onDurable: ((durableEndOffset: number) => void) | undefined
   readonly #release: Release
-  #remembered = new BatchIndex()
+  #retainedHeaders = new BatchIndex()
   #startOffset: number
   #durableStartOffset: number
   #endOffset: number
@@ -96,8 +96,8 @@ export class LogState {
   }
 
   /** Retained headers of batches below the log start offset. */
-  get remembered(): BatchIndex {
-    return this.#remembered
+  get retainedHeaders(): BatchIndex {
+    return this.#retainedHeaders
   }
 
   get sizeBytes(): number {
@@ -111,14 +111,14 @@ export class LogState {
 
   /** Sets the recovered state, all of which is durable. The index must already be filled. */
   recovered(found: RecoveredState): void {
-    const { startOffset, endOffset, highWatermark, cleanEndOffset, remembered } = found
+    const { startOffset, endOffset, highWatermark, cleanEndOffset, retainedHeaders } = found
     this.#startOffset = startOffset
     this.#durableStartOffset = startOffset
     this.#endOffset = endOffset
     this.#durableEndOffset = endOffset
     this.#highWatermark = Math.min(highWatermark, endOffset)
     this.#cleanEndOffset = cleanEndOffset
-    this.#remembered = remembered
+    this.#retainedHeaders = retainedHeaders
     const { index } = this
     index.removeBefore(this.first)
     this.#sizeBytes = this.#sizeOf({ from: index.first, to: index.end })
@@ -143,15 +143,15 @@ export class LogState {
     this.#rejectWaiters(endOffset)
   }
 
-  /** Advances the log start offset, retaining only the `remembered` headers below it. */
-  startAt(offset: number, remembered: BatchIndex): void {
+  /** Advances the log start offset, retaining only `retainedHeaders` below it. */
+  startAt(offset: number, retainedHeaders: BatchIndex): void {
     assert(
       offset >= this.#startOffset && offset <= this.#endOffset,
       'the new start must be within the log',
     )
     this.#sizeBytes -= this.#sizeOf({ from: this.first, to: this.index.holding(offset) })
     this.#startOffset = offset
-    this.#remembered = remembered
+    this.#retainedHeaders = retainedHeaders
     this.trim()
   }
 

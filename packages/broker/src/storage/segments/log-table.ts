@@ -16,7 +16,7 @@ export interface RecordedLog extends RecordedState {
   fingerprint: number
   isDamaged: boolean
   /** Retained headers of batches below the log start offset. */
-  remembered: BatchIndex
+  retainedHeaders: BatchIndex
 }
 
 export class LogTable {
@@ -34,7 +34,7 @@ export class LogTable {
       cleanEndOffset: 0,
       fingerprint: 0,
       isDamaged: false,
-      remembered: new BatchIndex(),
+      retainedHeaders: new BatchIndex(),
     }
     this.#logs.set(number, log)
     return log
@@ -55,7 +55,7 @@ export class LogTable {
   /** Rows that `writeCheckpoint` will write. */
   get checkpointRows(): number {
     let rows = this.#logs.size * 2
-    for (const { remembered } of this.#logs.values()) rows += remembered.size
+    for (const { retainedHeaders } of this.#logs.values()) rows += retainedHeaders.size
     return rows
   }
 
@@ -63,7 +63,7 @@ export class LogTable {
     for (const log of this.#logs.values()) {
       writer.log(log.number, log.idBytes, log.startOffset)
       writer.state(log.number, log)
-      writer.remembered(log.number, log.remembered)
+      writer.retainedHeaders(log.number, log.retainedHeaders)
     }
   }
 }

@@ -82,7 +82,7 @@ export interface Change {
   /** For `watermark`: the offset up to which the log is compacted. */
   readonly cleanEndOffset: number
   /** For `start`: retained headers of batches below the log start offset. */
-  readonly remembered: BatchIndex
+  readonly retainedHeaders: BatchIndex
   /** For `create`: the previous incarnation, deleted in the same commit. */
   readonly replaced: LogState | undefined
   /** Resolved when the change is durable. */

@@ -280,12 +280,12 @@ function applyRow(
       recorded.endOffset = record.endOffset(row)
       recorded.fingerprint = addFingerprints(recorded.fingerprint, record.fingerprint(row))
       break
-    case rowKind.remembered:
-      recorded.remembered.appendStored(record.batchRow(row), 0, 0)
+    case rowKind.retainedHeader:
+      recorded.retainedHeaders.appendStored(record.batchRow(row), 0, 0)
       break
     case rowKind.state:
       Object.assign(recorded, record.state(row))
-      recorded.remembered = new BatchIndex()
+      recorded.retainedHeaders = new BatchIndex()
       // A tail that an earlier recovery discarded must not return if it becomes readable again.
       index.removeFrom(index.holding(recorded.endOffset))
       break
@@ -299,7 +299,7 @@ function applyRow(
     case rowKind.start:
       recorded.startOffset = record.number(row, 0)
       recorded.fingerprint = record.number(row, 1)
-      recorded.remembered = new BatchIndex()
+      recorded.retainedHeaders = new BatchIndex()
       break
     case rowKind.watermark:
       recorded.highWatermark = record.number(row, 0)

@@ -233,7 +233,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     const engine = await newEngine()
     const log = (await open({ engine })).log('t-0')
     for (let i = 0; i < 6; i++) append(log, { baseOffset: i * 10, count: 10, producerId: i })
-    const known = (of = log) => [...of.remembered()].map(({ producerId }) => producerId)
+    const known = (of = log) => [...of.retainedHeaders()].map(({ producerId }) => producerId)
     await log.setLogStartOffset(35, [10, 0])
     expect(known()).toEqual([0, 1])
     await log.setLogStartOffset(40, [30, 10])

@@ -90,7 +90,7 @@ function keepDamaged({ damagedSegments, logs, lostTail }: Recovered, segments: S
 
 class Store implements SegmentStore {
   readonly #segments: Segments
-  readonly #maker: CommitBuilder
+  readonly #builder: CommitBuilder
   readonly #queue: CommitQueue
   readonly #reclaimer: Reclaimer
   readonly #release: Release
@@ -115,9 +115,9 @@ class Store implements SegmentStore {
     this.#release = release
     this.#nextLogNumber = recovered.nextLogNumber
     this.lostTail = recovered.lostTail
-    this.#maker = new CommitBuilder(table, segments, nextSequence, nextCommitNumber)
+    this.#builder = new CommitBuilder(table, segments, nextSequence, nextCommitNumber)
     this.#queue = new CommitQueue({
-      maker: this.#maker,
+      builder: this.#builder,
       segments,
       log: options.log,
       segmentBytes,
@@ -163,7 +163,7 @@ class Store implements SegmentStore {
   }
 
   get endSequence(): number {
-    return this.#maker.sequence
+    return this.#builder.sequence
   }
 
   get corruptLogs(): ReadonlyMap<string, Error> {

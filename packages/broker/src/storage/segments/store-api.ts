@@ -189,7 +189,7 @@ export interface PartitionLog {
    */
   setLogStartOffset(offset: number, remember?: readonly number[]): Promise<void>
   /** The retained headers of batches below the log start offset, in order. */
-  remembered(): Iterable<BatchInfo>
+  retainedHeaders(): Iterable<BatchInfo>
   /**
    * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
    * within the same offsets, and the last must end where the last replaced one did. Passing the

@@ -172,9 +172,9 @@ export class StoredLog implements PartitionLog {
     if (offset <= state.startOffset) return this.#changed
     assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
     const removed = state.index.fingerprint(state.first, state.index.holding(offset))
-    const remembered = headersOf(state, remember)
-    this.#changed = this.#context.queue.change('start', state, offset, { removed, remembered })
-    state.startAt(offset, remembered)
+    const retainedHeaders = headersOf(state, remember)
+    this.#changed = this.#context.queue.change('start', state, offset, { removed, retainedHeaders })
+    state.startAt(offset, retainedHeaders)
     return this.#changed
   }
 
@@ -259,10 +259,10 @@ export class StoredLog implements PartitionLog {
     for (; n < index.end && index.baseOffset(n) < to; n = index.next(n)) yield index.info(n)
   }
 
-  *remembered(): Generator<BatchInfo> {
-    const { remembered } = this.#state
-    for (let n = remembered.first; n < remembered.end; n = remembered.next(n)) {
-      yield remembered.info(n)
+  *retainedHeaders(): Generator<BatchInfo> {
+    const { retainedHeaders } = this.#state
+    for (let n = retainedHeaders.first; n < retainedHeaders.end; n = retainedHeaders.next(n)) {
+      yield retainedHeaders.info(n)
     }
   }
 
@@ -358,10 +358,13 @@ function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset:
 }
 
 /** Copies the headers with these base offsets, from the log or its already retained headers. */
-function headersOf({ index, remembered }: LogState, baseOffsets: readonly number[]): BatchIndex {
+function headersOf(
+  { index, retainedHeaders }: LogState,
+  baseOffsets: readonly number[],
+): BatchIndex {
   const headers = new BatchIndex()
   for (const offset of [...new Set(baseOffsets)].sort((a, b) => a - b)) {
-    const source = [index, remembered].find(rows => {
+    const source = [index, retainedHeaders].find(rows => {
       const n = rows.holding(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })

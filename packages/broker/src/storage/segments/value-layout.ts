@@ -6,12 +6,12 @@ import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './queue-entries.ts'
 
 /** Batches of at least this size get their own value: copying them costs more than padding. */
-const loneBytes = 16 * 1024
+const standaloneBatchBytes = 16 * 1024
 /**
  * A log whose small batches total at least this size shares no value with other logs. One full
  * batch at Kafka's default batch.size, a little under 16 KiB, is enough.
  */
-const ownFromBytes = 14 * 1024
+const unsharedValueBytes = 14 * 1024
 /** Maximum size of a block that holds one log's batches, and of one shared by several logs. */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
@@ -25,7 +25,7 @@ export function layOut(batches: readonly Placed[]): Uint8Array[] {
   const values: Uint8Array[] = []
   const small: Placed[] = []
   for (const batch of batches) {
-    if (batch.bytes.length >= loneBytes) addUnpacked(batch, values)
+    if (batch.bytes.length >= standaloneBatchBytes) addUnpacked(batch, values)
     else small.push(batch)
   }
   small.sort((a, b) => a.state.number - b.state.number)
@@ -35,7 +35,8 @@ export function layOut(batches: readonly Placed[]): Uint8Array[] {
     const last = small[end - 1] as Placed
     bytes += last.bytes.length
     if (small[end]?.state === last.state) continue
-    if (bytes < ownFromBytes) for (let i = first; i < end; i++) shared.push(small[i] as Placed)
+    if (bytes < unsharedValueBytes)
+      for (let i = first; i < end; i++) shared.push(small[i] as Placed)
     else if (end - first === 1) addUnpacked(last, values)
     else pack(small.slice(first, end), blockBytes.own, values)
     first = end

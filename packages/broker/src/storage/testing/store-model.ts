@@ -88,7 +88,7 @@ function isPossible(
   if (found === undefined || version === undefined) return found === version
   if (found.logStartOffset !== version.startOffset) return false
   if (found.logEndOffset > version.endOffset) return false
-  if (!areOf([...found.remembered()], version.remembered)) return false
+  if (!areOf([...found.retainedHeaders()], version.remembered)) return false
   const missing = version.batches.filter(
     ({ header }) => header.baseOffset + header.lastOffsetDelta >= found.logEndOffset,
   )

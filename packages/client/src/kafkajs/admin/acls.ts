@@ -1,8 +1,8 @@
 // KafkaJS's ACL API, which uses the protocol's numeric codes.
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
-import { errorOf } from '../../admin/answers.ts'
 import { settleOne } from '../../admin/call.ts'
+import { errorOf } from '../../admin/results.ts'
 import type { ClientCore } from '../../core.ts'
 import type {
   AclOperationTypes,
@@ -10,7 +10,7 @@ import type {
   AclResourceTypes,
   ResourcePatternTypes,
 } from '../constants.ts'
-import { demandArray } from './arguments.ts'
+import { requireArray } from './arguments.ts'
 
 export interface Acl {
   /** `User:alice` */
@@ -66,7 +66,7 @@ export interface DeleteAclResponse {
 }
 
 export async function createAcls(core: ClientCore, { acl }: { acl: AclEntry[] }): Promise<boolean> {
-  demandArray('acl', acl)
+  requireArray('acl', acl)
   const name = 'creating ACLs'
   await settleOne(core, name, undefined, async ({ signal, remainingMs }) => {
     const sent = { signal, timeoutMs: remainingMs() }
@@ -93,7 +93,7 @@ export function deleteAcls(
   core: ClientCore,
   { filters }: { filters: AclFilter[] },
 ): Promise<DeleteAclResponse> {
-  demandArray('filters', filters)
+  requireArray('filters', filters)
   const name = 'deleting ACLs'
   return settleOne(core, name, undefined, async ({ signal, remainingMs }) => {
     const sent = { signal, timeoutMs: remainingMs() }

@@ -2,7 +2,7 @@
 
 import { KafkaJSNonRetriableError } from '../errors.ts'
 
-export function demandArray(name: string, value: unknown): void {
+export function requireArray(name: string, value: unknown): void {
   if (Array.isArray(value)) return
   throw new KafkaJSNonRetriableError(`${name} must be an array, got ${String(value)}`)
 }

@@ -8,7 +8,7 @@ import type {
 } from '../../admin/configs.ts'
 import { ConfigResourceTypes, ConfigSource } from '../constants.ts'
 import { KafkaJSNonRetriableError } from '../errors.ts'
-import { demandArray } from './arguments.ts'
+import { requireArray } from './arguments.ts'
 import type { IResourceConfigEntry } from './topics.ts'
 
 export interface ResourceConfigQuery {
@@ -91,7 +91,7 @@ export async function describeConfigs(
   admin: OurAdmin,
   { resources, includeSynonyms }: DescribeConfigsQuery,
 ): Promise<DescribeConfigResponse> {
-  demandArray('resources', resources)
+  requireArray('resources', resources)
   const asked = resources.map(({ configNames, ...resource }) => {
     return { ...resourceOf(resource), configNames }
   })
@@ -119,7 +119,7 @@ export async function alterConfigs(
   admin: OurAdmin,
   { resources, validateOnly }: AlterConfigsRequest,
 ): Promise<AlterConfigsResponse> {
-  demandArray('resources', resources)
+  requireArray('resources', resources)
   const asked = resources.map(({ configEntries, ...resource }) => {
     const configs = Object.fromEntries(configEntries.map(({ name, value }) => [name, value]))
     return { ...resourceOf(resource), configs }

@@ -13,7 +13,7 @@ import {
   KafkaJSProtocolError,
 } from '../errors.ts'
 import { kafkaJsErrorOf } from '../translation.ts'
-import { demandArray } from './arguments.ts'
+import { requireArray } from './arguments.ts'
 import type { SeekEntry } from './topics.ts'
 
 export type ConsumerGroupState =
@@ -128,7 +128,7 @@ export async function setOffsets(
   admin: OurAdmin,
   { groupId, topic, partitions }: SetOffsetsRequest,
 ): Promise<void> {
-  demandArray('partitions', partitions)
+  requireArray('partitions', partitions)
   const ours = partitions.map(({ partition, offset }) => ({ partition, offset: Number(offset) }))
   await ofIdleGroup(groupId, () => admin.setOffsets({ groupId, topic, partitions: ours }))
 }
@@ -161,7 +161,7 @@ export async function describeGroups(
   admin: OurAdmin,
   groupIds: string[],
 ): Promise<GroupDescriptions> {
-  demandArray('groupIds', groupIds)
+  requireArray('groupIds', groupIds)
   const outcomes = await admin.describeGroups(groupIds, { failures: 'return' })
   return { groups: outcomes.map(groupOf) }
 }
@@ -170,7 +170,7 @@ export async function deleteGroups(
   admin: OurAdmin,
   groupIds: string[],
 ): Promise<DeleteGroupsResult[]> {
-  demandArray('groupIds', groupIds)
+  requireArray('groupIds', groupIds)
   const outcomes = await admin.deleteGroups(groupIds, { failures: 'return' })
   const failed = outcomes.flatMap(({ key: groupId, error: ours }) => {
     if (ours === undefined) return []

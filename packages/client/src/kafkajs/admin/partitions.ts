@@ -8,7 +8,7 @@ import {
   KafkaJSDeleteTopicRecordsError,
 } from '../errors.ts'
 import { brokerErrorOf, kafkaJsErrorOf } from '../translation.ts'
-import { demandArray } from './arguments.ts'
+import { requireArray } from './arguments.ts'
 import type { ReplicaAssignment, SeekEntry } from './topics.ts'
 
 export interface DeleteTopicRecordsRequest {
@@ -53,7 +53,7 @@ export async function deleteTopicRecords(
   admin: OurAdmin,
   { topic, partitions }: DeleteTopicRecordsRequest,
 ): Promise<void> {
-  demandArray('partitions', partitions)
+  requireArray('partitions', partitions)
   const asked = partitions.map(({ partition, offset }) => ({ partition, offset: Number(offset) }))
   const request = { topic, partitions: asked }
   const outcomes = await admin.deleteTopicRecords(request, { failures: 'return' })
@@ -69,7 +69,7 @@ export async function alterPartitionReassignments(
   admin: OurAdmin,
   { topics, timeout }: AlterReassignmentsRequest,
 ): Promise<void> {
-  demandArray('topics', topics)
+  requireArray('topics', topics)
   const moves = topics.flatMap(({ topic, partitionAssignment }) => {
     return partitionAssignment.map(each => ({ topic, ...each }))
   })

@@ -4,8 +4,8 @@ import type { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { PartitionOffset } from '../consumer/run-config.ts'
 import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../errors.ts'
 import { type PartitionMetadata, partitionMetadataOf } from '../producer/partitioners.ts'
-import { brokerErrorOf, insisted } from '../translation.ts'
-import { demandArray } from './arguments.ts'
+import { brokerErrorOf, translatedAfterRetries } from '../translation.ts'
+import { requireArray } from './arguments.ts'
 
 export interface ReplicaAssignment {
   partition: number
@@ -66,7 +66,7 @@ export async function createTopics(
   admin: OurAdmin,
   { topics, validateOnly, waitForLeaders, timeout }: CreateTopicsRequest,
 ): Promise<boolean> {
-  demandArray('topics', topics)
+  requireArray('topics', topics)
   const asked = topics.map(({ configEntries = [], ...topic }) => ({
     ...topic,
     numPartitions: orDefault(topic.numPartitions),
@@ -90,15 +90,15 @@ export async function deleteTopics(
   admin: OurAdmin,
   { topics, timeout }: DeleteTopicsRequest,
 ): Promise<void> {
-  demandArray('topics', topics)
-  await insisted(() => admin.deleteTopics({ topics }, { timeoutMs: timeout }))
+  requireArray('topics', topics)
+  await translatedAfterRetries(() => admin.deleteTopics({ topics }, { timeoutMs: timeout }))
 }
 
 export async function createPartitions(
   admin: OurAdmin,
   { timeout, ...request }: CreatePartitionsRequest,
 ): Promise<boolean> {
-  demandArray('topicPartitions', request.topicPartitions)
+  requireArray('topicPartitions', request.topicPartitions)
   await admin.createPartitions(request, { timeoutMs: timeout })
   return true
 }
@@ -120,7 +120,7 @@ export async function fetchTopicOffsets(
   admin: OurAdmin,
   topic: string,
 ): Promise<TopicPartitionEnds[]> {
-  const found = await insisted(() => admin.fetchTopicOffsets(topic))
+  const found = await translatedAfterRetries(() => admin.fetchTopicOffsets(topic))
   return found.map(({ partition, high, low }) => {
     return { partition, offset: `${high}`, high: `${high}`, low: `${low}` }
   })
@@ -135,7 +135,9 @@ export async function fetchTopicOffsetsByTimestamp(
     const ends = await fetchTopicOffsets(admin, topic)
     return ends.map(({ partition, offset }) => ({ partition, offset }))
   }
-  const found = await insisted(() => admin.fetchTopicOffsetsByTimestamp(topic, timestamp))
+  const found = await translatedAfterRetries(() =>
+    admin.fetchTopicOffsetsByTimestamp(topic, timestamp),
+  )
   return found.map(({ partition, offset }) => ({ partition, offset: `${offset}` }))
 }
 

@@ -32,10 +32,10 @@ export interface MemberAssignment {
 }
 
 /** Applications omit the user data, although KafkaJS's types require it. */
-type Given<T extends { userData: Buffer }> = Omit<T, 'userData'> & { userData?: Buffer }
+type OptionalUserData<T extends { userData: Buffer }> = Omit<T, 'userData'> & { userData?: Buffer }
 
 const memberMetadata = {
-  encode({ version, topics, userData = noBytes }: Given<MemberMetadata>): Buffer {
+  encode({ version, topics, userData = noBytes }: OptionalUserData<MemberMetadata>): Buffer {
     const known = { ownedPartitions: [], generationId: -1, rackId: null }
     return withVersion(encodeSubscription({ topics, userData, ...known }, 0), version)
   },
@@ -48,7 +48,7 @@ const memberMetadata = {
 }
 
 const memberAssignment = {
-  encode({ version, assignment, userData = noBytes }: Given<MemberAssignment>): Buffer {
+  encode({ version, assignment, userData = noBytes }: OptionalUserData<MemberAssignment>): Buffer {
     const assignedPartitions = Object.entries(assignment).map(([topic, partitions]) => {
       return { topic, partitions }
     })

@@ -47,12 +47,12 @@ export type PartitionAssigner = (context: AssignerContext) => Assigner
 
 const { MemberMetadata, MemberAssignment } = AssignerProtocol
 
-interface KnowsPartitions {
+interface PartitionSource {
   cluster: Pick<Cluster, 'findTopicPartitionMetadata'>
 }
 
 /** Wraps the native round-robin assignor, for applications that call or extend it. */
-const roundRobin = ({ cluster }: KnowsPartitions): Assigner => ({
+const roundRobin = ({ cluster }: PartitionSource): Assigner => ({
   name: kafkaJsRoundRobin.name,
   version: 0,
 

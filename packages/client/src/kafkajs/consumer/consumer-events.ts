@@ -43,7 +43,7 @@ export function forwardEvents(consumer: OurConsumer, context: EventContext): voi
   consumer.on('heartbeat', () => {
     events.emit('consumer.heartbeat', { groupId, memberId, groupGenerationId })
   })
-  consumer.on('rebalance', ({ revoked, lost }) => progress.gone([...revoked, ...lost]))
+  consumer.on('rebalance', ({ revoked, lost }) => progress.revoked([...revoked, ...lost]))
   consumer.on('commit', ({ offsets, error }) => {
     if (error !== undefined) return
     progress.committed(offsets, nowMs())

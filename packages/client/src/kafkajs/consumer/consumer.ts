@@ -181,7 +181,7 @@ export class Consumer {
   }
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void> {
-    const { consumer } = this.#demandSession('commitOffsets')
+    const { consumer } = this.#requireSession('commitOffsets')
     const ours = offsets.map(({ topic, partition, offset, metadata }) => {
       return { topic, partition, offset: Number(offset), metadata: metadata ?? undefined }
     })
@@ -190,24 +190,24 @@ export class Consumer {
 
   /** Continues consuming at this offset; `-2` is the start of the log, `-1` the end. */
   seek({ topic, partition, offset }: TopicPartitionOffset): void {
-    const { consumer, progress } = this.#demandSession('seek')
+    const { consumer, progress } = this.#requireSession('seek')
     const target = { topic, partition, offset: namedOffsets.get(`${offset}`) ?? Number(offset) }
     try {
       consumer.seek(target)
     } catch (error) {
       throw asKafkaJsError(error)
     }
-    progress.sought(topic, partition)
+    progress.onSeek(topic, partition)
   }
 
   pause(topics: { topic: string; partitions?: number[] }[]): void {
-    const { consumer, progress } = this.#demandSession('pause')
+    const { consumer, progress } = this.#requireSession('pause')
     progress.pauses += 1
     consumer.pause(topics)
   }
 
   resume(topics: { topic: string; partitions?: number[] }[]): void {
-    const { consumer, progress } = this.#demandSession('resume')
+    const { consumer, progress } = this.#requireSession('resume')
     progress.pauses += 1
     consumer.resume(topics)
   }
@@ -309,7 +309,7 @@ export class Consumer {
     return matching?.fromBeginning ?? false
   }
 
-  #demandSession(what: string): Session {
+  #requireSession(what: string): Session {
     if (this.#session !== undefined) return this.#session
     throw new KafkaJSNonRetriableError(`${what} requires a running consumer: call run first`)
   }

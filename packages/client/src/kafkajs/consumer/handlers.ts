@@ -6,7 +6,7 @@ import type { Batch as OurBatch } from '../../consumer/message.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ConsumerPayloads } from '../event-payloads.ts'
 import { type Batch, kafkaBatch } from '../messages.ts'
-import { ActiveBatch, type WorkDependencies } from './batch-at-work.ts'
+import { ActiveBatch, type WorkDependencies } from './active-batch.ts'
 import type { EachBatchHandler, EachMessageHandler } from './run-config.ts'
 
 type Handle = (batch: OurBatch, work: ActiveBatch, given: Batch) => Promise<void>

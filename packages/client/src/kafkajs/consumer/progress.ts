@@ -52,7 +52,7 @@ export class Progress {
     return typeof intervalMs === 'number' && nowMs >= this.#committedAtMs + intervalMs
   }
 
-  gone(partitions: readonly TopicPartition[]): void {
+  revoked(partitions: readonly TopicPartition[]): void {
     for (const { topic, partition } of partitions) this.#resolved.delete(`${topic}-${partition}`)
   }
 
@@ -65,7 +65,7 @@ export class Progress {
     return { topics }
   }
 
-  sought(topic: string, partition: number): void {
+  onSeek(topic: string, partition: number): void {
     const key = `${topic}-${partition}`
     this.#resolved.delete(key)
     this.#seeks.set(key, this.seeks(topic, partition) + 1)

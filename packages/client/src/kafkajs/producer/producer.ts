@@ -17,9 +17,9 @@ import { Link } from '../link.ts'
 import type { Logger } from '../logger.ts'
 import type { Message } from '../messages.ts'
 import { NetworkEvents } from '../network-events.ts'
-import { brokersOf, demandSupported, openClient, type Shared } from '../options.ts'
+import { brokersOf, openClient, requireSupported, type Shared } from '../options.ts'
 import { type RetryOptions, retried, waitsOf } from '../retries.ts'
-import { insisted, translated } from '../translation.ts'
+import { translated, translatedAfterRetries } from '../translation.ts'
 import { type ICustomPartitioner, ownPartitioner, placed } from './partitioners.ts'
 
 export interface ProducerConfig {
@@ -105,7 +105,7 @@ export class Producer implements Sender {
   readonly #link = new Link(() => this.#open())
 
   constructor(shared: Shared, config: ProducerConfig) {
-    demandSupported(config, ['transactionalId'])
+    requireSupported(config, ['transactionalId'])
     const { createPartitioner } = config
     this.#shared = shared
     this.#config = config
@@ -146,7 +146,7 @@ export class Producer implements Sender {
 
   async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
     const { topicMessages = [], acks = -1, compression = 0 } = batch
-    for (const { topic, messages } of topicMessages) demandMessages(topic, messages)
+    for (const { topic, messages } of topicMessages) requireMessages(topic, messages)
     if (acks !== -1 && acks !== 0 && acks !== 1)
       throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
     if (this.isIdempotent() && acks !== -1) throw invalid('an idempotent producer must use acks -1')
@@ -155,7 +155,7 @@ export class Producer implements Sender {
       throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
     const connected = this.#link.client
     if (connected === undefined) throw new KafkaJSError('the producer is not connected')
-    const stored = await insisted(async () => {
+    const stored = await translatedAfterRetries(async () => {
       const partition = this.#partition
       const inPlace =
         partition === undefined
@@ -233,7 +233,7 @@ function ourMessage({ timestamp, ...message }: Message) {
   return timestamp === undefined ? message : { ...message, timestamp: Number(timestamp) }
 }
 
-function demandMessages(topic: string, messages: Message[]): void {
+function requireMessages(topic: string, messages: Message[]): void {
   if (typeof topic !== 'string' || topic === '') throw invalid('topic must be a non-empty string')
   if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`)
   if (messages.some(({ value }) => value === undefined)) {

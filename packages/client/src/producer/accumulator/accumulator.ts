@@ -17,7 +17,7 @@ import {
 import { renumberingFailure } from './renumbering.ts'
 import type { Settlement } from './settlement.ts'
 import { type LeaderView, type Shipment, Shipping, type ShippingLimits } from './shipping.ts'
-import { obstacleOf } from './timeout-cause.ts'
+import { timeoutCause } from './timeout-cause.ts'
 
 export interface AccumulatorOptions<S extends RecordSink, T> extends ShippingLimits {
   readonly sinks: Sinks<S, T>
@@ -109,7 +109,7 @@ export class Accumulator<S extends RecordSink, T> {
     const leastDeadlineMs = record.deadlineMs - Math.max(lingerMs, maxAgeDifferenceMs)
     const open = queue.openFor(recordBytes, record.settings, leastDeadlineMs)
     const growthBytes = open?.sink.growthFor(recordBytes) ?? recordBytes
-    if (!this.#memory.hasRoom(growthBytes)) return undefined
+    if (!this.#memory.hasCapacity(growthBytes)) return undefined
     if (open !== undefined) return open
     const likelyBytes = Math.min(queue.lastBatchBytes, queue.maxBatchBytes)
     const sink = this.#options.sinks.open(this.#memory.toBeginWith(likelyBytes, recordBytes))
@@ -304,7 +304,7 @@ export class Accumulator<S extends RecordSink, T> {
   #giveUpOverdue(nowMs: number, leaders: LeaderView): void {
     for (const queue of this.#active) {
       for (const batch of queue.overdue(nowMs)) {
-        const before = obstacleOf(queue, batch, leaders, this.#identityFailure)
+        const before = timeoutCause(queue, batch, leaders, this.#identityFailure)
         this.#giveUp(queue, batch, { code: 'ERR_DELIVERY_TIMEOUT', message: undefined, before })
       }
     }
@@ -323,7 +323,7 @@ export class Accumulator<S extends RecordSink, T> {
 
   #fail(queue: PartitionQueue<S, T>, batch: Batch<S, T>, failure: Failure): void {
     queue.drop(batch, batch.isAbandoned || failure.code === 'ERR_DELIVERY_TIMEOUT')
-    if (batch.isStored) this.#settle(queue, batch, storedSomewhere)
+    if (batch.isStored) this.#settle(queue, batch, storedAtUnknownOffset)
     else this.#settle(queue, batch, { kind: 'failed', failure })
   }
 
@@ -386,4 +386,4 @@ export class Accumulator<S extends RecordSink, T> {
 }
 
 /** The outcome of a batch known to be stored only from a later batch's acknowledgement. */
-const storedSomewhere = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const
+const storedAtUnknownOffset = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

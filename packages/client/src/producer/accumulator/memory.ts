@@ -23,7 +23,7 @@ export class Memory {
   }
 
   /** An empty buffer accepts any size. */
-  hasRoom(bytes: number): boolean {
+  hasCapacity(bytes: number): boolean {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#limitBytes
   }
 

@@ -162,7 +162,7 @@ export class PartitionQueue<S extends RecordSink, T> {
 
   /** Removes an acknowledged batch. */
   stored(batch: Batch<S, T>, nowMs: number): void {
-    this.#landed(batch)
+    this.#removeInFlight(batch)
     if (batch.identity !== undefined && batch.identity === this.#identity) {
       this.#proof = { atMs: nowMs, leaderEpoch: batch.leaderEpoch }
     }
@@ -172,7 +172,7 @@ export class PartitionQueue<S extends RecordSink, T> {
 
   /** Schedules a retry of the batch. */
   retry(batch: Batch<S, T>, retryAtMs: number): void {
-    this.#landed(batch)
+    this.#removeInFlight(batch)
     batch.state = 'waiting'
     batch.retryAtMs = retryAtMs
   }
@@ -195,7 +195,7 @@ export class PartitionQueue<S extends RecordSink, T> {
 
   /** Removes a failed or abandoned batch. If it had a sequence, the next batch follows a gap. */
   drop(batch: Batch<S, T>, hasTimedOut = false): void {
-    if (batch.state === 'inFlight') this.#landed(batch)
+    if (batch.state === 'inFlight') this.#removeInFlight(batch)
     batch.state = 'settled'
     const freshAt = this.#fresh.indexOf(batch)
     if (freshAt >= 0) {
@@ -214,7 +214,7 @@ export class PartitionQueue<S extends RecordSink, T> {
    * (`isComplete`). `parts` must not be empty.
    */
   replace(batch: Batch<S, T>, parts: readonly Batch<S, T>[], isComplete: boolean): void {
-    this.#landed(batch)
+    this.#removeInFlight(batch)
     batch.state = 'settled'
     let sequence = batch.baseSequence
     for (const part of parts) {
@@ -354,7 +354,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     this.#nextSequence = addToSequence(this.#nextSequence, batch.recordCount)
   }
 
-  #landed(batch: Batch<S, T>): void {
+  #removeInFlight(batch: Batch<S, T>): void {
     assert(batch.state === 'inFlight', 'a completed batch must be in flight', () => this.#name)
     this.#inFlight -= 1
   }

@@ -13,7 +13,7 @@ const behindOthers: Failure = {
 }
 
 /** `identityFailure`: why the producer has no id, if it has none. */
-export function obstacleOf<S extends RecordSink, T>(
+export function timeoutCause<S extends RecordSink, T>(
   { topic, partition }: PartitionQueue<S, T>,
   { lastFailure, state }: Batch<S, T>,
   leaders: LeaderView,

@@ -10,7 +10,7 @@ export const volumeConfig = 'log.dir.max.bytes'
 export const allBrokers = { type: 'broker', name: '' } as const
 
 /** State that the provisioner tracks because the cluster does not report it. */
-export interface Remembered {
+export interface TrackedState {
   /** The revision that each broker was started with. */
   readonly revisions: ReadonlyMap<number, Readonly<Record<string, string>>>
   readonly zones: ReadonlyMap<number, string>
@@ -21,7 +21,10 @@ export interface Remembered {
   readonly metricsPort: number | undefined
 }
 
-export async function look(admin: Admin, remembered: Remembered): Promise<FoundCluster> {
+export async function observeCluster(
+  admin: Admin,
+  remembered: TrackedState,
+): Promise<FoundCluster> {
   const [topics, live, users, acls] = await Promise.all([
     topicsOf(admin),
     liveConfigs(admin),

@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type ConfigChange,
+  type DesiredCluster,
   type FoundBroker,
   type FoundCluster,
   type FullAcl,
@@ -13,13 +14,12 @@ import {
   type Step,
   textOfAcl,
   textOfStep,
-  type WantedCluster,
 } from './plan-steps.ts'
 
 const zones = ['a', 'b', 'c']
 
 /** What a step does to a cluster; throws when it cannot be done. */
-function done(wanted: WantedCluster, found: FoundCluster, step: Step): FoundCluster {
+function done(wanted: DesiredCluster, found: FoundCluster, step: Step): FoundCluster {
   const { brokers, topics, users, acls } = found
   switch (step.kind) {
     case 'create':
@@ -118,7 +118,7 @@ const anyAcl = fc.record({ user: few, topic: few }).map(
   }),
 )
 
-const anyWanted = fc.record<WantedCluster>({
+const anyWanted = fc.record<DesiredCluster>({
   zones: fc.constantFrom(zones),
   brokersPerZone: fc.integer({ min: 1, max: 4 }),
   revision: configs,
@@ -163,7 +163,7 @@ test('from wherever one was interrupted the steps lead to what is wanted, and th
 })
 
 test('a plan says what was and what will be, but nothing secret', () => {
-  const wanted: WantedCluster = {
+  const wanted: DesiredCluster = {
     zones: ['a'],
     brokersPerZone: 1,
     revision: { 'connections.max.reauth.ms': '5000', 'ssl.key.password': 'new' },

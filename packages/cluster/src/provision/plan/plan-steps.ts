@@ -13,7 +13,7 @@ export interface ConfigChange {
   readonly to: string | undefined
 }
 
-export interface WantedTopic {
+export interface DesiredTopic {
   readonly name: string
   readonly partitions: number
   /** Used only at creation; undefined means the cluster's default. */
@@ -24,7 +24,7 @@ export interface WantedTopic {
 /** An ACL with all defaults filled in. */
 export type FullAcl = Required<Acl>
 
-export interface WantedCluster {
+export interface DesiredCluster {
   readonly zones: readonly string[]
   readonly brokersPerZone: number
   /** The static settings that a broker is started with; a change requires a restart. */
@@ -32,7 +32,7 @@ export interface WantedCluster {
   /** Dynamic cluster-wide broker configs, which take effect immediately. */
   readonly live: Configs
   readonly volumeBytes: number
-  readonly topics: readonly WantedTopic[]
+  readonly topics: readonly DesiredTopic[]
   /** Password fingerprints by user name. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
@@ -46,7 +46,7 @@ export interface FoundCluster {
   readonly live: Configs
   /** Undefined: limited only by the disk. */
   readonly volumeBytes: number | undefined
-  readonly topics: readonly Omit<WantedTopic, 'replicas'>[]
+  readonly topics: readonly Omit<DesiredTopic, 'replicas'>[]
   /** Only the provisioned users; others are ignored. */
   readonly users: Configs
   readonly acls: readonly FullAcl[]
@@ -77,7 +77,7 @@ export type Step =
   | { readonly kind: 'resizeVolumes'; readonly from: number | undefined; readonly bytes: number }
   | { readonly kind: 'setConfig'; readonly changes: readonly ConfigChange[] }
   | { readonly kind: 'serveMetrics'; readonly port: number }
-  | { readonly kind: 'createTopic'; readonly topic: WantedTopic }
+  | { readonly kind: 'createTopic'; readonly topic: DesiredTopic }
   | {
       readonly kind: 'addPartitions'
       readonly name: string
@@ -96,7 +96,7 @@ export type Step =
 const passing = /\.throttled\.(rate|replicas)$/
 
 /** Returns the steps in execution order. */
-export function planSteps(wanted: WantedCluster, found: FoundCluster): readonly Step[] {
+export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
   const { missing, surplus } = brokerSteps(wanted, found.brokers)
   const leaving = new Set(surplus.map(({ brokerId }) => brokerId))
   const staying = found.brokers.filter(({ brokerId }) => !leaving.has(brokerId))
@@ -118,7 +118,7 @@ export function planSteps(wanted: WantedCluster, found: FoundCluster): readonly 
 }
 
 /** The state of a cluster right after `create`. */
-export function newCluster({ zones, brokersPerZone, revision }: WantedCluster): FoundCluster {
+export function newCluster({ zones, brokersPerZone, revision }: DesiredCluster): FoundCluster {
   const brokers = Array.from({ length: zones.length * brokersPerZone }, (_, i) => {
     return { brokerId: i + 1, zone: zones[i % zones.length] ?? '', revision, replicas: 0 }
   })
@@ -133,7 +133,7 @@ export function newCluster({ zones, brokersPerZone, revision }: WantedCluster): 
   }
 }
 
-function brokerSteps({ zones, brokersPerZone }: WantedCluster, brokers: readonly FoundBroker[]) {
+function brokerSteps({ zones, brokersPerZone }: DesiredCluster, brokers: readonly FoundBroker[]) {
   const missing: Step[] = []
   const surplus: (Step & { readonly kind: 'removeBroker' })[] = []
   // Round-robin over the zones, so that they stay balanced.
@@ -162,21 +162,21 @@ function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
 }
 
 /** Volumes never shrink: a larger one was expanded because the space was needed. */
-function volumeSteps({ volumeBytes }: WantedCluster, found: FoundCluster): readonly Step[] {
+function volumeSteps({ volumeBytes }: DesiredCluster, found: FoundCluster): readonly Step[] {
   if (found.volumeBytes !== undefined && found.volumeBytes >= volumeBytes) return []
   return [{ kind: 'resizeVolumes', from: found.volumeBytes, bytes: volumeBytes }]
 }
 
-function configSteps({ live }: WantedCluster, found: FoundCluster): readonly Step[] {
+function configSteps({ live }: DesiredCluster, found: FoundCluster): readonly Step[] {
   const changes = changesTo(live, found.live)
   return changes.length === 0 ? [] : [{ kind: 'setConfig', changes }]
 }
 
-function metricsSteps({ metricsPort: port }: WantedCluster, found: FoundCluster): readonly Step[] {
+function metricsSteps({ metricsPort: port }: DesiredCluster, found: FoundCluster): readonly Step[] {
   return port === undefined || port === found.metricsPort ? [] : [{ kind: 'serveMetrics', port }]
 }
 
-function topicSteps(topic: WantedTopic, topics: FoundCluster['topics']): readonly Step[] {
+function topicSteps(topic: DesiredTopic, topics: FoundCluster['topics']): readonly Step[] {
   const { name, partitions } = topic
   const found = topics.find(each => each.name === name)
   if (found === undefined) return [{ kind: 'createTopic', topic }]
@@ -190,7 +190,7 @@ function topicSteps(topic: WantedTopic, topics: FoundCluster['topics']): readonl
 }
 
 /** Adds ACLs before users, and adds before removing, to avoid briefly granting extra access. */
-function accessSteps(wanted: WantedCluster, found: FoundCluster): readonly Step[] {
+function accessSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {
     const there = new Set(acls.map(textOfAcl))
     return (acl: FullAcl): boolean => there.has(textOfAcl(acl))

@@ -4,7 +4,7 @@ import { isLiveConfig } from '@klamm/broker/config'
 import type { ClusterSpec } from '../../spec.ts'
 import { brokerTypes, limitsOf, memoryOf } from '../broker-types.ts'
 import type { CheckedProvision } from '../spec.ts'
-import type { WantedCluster } from './plan-steps.ts'
+import type { DesiredCluster } from './plan-steps.ts'
 
 const authorization = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -33,11 +33,11 @@ export function startSpec(spec: CheckedProvision, dataDirectory: string): Cluste
 }
 
 /** The desired state. `users` has the password fingerprints; `version` is the Klamm to run. */
-export function wantedCluster(
+export function desiredCluster(
   spec: CheckedProvision,
   users: Readonly<Record<string, string>>,
   version: string,
-): WantedCluster {
+): DesiredCluster {
   const { config = {}, metricsPort, heapMiB } = startSpec(spec, '')
   return {
     zones: Object.keys(spec.network.subnets),

@@ -22,7 +22,7 @@ export class Healing {
     })
   }
 
-  get isUnderWay(): boolean {
+  get isInProgress(): boolean {
     return this.#operation !== undefined
   }
 
@@ -31,7 +31,7 @@ export class Healing {
     return this.#loss !== undefined && this.#operation === undefined
   }
 
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const running = new Set(this.#cluster.brokers.map(({ brokerId }) => brokerId))
     const away = this.#cluster.brokerIds.filter(id => !running.has(id))
     if (this.#operation === undefined) {

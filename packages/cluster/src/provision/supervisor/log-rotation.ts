@@ -4,7 +4,7 @@
 import { copyFile, rm, stat, truncate } from 'node:fs/promises'
 import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
 
-export interface LogKeeperOptions {
+export interface LogRotationOptions {
   readonly path: string
   readonly maxBytes?: number
   readonly clock: Clock
@@ -16,10 +16,10 @@ const defaultMaxBytes = 50 * 1024 * 1024
 const checkIntervalMs = 60_000
 
 export class LogRotation implements AsyncDisposable {
-  readonly #options: LogKeeperOptions
+  readonly #options: LogRotationOptions
   readonly #scope: TaskScope
 
-  constructor(options: LogKeeperOptions) {
+  constructor(options: LogRotationOptions) {
     this.#options = options
     this.#scope = new TaskScope((_task, error) => {
       options.log.error('log file rotation stopped after an unexpected error', { error })

@@ -14,16 +14,16 @@ import { startWith } from '../../start-cluster.ts'
 import { Journal, type Operation } from '../journal.ts'
 import { fingerprintOf, isPassword } from '../passwords.ts'
 import { allInSync, carryOut, type Site } from '../plan/apply-plan.ts'
-import { look } from '../plan/observed-state.ts'
+import { observeCluster } from '../plan/observed-state.ts'
 import {
+  type DesiredCluster,
   newCluster,
   planSteps,
   type Step,
   textOfAcl,
   textOfStep,
-  type WantedCluster,
 } from '../plan/plan-steps.ts'
-import { startSpec, wantedCluster } from '../plan/settings.ts'
+import { desiredCluster, startSpec } from '../plan/settings.ts'
 import {
   type CheckedProvision,
   checkChange,
@@ -82,9 +82,9 @@ export class Provisioner implements AsyncDisposable {
   readonly #log: Logger
   readonly #tasks: TaskScope
   #cluster: Cluster | undefined
-  #keeper: BrokerProcesses | undefined
+  #processes: BrokerProcesses | undefined
   /** Set after taking over from a supervisor of another version, which may still run brokers. */
-  #heir: UpgradeLauncher | undefined
+  #upgradeLauncher: UpgradeLauncher | undefined
   #admin: Admin | undefined
   /** The revision that each broker was started with, and its zone. */
   readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
@@ -134,7 +134,7 @@ export class Provisioner implements AsyncDisposable {
   async plan(spec: ProvisionSpec, version: string): Promise<readonly string[]> {
     const checked = checkProvision(spec, this.#journal.facts.spec)
     checkChange(this.#journal.facts.spec, checked)
-    const wanted = wantedCluster(checked, this.#fingerprints(checked), version)
+    const wanted = desiredCluster(checked, this.#fingerprints(checked), version)
     return (await this.#plan(wanted)).map(textOfStep)
   }
 
@@ -178,17 +178,17 @@ export class Provisioner implements AsyncDisposable {
   handOver(program: SupervisorProgram): Promise<BrokerProcesses | undefined> {
     return this.#enqueue(async () => {
       const successor = await startSuccessor(program, this.#directory)
-      const keeper = this.#keeper
+      const keeper = this.#processes
       const brokers = (this.#cluster?.brokers ?? []).map(({ brokerId, listeners }) => ({
         brokerId,
         ports: listeners.map(({ port }) => port),
         revision: this.#revisions.get(brokerId) ?? {},
       }))
       this.#isOver = true
-      keeper?.giveTo(successor)
+      keeper?.transferTo(successor)
       await this.#close()
       const socketDirectory = keeper?.socketDirectory ?? ''
-      successor.say({ kind: 'heritage', heritage: { socketDirectory, brokers } })
+      successor.send({ kind: 'heritage', heritage: { socketDirectory, brokers } })
       return keeper
     })
   }
@@ -246,7 +246,7 @@ export class Provisioner implements AsyncDisposable {
     spec: CheckedProvision,
     shown: ReturnType<typeof withoutSecrets>,
   ): Promise<Operation | undefined> {
-    const wanted = wantedCluster(spec, this.#fingerprints(spec), this.#version)
+    const wanted = desiredCluster(spec, this.#fingerprints(spec), this.#version)
     checkChange(this.#journal.facts.spec, spec)
     let steps = await this.#plan(wanted)
     if (steps.length === 0) return undefined
@@ -269,7 +269,7 @@ export class Provisioner implements AsyncDisposable {
         }
         steps = await this.#plan(wanted)
       }
-      this.#heir?.release()
+      this.#upgradeLauncher?.release()
       await this.#journal.remember({ acls: wanted.acls })
       await this.#journal.end(operation)
       return operation
@@ -279,7 +279,7 @@ export class Provisioner implements AsyncDisposable {
     }
   }
 
-  async #plan(wanted: WantedCluster): Promise<readonly Step[]> {
+  async #plan(wanted: DesiredCluster): Promise<readonly Step[]> {
     const admin = this.#admin
     if (admin !== undefined) {
       const { users, acls } = this.#journal.facts
@@ -287,14 +287,14 @@ export class Provisioner implements AsyncDisposable {
       const metricsPort = url === undefined ? undefined : Number(new URL(url).port)
       const [revisions, zones] = [this.#revisions, this.#zones]
       const remembered = { revisions, zones, users, acls, metricsPort }
-      return planSteps(wanted, await look(admin, remembered))
+      return planSteps(wanted, await observeCluster(admin, remembered))
     }
     // The remaining steps can be planned only once the brokers are running.
     if (this.#journal.facts.begunWith !== undefined) return [{ kind: 'start' }]
     return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
   }
 
-  async #carryOut(step: Step, spec: CheckedProvision, wanted: WantedCluster): Promise<void> {
+  async #carryOut(step: Step, spec: CheckedProvision, wanted: DesiredCluster): Promise<void> {
     if (step.kind === 'create' || step.kind === 'start') {
       await this.#start(spec, wanted)
       return
@@ -317,7 +317,7 @@ export class Provisioner implements AsyncDisposable {
     await this.#rememberUser(step, wanted)
   }
 
-  async #rememberUser(step: Step, wanted: WantedCluster): Promise<void> {
+  async #rememberUser(step: Step, wanted: DesiredCluster): Promise<void> {
     if (step.kind !== 'setPassword' && step.kind !== 'removeUser') return
     const { [step.user]: _, ...others } = this.#journal.facts.users
     const fingerprint = wanted.users[step.user]
@@ -325,7 +325,7 @@ export class Provisioner implements AsyncDisposable {
     await this.#journal.remember({ users: { ...others, ...own } })
   }
 
-  async #start(spec: CheckedProvision, { revision }: WantedCluster): Promise<void> {
+  async #start(spec: CheckedProvision, { revision }: DesiredCluster): Promise<void> {
     // Close a cluster that never became ready or has lost all its brokers.
     await this.#closeCluster()
     const keeper = new BrokerProcesses(await ProcessLauncher.open())
@@ -339,11 +339,15 @@ export class Provisioner implements AsyncDisposable {
       return
     }
     const launcher = await ProcessLauncher.open(socketDirectory)
-    this.#heir = new UpgradeLauncher(launcher, old, brokers, this.#clock)
+    this.#upgradeLauncher = new UpgradeLauncher(launcher, old, brokers, this.#clock)
     const revisions = new Map(brokers.map(({ brokerId, revision }) => [brokerId, revision]))
     // The stored spec has no secrets, but no broker is started until `apply` supplies them.
     const begun = this.#startSpec(checkStored(spec))
-    await this.#run(new BrokerProcesses(this.#heir), begun, id => revisions.get(id) ?? {})
+    await this.#run(
+      new BrokerProcesses(this.#upgradeLauncher),
+      begun,
+      id => revisions.get(id) ?? {},
+    )
   }
 
   async #run(
@@ -352,7 +356,7 @@ export class Provisioner implements AsyncDisposable {
     revisionOf: (brokerId: number) => Readonly<Record<string, string>>,
   ): Promise<void> {
     const cluster = await startWith(async () => keeper, spec)
-    this.#keeper = keeper
+    this.#processes = keeper
     this.#cluster = cluster
     this.#revisions.clear()
     for (const { brokerId, zone } of cluster.brokers) {
@@ -389,8 +393,8 @@ export class Provisioner implements AsyncDisposable {
     while (this.#cluster === cluster) {
       await this.#clock.sleep(watchMs, signal)
       try {
-        if (!this.#isBusy || healing.isUnderWay) await healing.look()
-        if (!this.#isBusy && !healing.isUnderWay) await volumes.look()
+        if (!this.#isBusy || healing.isInProgress) await healing.check()
+        if (!this.#isBusy && !healing.isInProgress) await volumes.check()
       } catch (error) {
         // A failed request is retried at the next check.
         if (!KafkaError.is(error)) throw error

@@ -7,7 +7,7 @@ import { type Logger, StorageError } from '@klamm/base/env'
 import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
 import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
 import { type Inheritance, inherit, logName } from '../upgrade/next-supervisor.ts'
-import { versionHere } from '../upgrade/version.ts'
+import { installedVersion } from '../upgrade/version.ts'
 import { ControlServer } from './control-server.ts'
 import { LogRotation } from './log-rotation.ts'
 import { Provisioner } from './provisioner.ts'
@@ -20,7 +20,7 @@ export async function runSupervisor(directory: string): Promise<void> {
   collectByAllMemory()
   const log = createLogger({ level: 'info' })
   // Computed at startup, because an upgrade may replace the files later.
-  const version = versionHere()
+  const version = installedVersion()
   const isSuccessor = process.connected
   const inherited = isSuccessor ? await inherit(directory) : undefined
   if (isSuccessor && inherited === undefined) return

@@ -11,7 +11,7 @@ export class Volumes {
   readonly #admin: Admin
   readonly #journal: Journal
   readonly #clock: Clock
-  #lookedMs = Number.NEGATIVE_INFINITY
+  #checkedMs = Number.NEGATIVE_INFINITY
 
   constructor(admin: Admin, journal: Journal, clock: Clock) {
     this.#admin = admin
@@ -20,13 +20,13 @@ export class Volumes {
   }
 
   /** Does nothing until `checkEvery` has passed since the last check. */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { spec, grownMs } = this.#journal.facts
     if (spec === undefined) return
     const rule = checkStored(spec).storage.autoExpand
     const nowMs = this.#clock.monotonicMs()
-    if (rule === undefined || nowMs - this.#lookedMs < rule.checkEvery) return
-    this.#lookedMs = nowMs
+    if (rule === undefined || nowMs - this.#checkedMs < rule.checkEvery) return
+    this.#checkedMs = nowMs
     const { [volumeConfig]: volume } = await liveConfigs(this.#admin)
     // Without a volume limit there is nothing to expand.
     if (volume === undefined) return

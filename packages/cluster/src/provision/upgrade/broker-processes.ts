@@ -4,9 +4,9 @@
 
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
 import type { NodeOptions } from '../../node/node-options.ts'
-import type { FromNew, FromOld, Line } from './handover-protocol.ts'
+import type { Channel, FromNew, FromOld } from './handover-protocol.ts'
 
-interface Kept {
+interface BrokerProcess {
   readonly node: NodeHandle
   readonly options: NodeOptions
   hasEnded: boolean
@@ -23,8 +23,8 @@ export class BrokerProcesses implements ProcessStarter {
   readonly clients: Launcher['clients']
   readonly socketDirectory: string
   readonly #launcher: ProcessStarter
-  readonly #kept = new Map<number, Kept>()
-  #successor: Line<FromOld, FromNew> | undefined
+  readonly #processes = new Map<number, BrokerProcess>()
+  #successor: Channel<FromOld, FromNew> | undefined
 
   constructor(launcher: ProcessStarter) {
     this.#launcher = launcher
@@ -37,11 +37,11 @@ export class BrokerProcesses implements ProcessStarter {
       onFailure: (brokerId, error) => {
         this.#ended(brokerId)
         if (this.#successor === undefined) events.onFailure(brokerId, error)
-        else this.#successor.say({ kind: 'broke', brokerId, error: error.message })
+        else this.#successor.send({ kind: 'broke', brokerId, error: error.message })
       },
     })
     const { brokerId, ports } = node
-    this.#kept.set(brokerId, { node, options, hasEnded: false })
+    this.#processes.set(brokerId, { node, options, hasEnded: false })
     const unlessGiven = async (end: () => Promise<void>): Promise<void> => {
       if (this.#successor === undefined) await end()
     }
@@ -59,7 +59,7 @@ export class BrokerProcesses implements ProcessStarter {
   }
 
   /** Transfers control to the new supervisor. After this, closing the cluster stops no broker. */
-  giveTo(successor: Line<FromOld, FromNew>): void {
+  transferTo(successor: Channel<FromOld, FromNew>): void {
     this.#successor = successor
   }
 
@@ -77,7 +77,7 @@ export class BrokerProcesses implements ProcessStarter {
       () => ended.resolve(),
     )
     await ended.promise
-    const left = [...this.#kept.values()].filter(({ hasEnded }) => !hasEnded)
+    const left = [...this.#processes.values()].filter(({ hasEnded }) => !hasEnded)
     await Promise.allSettled(left.map(({ node }) => node.stop('all')))
   }
 
@@ -92,18 +92,18 @@ export class BrokerProcesses implements ProcessStarter {
 
   async #answer(
     { id, brokerId, wish, argument }: FromNew & { readonly kind: 'ask' },
-    successor: Line<FromOld, FromNew>,
+    successor: Channel<FromOld, FromNew>,
   ): Promise<void> {
     try {
-      const kept = this.#kept.get(brokerId)
+      const kept = this.#processes.get(brokerId)
       if (kept === undefined)
         throw new Error(`broker ${brokerId} is unknown to the previous supervisor`)
       if (wish === 'stop' || wish === 'kill') this.#ended(brokerId)
       const value =
         wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)
-      successor.say({ kind: 'answer', id, value })
+      successor.send({ kind: 'answer', id, value })
     } catch (error) {
-      successor.say({
+      successor.send({
         kind: 'answer',
         id,
         error: error instanceof Error ? error.message : `${error}`,
@@ -112,11 +112,11 @@ export class BrokerProcesses implements ProcessStarter {
   }
 
   #ended(brokerId: number): void {
-    const kept = this.#kept.get(brokerId)
+    const kept = this.#processes.get(brokerId)
     if (kept !== undefined) kept.hasEnded = true
   }
 
-  async #launchAgain({ options }: Kept): Promise<readonly number[]> {
+  async #launchAgain({ options }: BrokerProcess): Promise<readonly number[]> {
     // Failures are reported to the new supervisor, not to this callback.
     const { ports } = await this.launch(options, { onFailure: () => undefined })
     return ports

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import type { NodeEvents } from '../../launch/launcher.ts'
 import type { NodeOptions } from '../../node/node-options.ts'
 import { BrokerProcesses, type ProcessStarter } from './broker-processes.ts'
-import type { FromNew, FromOld, Line } from './handover-protocol.ts'
+import type { Channel, FromNew, FromOld } from './handover-protocol.ts'
 import { UpgradeLauncher } from './upgrade-launcher.ts'
 
 /** Starts what only writes down what is done to it. */
@@ -53,10 +53,10 @@ class Script implements ProcessStarter {
 }
 
 /** Two ends that hear each other after a while, as processes do. */
-function lines(): readonly [Line<FromOld, FromNew>, Line<FromNew, FromOld>] {
+function lines(): readonly [Channel<FromOld, FromNew>, Channel<FromNew, FromOld>] {
   const ends: { heard: (message: never) => void; ended: () => void }[] = []
   const end = (own: number) => ({
-    say: (message: object) => {
+    send: (message: object) => {
       const copy = structuredClone(message)
       void Promise.resolve().then(() => ends[1 - own]?.heard(copy as never))
     },
@@ -80,7 +80,7 @@ async function succession() {
   const keeper = new BrokerProcesses(old)
   const before = await Promise.all([1, 2].map(id => keeper.launch(options(id), { onFailure })))
   const [toNew, toOld] = lines()
-  keeper.giveTo(toNew)
+  keeper.transferTo(toNew)
   // The cluster of the old one is closed.
   for (const node of before) await node.stop('all')
   await keeper[Symbol.asyncDispose]()

@@ -5,7 +5,7 @@
 import type { NodeHandle } from '../../launch/launcher.ts'
 
 /** A request for one broker. `launch` restarts it with its previous options. */
-export type Wish = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
+export type BrokerCommand = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
 
 /** A running broker that is handed over. */
 export interface Inherited {
@@ -41,14 +41,14 @@ export type FromNew =
       readonly kind: 'ask'
       readonly id: number
       readonly brokerId: number
-      readonly wish: Wish
+      readonly wish: BrokerCommand
       readonly argument?: unknown
     }
 
 /** A message channel between two processes. Each side is notified when the other disconnects. */
-export interface Line<Said, Heard> {
-  say(message: Said): void
+export interface Channel<Outgoing, Incoming> {
+  send(message: Outgoing): void
   /** Call once, before any other method. */
-  listen(onMessage: (message: Heard) => void, onEnd: () => void): void
+  listen(onMessage: (message: Incoming) => void, onEnd: () => void): void
   end(): void
 }

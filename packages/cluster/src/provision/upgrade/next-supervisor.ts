@@ -66,9 +66,9 @@ export async function inherit(directory: string): Promise<Inheritance | undefine
   try {
     const { spec } = await readJournal(directory)
     if (spec !== undefined) checkSpec(startSpec(checkStored(spec), directory))
-    old.say({ kind: 'ready' })
+    old.send({ kind: 'ready' })
   } catch (error) {
-    old.say({ kind: 'ready', error: error instanceof Error ? error.message : String(error) })
+    old.send({ kind: 'ready', error: error instanceof Error ? error.message : String(error) })
   }
   const given = await old.next()
   return given?.kind === 'heritage' ? { old, heritage: given.heritage } : undefined

@@ -1,7 +1,7 @@
 // An IPC channel between a parent and a child process.
 
 import type { ChildProcess } from 'node:child_process'
-import type { Line } from './handover-protocol.ts'
+import type { Channel } from './handover-protocol.ts'
 
 /** One end of the channel: `process` in the child, or the ChildProcess in the parent. */
 interface End extends Pick<ChildProcess, 'connected' | 'disconnect'> {
@@ -10,16 +10,18 @@ interface End extends Pick<ChildProcess, 'connected' | 'disconnect'> {
 }
 
 /** Buffers messages that arrive before a listener is set. */
-export class ProcessChannel<Said extends object, Heard> implements Line<Said, Heard> {
+export class ProcessChannel<Outgoing extends object, Incoming>
+  implements Channel<Outgoing, Incoming>
+{
   readonly #end: End
-  readonly #early: Heard[] = []
+  readonly #early: Incoming[] = []
   #hasEnded = false
-  #onMessage = (message: Heard): void => void this.#early.push(message)
+  #onMessage = (message: Incoming): void => void this.#early.push(message)
   #onEnd = (): void => undefined
 
   constructor(end: End) {
     this.#end = end
-    end.on('message', message => this.#onMessage(message as Heard))
+    end.on('message', message => this.#onMessage(message as Incoming))
     const ended = (): void => {
       if (this.#hasEnded) return
       this.#hasEnded = true
@@ -30,12 +32,12 @@ export class ProcessChannel<Said extends object, Heard> implements Line<Said, He
     end.on('error', ended)
   }
 
-  say(message: Said): void {
+  send(message: Outgoing): void {
     // Messages to a disconnected peer are dropped; `listen` reports the disconnect.
     if (this.#end.connected) this.#end.send?.(message, () => undefined)
   }
 
-  listen(onMessage: (message: Heard) => void, onEnd: () => void): void {
+  listen(onMessage: (message: Incoming) => void, onEnd: () => void): void {
     this.#onMessage = onMessage
     this.#onEnd = onEnd
     for (const message of this.#early.splice(0)) onMessage(message)
@@ -43,12 +45,12 @@ export class ProcessChannel<Said extends object, Heard> implements Line<Said, He
   }
 
   /** The next message; undefined once the channel is closed. */
-  next(): Promise<Heard | undefined> {
+  next(): Promise<Incoming | undefined> {
     const early = this.#early.shift()
     if (early !== undefined || this.#hasEnded) return Promise.resolve(early)
     return new Promise(resolve => {
-      const keep = (message: Heard): void => void this.#early.push(message)
-      const heard = (message: Heard | undefined): void => {
+      const keep = (message: Incoming): void => void this.#early.push(message)
+      const heard = (message: Incoming | undefined): void => {
         this.#onMessage = keep
         this.#onEnd = () => undefined
         resolve(message)

@@ -6,7 +6,7 @@ import { type Clock, TimeoutError } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '../../launch/launcher.ts'
 import type { NodeOptions } from '../../node/node-options.ts'
 import type { ProcessStarter } from './broker-processes.ts'
-import type { FromNew, FromOld, Inherited, Line, Wish } from './handover-protocol.ts'
+import type { BrokerCommand, Channel, FromNew, FromOld, Inherited } from './handover-protocol.ts'
 
 /** A broker that is not ready after this many ms counts as having failed to start. */
 const servingLimitMs = 600_000
@@ -20,19 +20,19 @@ export class UpgradeLauncher implements ProcessStarter {
   readonly clients: Launcher['clients']
   readonly socketDirectory: string
   readonly #launcher: ProcessStarter
-  readonly #old: Line<FromNew, FromOld>
+  readonly #old: Channel<FromNew, FromOld>
   readonly #clock: Clock
   /** The ports of the brokers that still run under the old supervisor, by broker id. */
   readonly #running = new Map<number, readonly number[]>()
   readonly #turns = new Map<number, Turn>()
   readonly #events = new Map<number, NodeEvents>()
-  readonly #asked = new Map<number, PromiseWithResolvers<unknown>>()
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
   #nextId = 1
   #isDisconnected = false
 
   constructor(
     launcher: ProcessStarter,
-    old: Line<FromNew, FromOld>,
+    old: Channel<FromNew, FromOld>,
     brokers: readonly Pick<Inherited, 'brokerId' | 'ports'>[],
     clock: Clock,
   ) {
@@ -133,19 +133,19 @@ export class UpgradeLauncher implements ProcessStarter {
     this.#turns.set(brokerId, 'ours')
   }
 
-  #ask(brokerId: number, wish: Wish, argument?: unknown): Promise<unknown> {
-    if (this.#isDisconnected) return Promise.reject(gone())
+  #ask(brokerId: number, wish: BrokerCommand, argument?: unknown): Promise<unknown> {
+    if (this.#isDisconnected) return Promise.reject(supervisorExited())
     const id = this.#nextId++
     const answer = Promise.withResolvers<unknown>()
-    this.#asked.set(id, answer)
-    this.#old.say({ kind: 'ask', id, brokerId, wish, argument })
+    this.#pending.set(id, answer)
+    this.#old.send({ kind: 'ask', id, brokerId, wish, argument })
     return answer.promise
   }
 
   #onMessage(message: FromOld): void {
     if (message.kind === 'answer') {
-      const answer = this.#asked.get(message.id)
-      this.#asked.delete(message.id)
+      const answer = this.#pending.get(message.id)
+      this.#pending.delete(message.id)
       if (message.error === undefined) answer?.resolve(message.value)
       else answer?.reject(new Error(message.error))
     } else if (message.kind === 'broke') this.#onCrash(message.brokerId, new Error(message.error))
@@ -162,12 +162,12 @@ export class UpgradeLauncher implements ProcessStarter {
    */
   #onDisconnect(): void {
     this.#isDisconnected = true
-    for (const answer of this.#asked.values()) answer.reject(gone())
-    this.#asked.clear()
-    for (const brokerId of [...this.#running.keys()]) this.#onCrash(brokerId, gone())
+    for (const answer of this.#pending.values()) answer.reject(supervisorExited())
+    this.#pending.clear()
+    for (const brokerId of [...this.#running.keys()]) this.#onCrash(brokerId, supervisorExited())
   }
 }
 
-function gone(): Error {
+function supervisorExited(): Error {
   return new Error('the supervisor of the previous version has exited')
 }

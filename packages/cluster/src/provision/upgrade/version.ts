@@ -12,7 +12,7 @@ interface Manifest {
 }
 
 /** The installed version, such as `0.1.0+3f2a9c1b`: the release plus a hash of all the rest. */
-export function versionHere(): string {
+export function installedVersion(): string {
   const root = packageOf(fileURLToPath(import.meta.url))
   const { version, dependencies = {} } = manifestIn(root)
   // A release bundles all workspace packages into one, so this list is empty there.

@@ -24,7 +24,7 @@ export type GroupChange =
 export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange>
 
 /** An outcome without any effect. */
-export const nothing: GroupOutcome = {
+export const emptyOutcome: GroupOutcome = {
   records: [],
   changes: [],
   answers: [],

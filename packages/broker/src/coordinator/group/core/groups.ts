@@ -18,7 +18,7 @@ import {
   syncExpired,
 } from './classic/rebalance.ts'
 import { sync } from './classic/sync.ts'
-import { Effects, type GroupChange, type GroupOutcome, nothing } from './effects.ts'
+import { Effects, emptyOutcome, type GroupChange, type GroupOutcome } from './effects.ts'
 import * as decisions from './offset-decisions.ts'
 import { Offsets } from './offsets.ts'
 import type { GroupOperation, JoinOperation, RequestOperation, SyncOperation } from './operation.ts'
@@ -116,14 +116,14 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
   committed(record: GroupRecord, at: Instant): GroupOutcome {
     if (record.kind === 'offsetCommit' || record.kind === 'offsetTombstone') {
       this.#offsets.committed(record)
-      return nothing
+      return emptyOutcome
     }
     const group = this.#groups.get(record.groupId)
-    if (record.kind === 'groupTombstone' || group === undefined) return nothing
+    if (record.kind === 'groupTombstone' || group === undefined) return emptyOutcome
     // Discard the assignment if another rebalance has started meanwhile.
     const isAwaited =
       group.state === 'completingRebalance' && group.generationId === record.generationId
-    if (!isAwaited) return nothing
+    if (!isAwaited) return emptyOutcome
     const assignments = new Map<string, Uint8Array>()
     for (const { memberId, assignment } of record.members) assignments.set(memberId, assignment)
     const effects = new Effects(at, this.#config)
@@ -322,7 +322,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
 
   #onGroup(groupId: string, effects: Effects, decide: (group: ClassicGroup) => void): GroupOutcome {
     const group = this.#groups.get(groupId)?.clone()
-    if (group === undefined) return nothing
+    if (group === undefined) return emptyOutcome
     decide(group)
     return this.#changed(group, effects)
   }

@@ -1,7 +1,7 @@
 // Mistakes that somebody could make, each around groups that make none, and the rule that each of
 // them breaks. A checker that does not notice its mutant proves nothing.
 
-import { type GroupChange, type GroupOutcome, nothing } from '../../group/core/effects.ts'
+import { emptyOutcome, type GroupChange, type GroupOutcome } from '../../group/core/effects.ts'
 import type { Groups } from '../../group/core/groups.ts'
 import type { GroupOperation } from '../../group/core/operation.ts'
 import type { GroupRecord } from '../../group/core/records.ts'
@@ -142,7 +142,7 @@ export const mutants: readonly Mutant[] = [
     name: 'nobody notices that a member is silent',
     rule: 'GRP-6',
     options: deciding((_groups, decide) => (operation, at) => {
-      return operation.kind === 'sessionExpired' ? nothing : decide(operation, at)
+      return operation.kind === 'sessionExpired' ? emptyOutcome : decide(operation, at)
     }),
   },
   {
@@ -150,7 +150,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'GRP-6',
     options: deciding((_groups, decide) => (operation, at) => {
       return operation.kind === 'joinExpired' || operation.kind === 'sessionExpired'
-        ? nothing
+        ? emptyOutcome
         : decide(operation, at)
     }),
   },

@@ -132,7 +132,7 @@ function followerFetched(leader: PartitionLeader, line: Command): readonly strin
     fetchOffset,
     lastFetchedEpoch: line.number('last', -1),
     logStartOffset: line.number('start', 0),
-    hasRoom: line.number('room', 1) > 0,
+    hasDiskSpace: line.number('room', 1) > 0,
     nowMs: line.number('at'),
   })
   return result.kind === 'read' ? [] : [describeFetchResult(result)]

@@ -27,7 +27,7 @@ export function accessOf(
     policy: { superUsers: new Set<string>(), allowsWithoutAcl: false, ...policy },
   }
   const asker = { principal: 'User:alice', host: '10.0.0.1' }
-  return new Access(asker, { rules, topicName: id => topicNames.get(id), remembered: () => {} })
+  return new Access(asker, { rules, topicName: id => topicNames.get(id), onCached: () => {} })
 }
 
 interface Options {

@@ -210,7 +210,8 @@ function isUnchanged(group: ClassicGroup, old: Member, member: Member): boolean 
   const before = subscribedTopics(metadataOf(old, protocolName))
   const after = subscribedTopics(metadataOf(member, protocolName))
   if (before === undefined || after === undefined) return true
-  return new Set(before).symmetricDifference(new Set(after)).size === 0
+  const [had, has] = [new Set(before), new Set(after)]
+  return had.size === has.size && [...had].every(topic => has.has(topic))
 }
 
 /**

@@ -25,7 +25,7 @@ export function isOfItem(error: unknown): error is KafkaError {
  * Sends each broker its share of the items, in parallel. A failed request fails only that share;
  * `onFailure` is called with it so that the caller can invalidate cached routing.
  */
-export async function askEach<K, T>(
+export async function requestEach<K, T>(
   shares: ReadonlyMap<number, readonly K[]>,
   ask: (brokerId: number, share: readonly K[]) => Promise<ReadonlyMap<K, T | KafkaError>>,
   onFailure: (share: readonly K[]) => void = () => {},

@@ -20,7 +20,7 @@ export interface AnyOptions {
  * Settles as the first attempt does, unless that is slow and a second, hedged attempt succeeds
  * first. `ask` receives the target broker and its timeout in ms.
  */
-export function askAny<T>(
+export function requestAnyBroker<T>(
   { env, brokers, requestTimeoutMs, avoided }: AnyOptions,
   ask: (target: Target, timeoutMs: number) => Promise<T>,
 ): Promise<T> {

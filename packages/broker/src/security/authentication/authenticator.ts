@@ -31,7 +31,7 @@ const known: ReadonlyMap<string, Begin> = new Map([
   ['OAUTHBEARER', bearerExchange],
 ] satisfies [string, Begin][])
 
-export class Logins {
+export class Authenticator {
   readonly #options: LoginsOptions
   readonly #byListener = new Map<string, Omit<SaslSessionOptions, 'remoteAddress'>>()
 

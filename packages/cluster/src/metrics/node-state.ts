@@ -5,17 +5,17 @@ import type { NodeHandle } from '../launch/launcher.ts'
 import type { NodeState } from './health.ts'
 
 /** Prometheus allows 10 s per scrape; a live broker responds within a few ms. */
-export const answerLimitMs = 2_000
+export const reportTimeoutMs = 2_000
 
 /** `node` is undefined when the broker does not run. */
-export async function askState(
+export async function requestNodeState(
   brokerId: number,
   node: Pick<NodeHandle, 'report'> | undefined,
   clock: Clock,
 ): Promise<NodeState> {
   if (node === undefined) return { brokerId, report: undefined }
   const { promise: late, resolve } = Promise.withResolvers<undefined>()
-  const timer = clock.setTimer(answerLimitMs, () => resolve(undefined))
+  const timer = clock.setTimer(reportTimeoutMs, () => resolve(undefined))
   // A broker that exits during the request has no report either.
   const report = await Promise.race([node.report().catch(() => undefined), late])
   timer.cancel()

@@ -15,7 +15,7 @@ export interface CallMoment {
   readonly onOver: (call: SendCall) => void
 }
 
-export class CallMaker<K, V> {
+export class SendCallFactory<K, V> {
   readonly #serializers: Pick<ProducerOptions<K, V>, 'key' | 'value'>
   readonly #options: ResolvedProducerOptions
 

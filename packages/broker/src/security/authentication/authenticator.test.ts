@@ -20,7 +20,7 @@ import {
   type UserCredential,
 } from '../../metadata/index.ts'
 import { settled } from '../../testing/turns.ts'
-import { Logins, type LoginsOptions } from './logins.ts'
+import { Authenticator, type LoginsOptions } from './authenticator.ts'
 import { newUsers } from './new-users.ts'
 import type { SaslSession } from './sasl-session.ts'
 
@@ -34,7 +34,7 @@ function login(
   clock = new TestClock(),
   needs: Partial<LoginsOptions> = {},
 ) {
-  const logins = new Logins({
+  const authenticator = new Authenticator({
     config: new Map(
       Object.entries({
         'sasl.enabled.mechanisms': 'SCRAM-SHA-256,SCRAM-SHA-512,PLAIN',
@@ -49,7 +49,7 @@ function login(
     users: () => image.users,
     ...needs,
   })
-  return logins.begin('EXTERNAL', '10.0.0.1:1')
+  return authenticator.begin('EXTERNAL', '10.0.0.1:1')
 }
 
 async function byScram(session: SaslSession, mechanism: ScramMechanism, user: string) {

@@ -20,7 +20,10 @@ import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
 import type { SaslOptions } from './sasl-options.ts'
 
-export type Ask = <S extends ApiSchema>(schema: S, body: RequestOf<S>) => Promise<ResponseOf<S>>
+export type SendRequest = <S extends ApiSchema>(
+  schema: S,
+  body: RequestOf<S>,
+) => Promise<ResponseOf<S>>
 
 /** Sends a SASL token and resolves with the broker's reply. */
 type SendToken = (token: Uint8Array) => Promise<Uint8Array>
@@ -28,7 +31,7 @@ type SendToken = (token: Uint8Array) => Promise<Uint8Array>
 /** The same length as Kafka's own clients use. */
 const nonceBytes = 24
 
-export class Login {
+export class SaslAuthenticator {
   readonly #options: SaslOptions
   readonly #secrets: ClientEnv['secrets']
   /** Cached because salting is deliberately slow and every connection needs the same result. */
@@ -43,7 +46,7 @@ export class Login {
    * Authenticates and resolves with the session lifetime in ms; 0 means unlimited. Rejects with
    * KafkaError: SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or the error from `ask`.
    */
-  async run(ask: Ask): Promise<number> {
+  async run(ask: SendRequest): Promise<number> {
     const mechanism = this.#options.mechanism.toUpperCase()
     const { errorCode, mechanisms } = await ask(SaslHandshake, { mechanism })
     if (errorCode === errorCodes.ILLEGAL_SASL_STATE && mechanisms.length === 0) {

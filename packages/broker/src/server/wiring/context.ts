@@ -1,0 +1,42 @@
+// The inputs that all of a broker's components are constructed from.
+
+import type { Env } from '@klamm/base/env'
+import type { BrokerServices } from '../../apis/services.ts'
+import type { BrokerLayers } from '../../config/effective.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+import type { PartitionManager } from '../../partition/partition-manager.ts'
+import type { Quorum } from '../../quorum/quorum.ts'
+import type { Dispatch } from '../../request/dispatch.ts'
+import type { SizeLimits } from '../../size-limits.ts'
+import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
+
+/** The state and callbacks of the broker that owns the components. */
+export interface BrokerContext {
+  /** -1 while the broker is not registered. */
+  readonly brokerEpoch: () => number
+  /** See Registration. */
+  readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
+  readonly onFailure: (error: unknown) => void
+}
+
+export interface WiringContext extends BrokerContext {
+  readonly env: Env
+  readonly options: BrokerOptions
+  readonly times: BrokerTimes
+  readonly sizes: SizeLimits
+  /** Aborts when the broker starts to close its components. */
+  readonly stopping: AbortSignal
+  /** The current metadata. Like `later`, not available during construction. */
+  readonly image: () => MetadataImage
+  /** This broker's current configs. Like `later`, not available during construction. */
+  readonly layers: () => BrokerLayers
+  /**
+   * The only components that earlier ones call back into. A callback may read these properties; a
+   * constructor may not. Every other dependency is an argument, which fixes the construction order.
+   */
+  readonly later: {
+    readonly partitions: PartitionManager
+    readonly quorum: Quorum
+    readonly dispatch: Dispatch<BrokerServices>
+  }
+}

@@ -1,0 +1,60 @@
+// Constructs the coordinators and the services that they and their clients need from the
+// controller: internal topics and producer ids.
+
+import { staticLayers } from '../../config/effective.ts'
+import {
+  groupConfig,
+  internalTopicSpecs,
+  offsetsTopic,
+} from '../../coordinator/group/group-config.ts'
+import { GroupPublisher } from '../../coordinator/group/group-publisher.ts'
+import { GroupService } from '../../coordinator/group/group-service.ts'
+import { ProducerIds } from '../../coordinator/producer-ids.ts'
+import { TopicCreator } from '../../coordinator/topic-creator.ts'
+import { brokerLayers } from '../../metadata/index.ts'
+import type { ControllerChannel } from '../../network/controller-channel.ts'
+import type { WiringContext } from './context.ts'
+
+export function createGroups({ env, options, image, onFailure }: WiringContext): GroupService {
+  return new GroupService({
+    env,
+    config: groupConfig(staticLayers(options.config)),
+    partitionCount: () => image().topics.byName(offsetsTopic)?.partitions.length ?? 0,
+    topicIdOf: topic => image().topics.byName(topic)?.id,
+    runId: options.runId,
+    onBug: onFailure,
+  })
+}
+
+export function createGroupPublisher(
+  { env, options }: WiringContext,
+  groups: GroupService,
+): GroupPublisher {
+  return new GroupPublisher({
+    groups,
+    wallMs: () => env.clock.wallMs(),
+    configOf: image => groupConfig(brokerLayers(image, options.brokerId, options.config)),
+  })
+}
+
+export function createTopicCreator(
+  { env, options, image, onFailure }: WiringContext,
+  controller: ControllerChannel,
+): TopicCreator {
+  return new TopicCreator({
+    clock: env.clock,
+    log: env.log,
+    controller,
+    // A client may connect before the second broker registers, and get a single-replica topic.
+    clusterSize: () => Math.max(options.voters.length, image().cluster.brokers.size),
+    specs: internalTopicSpecs(options.config),
+    onFailure,
+  })
+}
+
+export function createProducerIds(
+  { env, options, brokerEpoch }: WiringContext,
+  controller: ControllerChannel,
+): ProducerIds {
+  return new ProducerIds({ brokerId: options.brokerId, brokerEpoch, clock: env.clock, controller })
+}

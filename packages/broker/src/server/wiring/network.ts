@@ -1,0 +1,69 @@
+// Constructs the broker's connections: listeners for clients, and channels to the other brokers.
+
+import { ControllerChannel } from '../../network/controller-channel.ts'
+import { PeerChannels, type SendToBroker } from '../../network/peer-channels.ts'
+import { Authenticator } from '../../security/authentication/authenticator.ts'
+import { BrokerListeners } from '../broker-listeners.ts'
+import { clientRequestBytes } from '../broker-options.ts'
+import type { WiringContext } from './context.ts'
+
+export function createListeners(context: WiringContext): BrokerListeners {
+  const { env, options, times, sizes, image, layers, later } = context
+  const { brokerId, listeners, inProcessNetwork, config } = options
+  const { slowRequestMs = Number.POSITIVE_INFINITY } = options
+  const { clock, log, secrets } = env
+  return new BrokerListeners({
+    env,
+    brokerId,
+    listeners,
+    inProcessNetwork,
+    authenticator: new Authenticator({
+      config,
+      clock,
+      log,
+      secrets,
+      checksOfTokens: new Map(listeners.map(({ name, checkToken }) => [name, checkToken])),
+      users: () => image().users,
+      // Metadata that contains this incarnation's registration contains all earlier users.
+      hasCurrentUsers: () => later.partitions.brokerEpoch >= 0,
+    }),
+    layers,
+    clientRequestBytes: clientRequestBytes(config),
+    slowRequestMs,
+    maxRequestBytes: sizes.requestBytes,
+    quotaWindowSeconds: times.quotaWindowSeconds,
+    mutationWindowSeconds: times.mutationWindowSeconds,
+  })
+}
+
+export function createPeerChannels(context: WiringContext): PeerChannels {
+  const { env, options, later, onFailure } = context
+  return new PeerChannels({
+    network: env.peers,
+    clock: env.clock,
+    log: env.log,
+    clientId: `broker-${options.brokerId}`,
+    onLost: brokerId => void later.quorum.connectionLost(brokerId).catch(onFailure),
+  })
+}
+
+export function createControllerChannel(
+  { env, options, later, stopping }: WiringContext,
+  peers: PeerChannels,
+): ControllerChannel {
+  return new ControllerChannel({
+    brokerId: options.brokerId,
+    clock: env.clock,
+    random: env.random.fork('controller channel'),
+    peers,
+    controllerId: () => later.quorum.controllerId,
+    local: (schema, version, body) => later.dispatch.call(schema, version, body, stopping),
+  })
+}
+
+export function brokerSender({ options, later }: WiringContext, peers: PeerChannels): SendToBroker {
+  return (brokerId, schema, version, request, signal) =>
+    brokerId === options.brokerId
+      ? later.dispatch.call(schema, version, request, signal)
+      : peers.to(brokerId).request(schema, version, request, signal)
+}

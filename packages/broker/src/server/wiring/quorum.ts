@@ -1,0 +1,47 @@
+// Constructs the broker's node of the metadata quorum, with the controller that it may run.
+
+import { defaultControllerOptions, firstRecords } from '../../metadata/index.ts'
+import type { MetadataPublisher } from '../../metadata/publisher.ts'
+import type { ControllerChannel } from '../../network/controller-channel.ts'
+import type { PeerChannels } from '../../network/peer-channels.ts'
+import { Quorum } from '../../quorum/quorum.ts'
+import type { BrokerStores } from '../../storage/broker-stores.ts'
+import type { WiringContext } from './context.ts'
+
+interface QuorumDependencies {
+  readonly stores: BrokerStores
+  readonly peers: PeerChannels
+  readonly controllerChannel: ControllerChannel
+  readonly decoyKey: string
+  /** They receive each metadata change in this order. */
+  readonly publishers: readonly MetadataPublisher[]
+}
+
+export function createQuorum(
+  { env, options, times, onFailure }: WiringContext,
+  { stores, peers, controllerChannel, decoyKey, publishers }: QuorumDependencies,
+): Quorum {
+  const { clusterId, voters, config, firstUsers = [] } = options
+  const { contacts = voters.map(({ nodeId }) => nodeId) } = options
+  const { id, store, state } = stores.raft
+  const { clock, random, log } = env
+  const { sessionTimeoutMs, balanceIntervalMs, isBalancing, snapshotAfterBytes } = times
+  return new Quorum({
+    id,
+    contacts,
+    state,
+    store,
+    clock,
+    random,
+    log,
+    peers,
+    controller: { ...defaultControllerOptions, clusterId, sessionTimeoutMs, staticConfigs: config },
+    firstRecords: firstRecords(firstUsers, decoyKey),
+    balanceIntervalMs,
+    isBalancing,
+    snapshotAfterBytes,
+    publishers,
+    onController: () => controllerChannel.controllerChanged(),
+    onFailure,
+  })
+}

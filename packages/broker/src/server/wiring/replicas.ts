@@ -1,0 +1,81 @@
+// Constructs the components that store and replicate partitions.
+
+import { brokerValue } from '../../config/effective.ts'
+import { numberOf } from '../../config/topic-config.ts'
+import type { ControllerChannel } from '../../network/controller-channel.ts'
+import type { PeerChannels } from '../../network/peer-channels.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { PartitionManager } from '../../partition/partition-manager.ts'
+import { Replication } from '../../replication/replication.ts'
+import type { BrokerStores } from '../../storage/broker-stores.ts'
+import { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
+import type { WiringContext } from './context.ts'
+
+export function createDiskMonitor(context: WiringContext, stores: BrokerStores): DiskMonitor {
+  const { env, layers, onFailure } = context
+  const configured = (name: string): number => numberOf(brokerValue(name, layers()) ?? '')
+  stores.pace.rate = () => configured('log.dir.max.write.bytes.per.second')
+  return new DiskMonitor({
+    clock: env.clock,
+    log: env.log,
+    engine: env.storage,
+    store: stores.segments,
+    reserveBytes: () => configured('log.dir.min.free.bytes'),
+    volumeBytes: () => configured('log.dir.max.bytes'),
+    onFailure,
+  })
+}
+
+interface ReplicationDependencies {
+  readonly disk: DiskMonitor
+  readonly peers: PeerChannels
+  readonly controllerChannel: ControllerChannel
+}
+
+export function createReplication(
+  { env, options, times, sizes, later, brokerEpoch, confirmNotFenced, onFailure }: WiringContext,
+  { disk, peers, controllerChannel }: ReplicationDependencies,
+): Replication {
+  return new Replication({
+    brokerId: options.brokerId,
+    brokerEpoch,
+    clock: env.clock,
+    log: env.log,
+    controller: controllerChannel,
+    onFailure,
+    peers,
+    staticConfigs: options.config,
+    hasDiskSpace: () => disk.rejection('follower') === undefined,
+    isBehind: () => disk.isBehind,
+    // A broker that stays fenced until it reports its losses cannot have been elected.
+    isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
+    fetchLimits: sizes.replicaFetch,
+    throttleWindowSeconds: times.replicationWindowSeconds,
+  })
+}
+
+interface PartitionDependencies {
+  readonly incarnationId: string
+  readonly stores: BrokerStores
+  readonly disk: DiskMonitor
+  readonly replication: Replication
+  readonly onLeadership: (partition: Partition, leads: boolean) => void
+}
+
+export function createPartitions(
+  { env, options, onFailure }: WiringContext,
+  { incarnationId, stores, disk, replication, onLeadership }: PartitionDependencies,
+): PartitionManager {
+  return new PartitionManager({
+    brokerId: options.brokerId,
+    incarnationId,
+    clock: env.clock,
+    log: env.log,
+    store: stores.segments,
+    staticConfigs: options.config,
+    diskRejection: appender => disk.rejection(appender),
+    ...replication.forPartitions,
+    onLeadership,
+    onFailure,
+  })
+}

@@ -1,0 +1,126 @@
+// Constructs the request path: the services of the API handlers, authorization, the audit log and
+// the dispatcher.
+
+import { handlers } from '../../apis/index.ts'
+import type { BrokerServices } from '../../apis/services.ts'
+import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
+import { ParkedFetches } from '../../fetch/parked-fetches.ts'
+import { maxFetchSessionPartitions } from '../../limits.ts'
+import { clusterLayers } from '../../metadata/index.ts'
+import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
+import type { ControllerChannel } from '../../network/controller-channel.ts'
+import type { SendToBroker } from '../../network/peer-channels.ts'
+import { PartitionLookup } from '../../partition/lookup.ts'
+import type { PartitionManager } from '../../partition/partition-manager.ts'
+import { ProduceQueue } from '../../produce/produce-queue.ts'
+import type { Quorum } from '../../quorum/quorum.ts'
+import { advertised } from '../../request/advertised-versions.ts'
+import { Dispatch } from '../../request/dispatch.ts'
+import { auditEvents } from '../../security/audit/audit-events.ts'
+import { AuditLog } from '../../security/audit/audit-log.ts'
+import { AccessControl } from '../../security/authorization/access-control.ts'
+import type { BrokerListeners } from '../broker-listeners.ts'
+import type { WiringContext } from './context.ts'
+
+/** Fetch sessions idle for this long can be evicted, as in Kafka. */
+const fetchSessionEvictionMs = 120_000
+
+export function createAuditLog(
+  { env, image, onFailure }: WiringContext,
+  topicsOnDemand: TopicsOnDemand,
+  send: SendToBroker,
+): AuditLog {
+  const { clock, log } = env
+  const random = env.random.fork('audit log')
+  return new AuditLog({ clock, log, random, image, topicsOnDemand, send, onFailure })
+}
+
+interface DispatchDependencies {
+  readonly listeners: BrokerListeners
+  readonly controllerChannel: ControllerChannel
+  readonly partitions: PartitionManager
+  readonly quorum: Quorum
+  readonly auditLog: AuditLog
+  /** The components that the handlers use directly. */
+  readonly services: Pick<
+    BrokerServices,
+    | 'decoyKey'
+    | 'disk'
+    | 'groups'
+    | 'producerIds'
+    | 'recordWork'
+    | 'replicationThrottle'
+    | 'topicsOnDemand'
+  >
+}
+
+export function createDispatch(
+  context: WiringContext,
+  dependencies: DispatchDependencies,
+): Dispatch<BrokerServices> {
+  const { env, options, image, onFailure } = context
+  const { listeners, controllerChannel, quorum, auditLog } = dependencies
+  const accessControl = new AccessControl({
+    image,
+    layersOf: current => clusterLayers(current, options.config),
+  })
+  return new Dispatch({
+    handlers,
+    services: createServices(context, dependencies),
+    isController: () => quorum.controller.isActive,
+    clock: env.clock,
+    log: env.log,
+    accountOf: ({ name, alias }, id) => listeners.quotas.accountOf(name, id, alias),
+    accessOf: sender => accessControl.of(sender),
+    onChange: ({ name: api }, request, items) => {
+      const about = { time: env.clock.wallMs(), broker: options.brokerId, api, items }
+      for (const event of auditEvents(request, about)) auditLog.add(event)
+    },
+    intercept: options.intercept,
+    forward: (frame, request, handler) => controllerChannel.forward(frame, request, handler),
+    onPeerMessage: frame => quorum.receive(frame),
+    onBug: onFailure,
+  })
+}
+
+function createServices(
+  { env, options, sizes, image, later, brokerEpoch, confirmNotFenced }: WiringContext,
+  { listeners, partitions, quorum, services }: DispatchDependencies,
+): BrokerServices {
+  const { brokerId, clusterId, config } = options
+  const { clock, random } = env
+  return {
+    ...services,
+    brokerId,
+    clusterId,
+    clock,
+    random: random.fork('handlers'),
+    metadata: quorum,
+    hasCaughtUp: () => {
+      // The broker epoch is the offset of the registration in the metadata log.
+      const epoch = brokerEpoch()
+      return epoch >= 0 && image().position.offset >= epoch
+    },
+    controller: quorum.controller,
+    quorumStatus: () => quorum.status,
+    changeVoters: (change, signal) => quorum.changeVoters(change, signal),
+    partitions: new PartitionLookup({
+      image,
+      partition: (topicId, index) => partitions.get(topicId, index),
+    }),
+    confirmNotFenced,
+    produceQueue: new ProduceQueue(clock, services.recordWork),
+    fetchSessions: new FetchSessionCache({
+      maxPartitions: maxFetchSessionPartitions,
+      maxSlots: sizes.fetchSessionSlots,
+      evictionMs: fetchSessionEvictionMs,
+      random: random.fork('fetch sessions'),
+    }),
+    maxFetchBytes: sizes.fetchBytes,
+    parkedFetches: new ParkedFetches(),
+    responseMemory: listeners.responseMemory,
+    staticConfigs: config,
+    advertisedApis: advertised(handlers),
+    answerEnvelope: (frame, request) => later.dispatch.answerForwarded(frame, request),
+  }
+}
