@@ -98,7 +98,12 @@ export type {
 export type { QuorumVoter } from './admin/voters.ts'
 export type { ClientOwner, OwnedClient } from './client-owner.ts'
 export type { OffsetToCommit } from './consumer/commit/commit-request.ts'
-export type { Consumer, SignalOptions } from './consumer/consumer.ts'
+export type {
+  Consumer,
+  ConsumerGroupMetadata,
+  GroupMetadataOptions,
+  SignalOptions,
+} from './consumer/consumer.ts'
 export type { ConsumerOptions } from './consumer/consumer-options.ts'
 export type { RecordErrorAction, RecordFailure } from './consumer/delivery/record-failure.ts'
 export type { BatchContext, HandlerContext, RunOptions } from './consumer/delivery/run-loop.ts'
@@ -113,7 +118,7 @@ export type {
 } from './consumer/group/assignors/assignor.ts'
 export type { Partitions, TopicPartition } from './consumer/group/assignors/partitions.ts'
 export type { AssignorName } from './consumer/group/assignors/registry.ts'
-export type { PatientAssignor } from './consumer/group/leader.ts'
+export type { PatientAssignor } from './consumer/group/classic/leader.ts'
 export type { ConsumerHealth, ConsumerState, PartitionLag } from './consumer/health.ts'
 export type { Batch, Headers, Message } from './consumer/message.ts'
 export type { TopicPartitions } from './consumer/partition-overrides.ts'

@@ -42,4 +42,4 @@ export const unknownTopicMs = 2_000
 export const createdTopicMs = 10_000
 
 /** Maximum number of removed partitions whose position a consumer remembers; most never return. */
-export const maxBookmarks = 100_000
+export const maxLastPositions = 100_000

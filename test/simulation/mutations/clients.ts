@@ -1,15 +1,15 @@
 // Bugs in the client: what it commits and when, what it hands out, how it sends again, how it ends.
 
 import { zeroUuid } from '@klamm/base'
-import { Assignment } from '../../../packages/client/src/consumer/assignment.ts'
 import { AutoCommit } from '../../../packages/client/src/consumer/commit/auto-commit.ts'
 import { Commits } from '../../../packages/client/src/consumer/commit/commits.ts'
 import { PartitionReader } from '../../../packages/client/src/consumer/delivery/partition-reader.ts'
 import { Positions } from '../../../packages/client/src/consumer/fetch/core/positions.ts'
 import { NewPartitions } from '../../../packages/client/src/consumer/fetch/new-partitions.ts'
-import { Group } from '../../../packages/client/src/consumer/group/group.ts'
-import { Membership } from '../../../packages/client/src/consumer/group/membership/membership.ts'
+import { ClassicMembership } from '../../../packages/client/src/consumer/group/classic/core/classic-membership.ts'
+import { GroupDriver } from '../../../packages/client/src/consumer/group/group-driver.ts'
 import { OwnedPartition } from '../../../packages/client/src/consumer/owned-partition.ts'
+import { RebalanceListener } from '../../../packages/client/src/consumer/rebalance-listener.ts'
 import { Accumulator } from '../../../packages/client/src/producer/accumulator/accumulator.ts'
 import { PartitionQueue } from '../../../packages/client/src/producer/accumulator/partition-queue.ts'
 import { type Mutation, method } from './mutation.ts'
@@ -61,8 +61,8 @@ export const clientMutations: readonly Mutation[] = [
     name: 'cli-keeps-what-is-revoked',
     what: 'a group member keeps consuming revoked partitions',
     apply: () =>
-      method(Assignment.prototype, 'revoke', () => {
-        return async () => []
+      method(RebalanceListener.prototype, 'onPartitionsRevoked', () => {
+        return async () => {}
       }),
   },
   {
@@ -87,7 +87,7 @@ export const clientMutations: readonly Mutation[] = [
     name: 'cli-does-not-join-again',
     what: 'a member does not rejoin after revoking partitions, leaving them unassigned (KIP-429)',
     apply: () =>
-      method(Membership.prototype, 'takeEffects', original => {
+      method(ClassicMembership.prototype, 'takeEffects', original => {
         return function () {
           return original.call(this).filter(effect => {
             return effect.kind !== 'join' || effect.reason !== 'partitions were revoked'
@@ -124,7 +124,7 @@ export const clientMutations: readonly Mutation[] = [
     name: 'cli-close-waits-for-brokers',
     what: 'a closing consumer waits for its LeaveGroup request without a timeout',
     apply: () =>
-      method(Group.prototype, 'leave', original => {
+      method(GroupDriver.prototype, 'leave', original => {
         return function () {
           return original.call(this, new AbortController().signal)
         }

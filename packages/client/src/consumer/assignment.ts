@@ -1,47 +1,33 @@
-// The partitions assigned to this consumer: adding, revoking and losing them. If a handler outlives
-// its partition and the partition is reassigned, delivery waits until that handler returns.
+// The partitions assigned to this consumer: adding and removing them. If a handler outlives its
+// partition and the partition is assigned again, delivery waits for that handler to preserve order.
 
-import type { TaskScope } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
 import { isOtherTopic, type TopicInfo } from '../metadata/topic-info.ts'
-import { within } from '../network/with-timeout.ts'
 import type { Delivery } from './delivery/delivery.ts'
 import type { Deserializers } from './delivery/partition-reader.ts'
-import { Stragglers } from './delivery/stragglers.ts'
-import { type Bookmark, Bookmarks } from './fetch/bookmarks.ts'
 import type { FetchDriver } from './fetch/fetch-driver.ts'
+import { type LastPosition, LastPositions } from './fetch/last-positions.ts'
 import { listOf, type Partitions, type TopicPartition } from './group/assignors/partitions.ts'
-import { OwnedPartition, type Owner } from './owned-partition.ts'
+import { OwnedPartition, type PartitionCallbacks } from './owned-partition.ts'
 import type { PartitionOverrides } from './partition-overrides.ts'
 
 interface AssignmentOptions<K, V> {
   readonly core: ClientCore
   readonly deserializers: Deserializers<K, V>
-  readonly rebalanceTimeoutMs: number
-  readonly owner: Owner<K, V>
+  readonly owner: PartitionCallbacks<K, V>
   readonly delivery: Delivery<K, V>
   readonly driver: FetchDriver
   readonly overrides: PartitionOverrides
-  /** Commits processed offsets. The caller bounds the wait. Never rejects. */
-  readonly flush: (partitions: readonly OwnedPartition<K, V>[]) => Promise<void>
-  /** Called after partitions are removed. */
-  readonly onGone: (partitions: readonly OwnedPartition<K, V>[]) => void
 }
-
-/**
- * The fraction of the rebalance timeout given to handlers. The rest is for committing and
- * rejoining.
- */
-const handlerShare = 0.9
 
 export class Assignment<K, V> {
   readonly owned = new Map<string, OwnedPartition<K, V>>()
   /** Called for each newly assigned partition. */
   onOwned: ((partition: OwnedPartition<K, V>) => void) | undefined
   readonly #options: AssignmentOptions<K, V>
-  readonly #stragglers = new Stragglers()
-  readonly #bookmarks = new Bookmarks()
+  /** Handlers that are still running on removed partitions, by `topic-partition`. */
+  readonly #unfinishedHandlers = new Map<string, Promise<void>>()
+  readonly #lastPositions = new LastPositions()
 
   constructor(options: AssignmentOptions<K, V>) {
     this.#options = options
@@ -52,8 +38,8 @@ export class Assignment<K, V> {
   }
 
   /** The partition as the application last saw it, whether or not it is still assigned. */
-  lastSeen({ topic, partition }: TopicPartition): Bookmark | undefined {
-    return this.get(topic, partition)?.fetch ?? this.#bookmarks.get(`${topic}-${partition}`)
+  lastSeen({ topic, partition }: TopicPartition): LastPosition | undefined {
+    return this.get(topic, partition)?.fetch ?? this.#lastPositions.get(`${topic}-${partition}`)
   }
 
   /** Whether any of these topics has a different id than its assigned partitions. */
@@ -64,67 +50,50 @@ export class Assignment<K, V> {
     })
   }
 
-  /** After a rebalance, drops the bookmarks of existing partitions that went to other members. */
+  /** After a rebalance, forgets the positions in partitions that went to other members. */
   forgetReassigned(): void {
     const { metadata } = this.#options.core
-    this.#bookmarks.retain(({ topic, key }) => {
-      return metadata.cached(topic) === undefined || this.#stragglers.whenDone(key) !== undefined
+    this.#lastPositions.retain(({ topic, key }) => {
+      return metadata.cached(topic) === undefined || this.#unfinishedHandlers.has(key)
     })
   }
 
   add({ topic, partition }: TopicPartition): OwnedPartition<K, V> {
     const { core, driver, deserializers, owner, delivery, overrides } = this.#options
-    const { fetching } = driver
+    const { fetcher } = driver
     const known = core.metadata.cached(topic)
-    if (known !== undefined) fetching.topicKnown(topic, known)
+    if (known !== undefined) fetcher.updateTopic(topic, known)
     else core.metadata.invalidate(topic)
-    const earlier = this.#bookmarks.take(`${topic}-${partition}`)
-    const fetch = fetching.add(topic, partition, earlier)
-    if (overrides.pauses.has(fetch)) fetching.pause(fetch)
+    const earlier = this.#lastPositions.take(`${topic}-${partition}`)
+    const fetch = fetcher.add(topic, partition, earlier)
+    if (overrides.pauses.has(fetch)) fetcher.pause(fetch)
     const owned = new OwnedPartition<K, V>(fetch, deserializers, owner)
     owned.earlierPosition = earlier?.position ?? -1
     this.owned.set(owned.key, owned)
-    const straggler = this.#stragglers.whenDone(owned.key)
-    if (straggler !== undefined) {
+    const unfinished = this.#unfinishedHandlers.get(owned.key)
+    if (unfinished !== undefined) {
       owned.begin()
-      void straggler.then(() => delivery.release(owned))
+      void unfinished.then(() => delivery.release(owned))
     }
     this.onOwned?.(owned)
     return owned
   }
 
-  /**
-   * Stops delivery, waits for running handlers, commits their offsets and removes the partitions,
-   * all in bounded time. Resolves with the partitions that were not lost meanwhile.
-   */
-  async revoke(partitions: Partitions, { signal }: TaskScope): Promise<OwnedPartition<K, V>[]> {
-    const { core, rebalanceTimeoutMs, flush } = this.#options
-    const revoked = this.#pick(partitions)
-    for (const partition of revoked) {
-      const message = `partition ${partition.key} was revoked`
-      partition.stop(new KafkaError('REBALANCE_IN_PROGRESS', message))
-    }
-    const handlersMs = Math.floor(rebalanceTimeoutMs * handlerShare)
-    const idle = Promise.all(revoked.map(each => each.whenIdle()))
-    const isIdle = await this.#isWithin(idle, handlersMs, signal)
-    if (!isIdle) core.env.log.warn('handlers did not finish in time: rebalancing without them')
-    const flushMs = Math.max(1_000, rebalanceTimeoutMs - handlersMs)
-    await this.#isWithin(flush(revoked), flushMs, signal)
-    if (signal.aborted) return []
-    // Some partitions may have been lost during the wait.
-    const given = revoked.filter(({ state }) => state === 'revoking')
-    this.#remove(given)
-    return given
+  /** Those of `partitions` that are assigned. */
+  pick(partitions: Partitions): OwnedPartition<K, V>[] {
+    return listOf(partitions).flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
   }
 
-  /** Removes partitions without committing: they may already belong to another member. */
-  lose(partitions: Partitions): OwnedPartition<K, V>[] {
-    const lost = this.#pick(partitions)
-    for (const partition of lost) {
-      partition.stop(new KafkaError('UNKNOWN_MEMBER_ID', `partition ${partition.key} was lost`))
+  /** Removes partitions whose delivery has been stopped. */
+  remove(partitions: readonly OwnedPartition<K, V>[]): void {
+    for (const partition of partitions) {
+      partition.state = 'removed'
+      this.owned.delete(partition.key)
+      this.#lastPositions.add(partition.fetch)
+      this.#options.driver.fetcher.remove(partition.fetch)
+      partition.onReady?.()
+      if (partition.isBusy) this.#trackUnfinishedHandler(partition)
     }
-    this.#remove(lost)
-    return lost
   }
 
   /** Applies the current pause settings to the assigned partitions. */
@@ -133,36 +102,18 @@ export class Assignment<K, V> {
     for (const partition of this.owned.values()) {
       const isPaused = overrides.pauses.has(partition)
       if (isPaused === partition.fetch.isPaused) continue
-      if (isPaused) driver.fetching.pause(partition.fetch)
-      else driver.fetching.resume(partition.fetch)
+      if (isPaused) driver.fetcher.pause(partition.fetch)
+      else driver.fetcher.resume(partition.fetch)
       delivery.ready(partition)
     }
-    driver.pump()
+    driver.poll()
   }
 
-  #remove(partitions: readonly OwnedPartition<K, V>[]): void {
-    for (const partition of partitions) {
-      partition.state = 'gone'
-      this.owned.delete(partition.key)
-      this.#bookmarks.add(partition.fetch)
-      this.#options.driver.fetching.remove(partition.fetch)
-      partition.onReady?.()
-      this.#stragglers.left(partition)
-    }
-    this.#options.onGone(partitions)
-  }
-
-  #pick(partitions: Partitions): OwnedPartition<K, V>[] {
-    return listOf(partitions).flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
-  }
-
-  async #isWithin(work: Promise<unknown>, ms: number, signal: AbortSignal): Promise<boolean> {
-    try {
-      await within(work, this.#options.core.env.clock, ms, 'revoking partitions', { signal })
-      return true
-    } catch (error) {
-      if (!KafkaError.is(error)) throw error
-      return false
-    }
+  #trackUnfinishedHandler(partition: OwnedPartition<K, V>): void {
+    const { key } = partition
+    const done = partition.whenIdle().then(() => {
+      if (this.#unfinishedHandlers.get(key) === done) this.#unfinishedHandlers.delete(key)
+    })
+    this.#unfinishedHandlers.set(key, done)
   }
 }

@@ -18,13 +18,13 @@ export async function caughtUp<K, V>(
   await engine.joined(signal)
   const topicIds = new Map([...engine.owned].map(([key, { fetch }]) => [key, fetch.topicId]))
   const ends = await unlessAborted(endsOf(engine), signal)
-  const isThere = (): boolean =>
+  const isCaughtUp = (): boolean =>
     ends.every(({ topic, partition, offset }) => {
       const owned = engine.owned.get(`${topic}-${partition}`)
       if (owned === undefined || owned.fetch.position >= offset) return true
       return isOtherTopic(topicIds.get(owned.key), owned.fetch.topicId)
     })
-  await engine.milestones.reached(isThere, signal)
+  await engine.waiters.until(isCaughtUp, signal)
 }
 
 async function endsOf<K, V>(engine: Engine<K, V>): Promise<readonly FoundOffset[]> {

@@ -11,7 +11,7 @@ import {
 import type { ResetPolicy } from './fetch/core/effects.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
 import { type AssignorName, assignorNamed } from './group/assignors/registry.ts'
-import type { PatientAssignor } from './group/leader.ts'
+import type { PatientAssignor } from './group/classic/leader.ts'
 
 type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErrorAction>
 

@@ -6,7 +6,6 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import { caughtUp } from './caught-up.ts'
-import { CloseDeadlines } from './close-deadlines.ts'
 import type { OffsetToCommit } from './commit/commit-request.ts'
 import {
   type ConsumerOptions,
@@ -22,19 +21,38 @@ import {
   messageSource,
   type PartitionStream,
   RecordStream,
-  type Source,
+  type StreamSource,
 } from './delivery/streams.ts'
-import { Engine } from './engine.ts'
+import { Engine, noGroupError, notAssignedError } from './engine.ts'
 import { type ConsumerEventName, type ConsumerEvents, EventHub } from './events.ts'
 import { checkTarget, type SeekTarget } from './fetch/start-offsets.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
 import { type ConsumerHealth, healthOf, type PartitionLag, partitionLag } from './health.ts'
-import type { Batch, Message } from './message.ts'
+import { type Batch, type Message, ownerOf } from './message.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import { type PartitionOverrides, Pauses, type TopicPartitions } from './partition-overrides.ts'
+import { CloseDeadlines, finishOtherHandlers } from './shutdown.ts'
 
 export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
+}
+
+/** A consumer's identity in its group, like Java's class of the same name. */
+export interface ConsumerGroupMetadata {
+  readonly groupId: string
+  /** The generation or member epoch; -1 with manual assignment. */
+  readonly generationId: number
+  /** Empty with manual assignment. */
+  readonly memberId: string
+  readonly groupInstanceId: string | undefined
+}
+
+export interface GroupMetadataOptions extends SignalOptions {
+  /**
+   * Rejects with ILLEGAL_GENERATION if the consumer has lost the partition since it delivered this
+   * message or batch. The coordinator cannot detect that once the member has rejoined.
+   */
+  readonly of?: Message<unknown, unknown> | Batch<unknown, unknown> | undefined
 }
 
 /** The default timeout of `stop` and `close`, in ms. */
@@ -130,7 +148,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       signal?.addEventListener('abort', onAbort)
       if (signal?.aborted === true) onAbort()
       // A handler that never returns does not keep `run` pending after `close` has finished.
-      await Promise.race([loop.go(), engine.over])
+      await Promise.race([loop.run(), engine.stopped])
     } catch (error) {
       const fatal = KafkaError.is(error) ? error : handlerError(error)
       engine.failed(fatal)
@@ -178,7 +196,26 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async commit(offsets?: readonly OffsetToCommit[], { signal }: SignalOptions = {}): Promise<void> {
     for (const { offset } of offsets ?? []) checkTarget({ offset })
-    await unlessAborted(this.#requireEngine('commit').commit(offsets), signal)
+    const { committer } = this.#requireEngine('commit')
+    if (committer === undefined) throw noGroupError()
+    await unlessAborted(committer.commit(offsets), signal)
+  }
+
+  /**
+   * The identity with which a transactional producer commits this consumer's offsets (KIP-447).
+   * Waits while the member rejoins, but not during a revocation, so a handler may await it.
+   */
+  async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
+    const { committer, waiters } = this.#requireEngine('groupMetadata')
+    const { groupId } = this.#options
+    if (committer === undefined || groupId === undefined) throw noGroupError()
+    const owner = of?.[ownerOf]()
+    for (;;) {
+      if (owner?.state === 'removed') throw notAssignedError(owner)
+      const { identity, groupInstanceId } = committer
+      if (identity !== undefined) return { groupId, ...identity, groupInstanceId }
+      await waiters.until(() => committer.identity !== undefined, signal)
+    }
   }
 
   /**
@@ -304,7 +341,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const stopped = this.#stopWithin(timeoutMs).then(how.afterwards)
     if (engine === undefined || callers.length === 0) return stopped
     const { abandonsCaller = false } = how
-    await Promise.race([stopped, engine.stopOthers(callers, closeTimeoutMs, abandonsCaller)])
+    const others = finishOtherHandlers(engine, callers, closeTimeoutMs, abandonsCaller)
+    await Promise.race([stopped, others])
     let isAwaitedByCaller = false
     for (const { partition, willReturn } of callers) {
       if (abandonsCaller || !willReturn) engine.handlers.abandon(partition)
@@ -385,7 +423,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   #stream<T>(
-    sourceOf: (engine: Engine<K, V>) => Source<T>,
+    sourceOf: (engine: Engine<K, V>) => StreamSource<T>,
     { signal }: SignalOptions,
   ): RecordStream<T> {
     const engine = this.#begin()

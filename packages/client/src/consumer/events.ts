@@ -84,8 +84,8 @@ export class EventHub {
   emit<E extends ConsumerEventName>(name: E, event: ConsumerEvents[E]): void {
     for (const listener of [...(this.#listeners.get(name) ?? [])]) {
       try {
-        const told = listener as (event: ConsumerEvents[E]) => unknown
-        const result = told(event)
+        const reported = listener as (event: ConsumerEvents[E]) => unknown
+        const result = reported(event)
         if (result instanceof Promise) result.catch((error: unknown) => this.#failed(name, error))
       } catch (error) {
         this.#failed(name, error)

@@ -45,14 +45,10 @@ export interface PartitionLag extends TopicPartition {
 
 type AnyEngine = Pick<
   Engine<unknown, unknown>,
-  | 'owned'
-  | 'group'
-  | 'delivery'
-  | 'driver'
-  | 'rebalances'
-  | 'lastHeartbeatAtMs'
-  | 'lastProgressAtMs'
->
+  'owned' | 'group' | 'delivery' | 'driver' | 'lastProgressAtMs'
+> & {
+  readonly listener: Pick<Engine<unknown, unknown>['listener'], 'rebalances' | 'lastHeartbeatAtMs'>
+}
 
 export function healthOf(
   engine: AnyEngine | undefined,
@@ -68,12 +64,12 @@ export function healthOf(
   for (const { fetch } of engine?.owned.values() ?? []) if (fetch.isPaused) paused += 1
   return {
     state: state ?? stateOf(engine),
-    lastHeartbeatAt: engine?.lastHeartbeatAtMs,
+    lastHeartbeatAt: engine?.listener.lastHeartbeatAtMs,
     lastFetchAt: engine?.driver.lastFetchAtMs,
     lastProgressAt: engine?.lastProgressAtMs,
     lag: engine === undefined ? undefined : lag,
     paused,
-    rebalances: engine?.rebalances ?? 0,
+    rebalances: engine?.listener.rebalances ?? 0,
   }
 }
 
@@ -81,8 +77,8 @@ function stateOf(engine: AnyEngine | undefined): ConsumerState {
   if (engine === undefined) return 'idle'
   if (engine.delivery.isSuspended) return 'suspended'
   if (engine.group === undefined) return engine.owned.size > 0 ? 'running' : 'joining'
-  if (engine.group.membership.state === 'stable') return 'running'
-  return engine.rebalances > 0 ? 'rebalancing' : 'joining'
+  if (engine.group.isStable) return 'running'
+  return engine.listener.rebalances > 0 ? 'rebalancing' : 'joining'
 }
 
 export function partitionLag(

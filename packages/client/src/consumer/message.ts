@@ -7,11 +7,15 @@ import type { RecordHeader } from '@klamm/protocol'
 export interface MessageOwner {
   readonly topic: string
   readonly partition: number
+  readonly state: 'active' | 'revoking' | 'removed'
   /** Commits `offset`, the next one to read; see `Message.commit`. */
   commitMessage(offset: number, leaderEpoch: number, seekEpoch: number): Promise<void>
   /** Called when buffered bytes are released, so that more can be fetched. */
   released(): void
 }
+
+/** The key of a method that is internal to this package. */
+export const ownerOf = Symbol('ownerOf')
 
 /** Headers in the order in which the producer set them; a name may occur several times. */
 export class Headers implements Iterable<readonly [name: string, value: Buffer | null]> {
@@ -109,6 +113,10 @@ export class Message<K = Buffer, V = Buffer> {
   commit(): Promise<void> {
     return this.#owner.commitMessage(this.offset + 1, this.leaderEpoch, this.#seekEpoch)
   }
+
+  [ownerOf](): MessageOwner {
+    return this.#owner
+  }
 }
 
 /** One or more messages of a single partition, in offset order. */
@@ -154,5 +162,9 @@ export class Batch<K = Buffer, V = Buffer> implements Iterable<Message<K, V>> {
   /** Commits the batch, like calling `commit` on its last message. */
   commit(): Promise<void> {
     return this.messages.at(-1)?.commit() ?? Promise.resolve()
+  }
+
+  [ownerOf](): MessageOwner | undefined {
+    return this.messages[0]?.[ownerOf]()
   }
 }

@@ -8,10 +8,10 @@ import type { FetchPartition } from './fetch/core/fetch-partition.ts'
 import type { MessageOwner } from './message.ts'
 
 /** `revoking`: delivery has stopped, but processed offsets are still committed. */
-export type OwnedState = 'active' | 'revoking' | 'gone'
+export type OwnedState = 'active' | 'revoking' | 'removed'
 
 /** The callbacks from a partition to its consumer. */
-export interface Owner<K, V> {
+export interface PartitionCallbacks<K, V> {
   commitMessage(partition: OwnedPartition<K, V>, offset: number, leaderEpoch: number): Promise<void>
   /** A batch was processed, which may free buffer space for another fetch. */
   released(partition: OwnedPartition<K, V>): void
@@ -39,11 +39,15 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   readonly abort = new AbortController()
   /** Wakes the partition's dedicated reader, if it has one. */
   onReady: (() => void) | undefined
-  readonly #owner: Owner<K, V>
+  readonly #owner: PartitionCallbacks<K, V>
   #isBusy = false
   #whenIdle: PromiseWithResolvers<void> | undefined
 
-  constructor(fetch: FetchPartition, deserializers: Deserializers<K, V>, owner: Owner<K, V>) {
+  constructor(
+    fetch: FetchPartition,
+    deserializers: Deserializers<K, V>,
+    owner: PartitionCallbacks<K, V>,
+  ) {
     this.topic = fetch.topic
     this.partition = fetch.partition
     this.key = fetch.key
@@ -101,7 +105,7 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
   }
 
   commitMessage(offset: number, leaderEpoch: number, seekEpoch: number): Promise<void> {
-    if (this.state !== 'gone') {
+    if (this.state !== 'removed') {
       // A message read before a seek must not move the position.
       if (seekEpoch !== this.fetch.seekEpoch) return Promise.resolve()
       const { version } = this.fetch

@@ -5,7 +5,7 @@ import { KafkaError } from '../../errors.ts'
 import type { CommitOwner, Commits } from './commits.ts'
 
 /** A partition and its position. */
-export interface Progress extends CommitOwner {
+export interface PartitionProgress extends CommitOwner {
   readonly isCommitDue: boolean
   readonly fetch: CommitOwner['fetch'] & {
     readonly position: number
@@ -18,7 +18,7 @@ interface AutoCommitOptions {
   readonly log: Logger
   /** Undefined if auto-commit is disabled. */
   readonly intervalMs: number | undefined
-  readonly partitions: () => Iterable<Progress>
+  readonly partitions: () => Iterable<PartitionProgress>
 }
 
 export class AutoCommit {
@@ -36,7 +36,7 @@ export class AutoCommit {
     if (intervalMs === undefined) return
     this.#timer = clock.setTimer(intervalMs, () => {
       // Failures are reported through the `commit` event.
-      this.commitDone(partitions()).catch(() => {})
+      this.commitProcessed(partitions()).catch(() => {})
       this.start()
     })
   }
@@ -47,7 +47,7 @@ export class AutoCommit {
   }
 
   /** Commits all positions that are not yet committed. Rejects like `Commits.commit`. */
-  async commitDone(partitions: Iterable<Progress>): Promise<void> {
+  async commitProcessed(partitions: Iterable<PartitionProgress>): Promise<void> {
     const due = new Map(
       [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
     )
@@ -64,10 +64,10 @@ export class AutoCommit {
    * Before partitions are revoked: commits processed offsets and waits for in-flight commits.
    * Retries for as long as the error is retriable. Never rejects.
    */
-  async flush(partitions: readonly Progress[]): Promise<void> {
+  async flush(partitions: readonly PartitionProgress[]): Promise<void> {
     for (;;) {
       try {
-        if (this.#options.intervalMs !== undefined) await this.commitDone(partitions)
+        if (this.#options.intervalMs !== undefined) await this.commitProcessed(partitions)
         await this.#commits.whenIdle()
         return
       } catch (error) {

@@ -8,9 +8,10 @@ import {
   OffsetCommit,
   type OffsetCommitRequest,
 } from '@klamm/protocol'
+import { groupedBy } from '../../admin/results.ts'
 import type { ClientCore } from '../../core.ts'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
-import type { MemberIdentity } from '../group/membership/effects.ts'
+import type { MemberIdentity } from '../group/core/effects.ts'
 
 /** An offset to commit. `offset` is the next offset to read: the last processed offset plus one. */
 export interface OffsetToCommit extends TopicPartition {
@@ -45,12 +46,12 @@ export async function requestCommit(
   identity: MemberIdentity,
   offsets: readonly TopicOffset[],
 ): Promise<ReadonlyMap<string, ErrorName>> {
-  const answers = new Map<string, ErrorName>()
+  const errors = new Map<string, ErrorName>()
   // A request identifies its topics either all by id or all by name.
-  for (const part of Map.groupBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
-    await send(core, committer, identity, part, answers)
+  for (const part of groupedBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
+    await send(core, committer, identity, part, errors)
   }
-  return answers
+  return errors
 }
 
 async function send(
@@ -58,7 +59,7 @@ async function send(
   { groupId, groupInstanceId }: Committer,
   identity: MemberIdentity,
   offsets: readonly TopicOffset[],
-  answers: Map<string, ErrorName>,
+  errors: Map<string, ErrorName>,
 ): Promise<void> {
   const { signal } = core.scope
   const brokerId = await core.coordinators.find('group', groupId, { signal })
@@ -68,7 +69,7 @@ async function send(
     const sent = offsets.filter(({ topic, topicId, partition }) => {
       const isChecked = version > lastVersionByName || topicId === zeroUuid
       if (isChecked || core.metadata.nameOf(topicId) === topic) return true
-      answers.set(`${topic}-${partition}`, 'UNKNOWN_TOPIC_OR_PARTITION')
+      errors.set(`${topic}-${partition}`, 'UNKNOWN_TOPIC_OR_PARTITION')
       return false
     })
     return {
@@ -86,13 +87,13 @@ async function send(
     for (const { partitionIndex, errorCode } of partitions) {
       const error = errorNameOf(errorCode)
       const key = `${name || names.get(topicId)}-${partitionIndex}`
-      answers.set(key, error === 'UNKNOWN_TOPIC_ID' ? 'UNKNOWN_TOPIC_OR_PARTITION' : error)
+      errors.set(key, error === 'UNKNOWN_TOPIC_ID' ? 'UNKNOWN_TOPIC_OR_PARTITION' : error)
     }
   }
 }
 
 function topicsOf(offsets: readonly TopicOffset[]): CommittedTopic[] {
-  const byTopic = Map.groupBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
+  const byTopic = groupedBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
   return [...byTopic.values()].map(ofTopic => ({
     name: ofTopic[0]?.topic ?? '',
     topicId: ofTopic[0]?.topicId ?? zeroUuid,

@@ -291,3 +291,21 @@ function commitAnswer(error: Parameters<typeof codeOf>[0]) {
 function codeOf(error: keyof typeof errorCodes): number {
   return errorCodes[error]
 }
+
+test('groupMetadata is refused for a message of a lost partition, even after rejoining', async () => {
+  await using bench = new ConsumerBench({ topics: { t: 1 } })
+  const { cluster, group } = bench
+  bench.produce(0, ['a'])
+  const consumer = bench.consumer({ groupInstanceId: 'i' })
+  const { value: of } = await cluster.settle(consumer.messages().next())
+  expect(await consumer.groupMetadata({ of })).toEqual({
+    groupId: 'g',
+    generationId: 1,
+    memberId: 'member-1',
+    groupInstanceId: 'i',
+  })
+  group.forget()
+  await cluster.until(() => consumer.health().rebalances === 2)
+  expect(await consumer.groupMetadata()).toMatchObject({ generationId: 2, memberId: 'member-2' })
+  await expect(consumer.groupMetadata({ of })).rejects.toMatchObject({ code: 'ILLEGAL_GENERATION' })
+})

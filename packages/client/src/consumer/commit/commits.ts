@@ -10,8 +10,8 @@ import { unknownTopicMs } from '../../limits.ts'
 import { isOtherTopic } from '../../metadata/topic-info.ts'
 import type { EventHub } from '../events.ts'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
-import { actionFor, type GroupAction, type GroupError } from '../group/membership/actions.ts'
-import type { MemberIdentity } from '../group/membership/effects.ts'
+import type { MemberIdentity } from '../group/core/effects.ts'
+import { actionFor, type GroupAction, type GroupError } from '../group/core/error-actions.ts'
 import { requestCommit, type TopicOffset } from './commit-request.ts'
 
 /** How long a commit is retried, in ms: the coordinator may be moving or the group rebalancing. */
@@ -21,7 +21,7 @@ const commitTimeoutMs = 60_000
 export interface CommitOwner extends TopicPartition {
   /** `topic-partition`. */
   readonly key: string
-  readonly state: 'active' | 'revoking' | 'gone'
+  readonly state: 'active' | 'revoking' | 'removed'
   readonly fetch: { readonly seekEpoch: number; readonly topicId: Uuid }
   /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
@@ -46,9 +46,9 @@ interface CommitsOptions {
   readonly events: EventHub
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** The member id and generation to commit with. If undefined, commits wait for `kick`. */
+  /** The member id and generation to commit with. If undefined, commits wait for `sendPending`. */
   readonly identity: () => MemberIdentity | undefined
-  readonly onRefused: (identity: MemberIdentity, error: GroupError) => void
+  readonly onFailed: (identity: MemberIdentity, error: GroupError) => void
 }
 
 export class Commits {
@@ -76,8 +76,8 @@ export class Commits {
     ownerOf: (offset: TopicOffset) => CommitOwner | undefined,
   ): Promise<void> {
     if (this.#isClosed) throw closedError()
-    const asked = offsets.map(offset => this.#enqueue(offset, ownerOf(offset)).done.promise)
-    const outcomes = await Promise.allSettled(asked)
+    const promises = offsets.map(offset => this.#enqueue(offset, ownerOf(offset)).done.promise)
+    const outcomes = await Promise.allSettled(promises)
     const failed = outcomes.find(({ status }) => status === 'rejected')
     if (failed?.status === 'rejected') throw failed.reason
   }
@@ -104,7 +104,7 @@ export class Commits {
   }
 
   /** Sends the queued commits, if possible now. */
-  kick(): void {
+  sendPending(): void {
     this.#timer?.cancel()
     this.#timer = undefined
     if (this.#sending !== undefined || this.#isClosed) return
@@ -124,7 +124,7 @@ export class Commits {
       atMs = Math.min(atMs, requestedAtMs + commitTimeoutMs)
     }
     const { clock } = this.#options.core.env
-    this.#timer = clock.setTimer(atMs - nowMs, () => this.kick())
+    this.#timer = clock.setTimer(atMs - nowMs, () => this.sendPending())
   }
 
   /** Resolves when no commit is queued or in flight. */
@@ -141,7 +141,7 @@ export class Commits {
       const pending = this.#waiting.get(key)
       if (pending === undefined) continue
       this.#waiting.delete(key)
-      pending.done.reject(goneError(pending.at))
+      pending.done.reject(revokedError(pending.at))
     }
     this.#checkIdle()
   }
@@ -175,7 +175,7 @@ export class Commits {
     const pending = { at, owner, seekEpoch, requestedAtMs, error: undefined, done }
     this.#waiting.set(key, pending)
     // Commits requested synchronously are sent in one request.
-    if (this.#waiting.size === 1) void Promise.resolve().then(() => this.kick())
+    if (this.#waiting.size === 1) void Promise.resolve().then(() => this.sendPending())
     return pending
   }
 
@@ -208,25 +208,29 @@ export class Commits {
     core.scope.spawn('commit', async () => {
       try {
         const offsets = [...batch.values()].map(({ at }) => at)
-        this.#answered(batch, identity, await requestCommit(core, this.#options, identity, offsets))
+        this.#onResponse(
+          batch,
+          identity,
+          await requestCommit(core, this.#options, identity, offsets),
+        )
       } catch (error) {
         if (!KafkaError.is(error)) throw error
-        this.#unanswered(batch, error)
+        this.#onNoResponse(batch, error)
       }
       this.#sending = undefined
-      this.kick()
+      this.sendPending()
     })
   }
 
-  #answered(
+  #onResponse(
     batch: ReadonlyMap<string, Pending>,
     identity: MemberIdentity,
-    answers: ReadonlyMap<string, ErrorName>,
+    errors: ReadonlyMap<string, ErrorName>,
   ): void {
-    const { core, groupId, onRefused } = this.#options
+    const { core, groupId, onFailed } = this.#options
     let firstError: ErrorName | undefined
     for (const [key, pending] of batch) {
-      const error = answers.get(key) ?? 'UNKNOWN_SERVER_ERROR'
+      const error = errors.get(key) ?? 'UNKNOWN_SERVER_ERROR'
       const action = actionFor('commit', error)
       if (action === 'succeed') {
         succeed(pending)
@@ -240,7 +244,7 @@ export class Commits {
       if (error === 'UNKNOWN_TOPIC_OR_PARTITION') core.metadata.invalidate(pending.at.topic)
       if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
       pending.error = commitError(error, pending.at)
-      if (shouldResend(action, pending) && !this.#isGone(error, pending))
+      if (shouldResend(action, pending) && !this.#isTopicDeleted(error, pending))
         this.#requeue(key, pending)
       else pending.done.reject(pending.error)
     }
@@ -250,15 +254,15 @@ export class Commits {
       return
     }
     this.#backOff()
-    onRefused(identity, firstError)
+    onFailed(identity, firstError)
   }
 
   /** Whether the topic counts as deleted. A coordinator would learn of a new topic quickly. */
-  #isGone(error: ErrorName, { requestedAtMs }: Pending): boolean {
+  #isTopicDeleted(error: ErrorName, { requestedAtMs }: Pending): boolean {
     return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
   }
 
-  #unanswered(batch: ReadonlyMap<string, Pending>, thrown: KafkaError): void {
+  #onNoResponse(batch: ReadonlyMap<string, Pending>, thrown: KafkaError): void {
     const error = this.#isClosed ? closedError() : thrown
     this.#report(batch, error)
     const { core, groupId } = this.#options
@@ -275,7 +279,7 @@ export class Commits {
   #requeue(key: string, pending: Pending): void {
     const newer = this.#waiting.get(key)
     if (this.#isClosed) pending.done.reject(pending.error)
-    else if (pending.owner?.state === 'gone') pending.done.reject(goneError(pending.at))
+    else if (pending.owner?.state === 'removed') pending.done.reject(revokedError(pending.at))
     else if (newer !== undefined) pending.done.resolve(newer.done.promise)
     else this.#waiting.set(key, pending)
   }
@@ -324,7 +328,7 @@ function commitError(error: ErrorName, at?: TopicPartition): KafkaError {
   })
 }
 
-function goneError({ topic, partition }: TopicPartition): KafkaError {
+function revokedError({ topic, partition }: TopicPartition): KafkaError {
   const message = `${topic}-${partition} was revoked before its offset was committed`
   return new KafkaError('ILLEGAL_GENERATION', message, { topic, partition })
 }

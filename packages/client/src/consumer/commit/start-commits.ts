@@ -4,22 +4,22 @@
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
-import type { Milestones } from '../milestones.ts'
-import type { AutoCommit, Progress } from './auto-commit.ts'
+import type { Waiters } from '../waiters.ts'
+import type { AutoCommit, PartitionProgress } from './auto-commit.ts'
 
 /** How long a rebalance waits for start offsets, in ms: a partition may have no leader. */
 const revokeWaitMs = 1_000
 
 export class StartCommits {
   readonly #autoCommit: AutoCommit
-  readonly #milestones: Milestones
+  readonly #waiters: Waiters
   readonly #clock: Clock
-  readonly #waiting = new Set<Progress>()
+  readonly #waiting = new Set<PartitionProgress>()
   #inFlight = 0
 
-  constructor(autoCommit: AutoCommit, milestones: Milestones, clock: Clock) {
+  constructor(autoCommit: AutoCommit, waiters: Waiters, clock: Clock) {
     this.#autoCommit = autoCommit
-    this.#milestones = milestones
+    this.#waiters = waiters
     this.#clock = clock
   }
 
@@ -28,7 +28,7 @@ export class StartCommits {
     return this.#waiting.size === 0 && this.#inFlight === 0
   }
 
-  add(partition: Progress): void {
+  add(partition: PartitionProgress): void {
     this.#waiting.add(partition)
   }
 
@@ -39,22 +39,25 @@ export class StartCommits {
   check(): void {
     if (this.#waiting.size === 0) return
     for (const partition of this.#waiting) if (isUnpositioned(partition)) return
-    const partitions = [...this.#waiting].filter(({ state }) => state !== 'gone')
+    const partitions = [...this.#waiting].filter(({ state }) => state !== 'removed')
     this.#waiting.clear()
     this.#inFlight += 1
     // The `commit` event reports a failure, and the periodic commit tries again.
-    void Promise.allSettled([this.#autoCommit.commitDone(partitions)]).then(() => {
+    void Promise.allSettled([this.#autoCommit.commitProcessed(partitions)]).then(() => {
       this.#inFlight -= 1
-      this.#milestones.check()
+      this.#waiters.check()
     })
   }
 
   /** Before partitions are revoked: waits briefly for their start offsets. Never rejects. */
-  async whenPositioned(partitions: readonly Progress[], signal: AbortSignal): Promise<void> {
+  async whenPositioned(
+    partitions: readonly PartitionProgress[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const isDone = (): boolean => !partitions.some(isUnpositioned)
     if (isDone()) return
     try {
-      const done = this.#milestones.reached(isDone)
+      const done = this.#waiters.until(isDone)
       await within(done, this.#clock, revokeWaitMs, 'looking up start offsets', { signal })
     } catch (error) {
       if (!KafkaError.is(error)) throw error
@@ -62,6 +65,6 @@ export class StartCommits {
   }
 }
 
-function isUnpositioned({ state, fetch }: Progress): boolean {
-  return state !== 'gone' && fetch.position < 0
+function isUnpositioned({ state, fetch }: PartitionProgress): boolean {
+  return state !== 'removed' && fetch.position < 0
 }

@@ -5,10 +5,10 @@ import { KafkaError } from '../../errors.ts'
 import type { Engine } from '../engine.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
 import type { RecordErrors } from './record-errors.ts'
-import { PartitionStream, type Source } from './streams.ts'
+import { PartitionStream, type StreamSource } from './streams.ts'
 
 /** The source of `Consumer.partitions`. */
-export class PartitionStreams<K, V> implements Source<PartitionStream<K, V>> {
+export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V>> {
   readonly partition = undefined
   readonly #engine: Engine<K, V>
   readonly #recordErrors: RecordErrors

@@ -89,7 +89,7 @@ export class RunLoop<K, V> {
   /**
    * Resolves when the signal has aborted and all handlers have returned. Rejects on a fatal error.
    */
-  async go(): Promise<void> {
+  async run(): Promise<void> {
     const { concurrency = 1 } = this.#run
     await Promise.all(Array.from({ length: concurrency }, () => this.#work()))
   }
@@ -105,13 +105,13 @@ export class RunLoop<K, V> {
       partition: undefined,
     }
     try {
-      await worker.task.run(() => this.#takeTurns(worker))
+      await worker.task.run(() => this.#processPartitions(worker))
     } finally {
       handlers.remove(worker.task)
     }
   }
 
-  async #takeTurns(worker: Worker<K, V>): Promise<void> {
+  async #processPartitions(worker: Worker<K, V>): Promise<void> {
     const { delivery } = this.#deps
     while (!this.#signal.aborted) {
       const partition = delivery.claim()
@@ -141,7 +141,7 @@ export class RunLoop<K, V> {
       try {
         message = reader.next()
       } catch (error) {
-        await this.#unreadable(partition, error)
+        await this.#onUnreadable(partition, error)
         continue
       }
       if (message === undefined) return
@@ -178,7 +178,7 @@ export class RunLoop<K, V> {
       try {
         messages = reader.nextBatch(options.maxBytesPerPartition)
       } catch (error) {
-        await this.#unreadable(partition, error)
+        await this.#onUnreadable(partition, error)
         continue
       }
       if (messages === undefined) return
@@ -242,7 +242,7 @@ export class RunLoop<K, V> {
   }
 
   /** Skips an unreadable record, or rejects if the failure is fatal. */
-  async #unreadable(partition: OwnedPartition<K, V>, error: unknown): Promise<void> {
+  async #onUnreadable(partition: OwnedPartition<K, V>, error: unknown): Promise<void> {
     if (!(error instanceof RecordFailed)) throw error
     const { fetch, reader } = partition
     const { version } = fetch

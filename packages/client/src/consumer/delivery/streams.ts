@@ -13,7 +13,7 @@ import { RecordFailed, type RecordFailure } from './record-failure.ts'
 import type { HandledPartition, RunningHandlers } from './running-handlers.ts'
 
 /** Supplies the items of a stream. */
-export interface Source<T> {
+export interface StreamSource<T> {
   /** The partition of the item that was taken last. */
   readonly partition: HandledPartition | undefined
   /** The next item; undefined when there is none now. May throw RecordFailed. */
@@ -45,7 +45,7 @@ interface StreamOptions {
 }
 
 export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
-  readonly #source: Source<T>
+  readonly #source: StreamSource<T>
   readonly #options: StreamOptions
   readonly #yielder: EventLoopYielder
   readonly #abort = new AbortController()
@@ -56,7 +56,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   #isInLoop = false
   #hasEntered = false
 
-  constructor(source: Source<T>, options: StreamOptions) {
+  constructor(source: StreamSource<T>, options: StreamOptions) {
     this.#source = source
     this.#options = options
     this.#yielder = new EventLoopYielder(options.clock)
@@ -221,14 +221,14 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
 const maxConsecutive = 1_000
 
 /** Supplies messages or batches from all partitions, round-robin. */
-export class SharedSource<K, V, T> implements Source<T> {
+export class SharedSource<K, V, T> implements StreamSource<T> {
   readonly #delivery: Delivery<K, V>
   readonly #read: (partition: OwnedPartition<K, V>) => T | undefined
   readonly #done: (partition: OwnedPartition<K, V>, item: T) => void
   #partition: OwnedPartition<K, V> | undefined
   #version = -1
   #item: T | undefined
-  #turn = 0
+  #consecutive = 0
   #hasFailed = false
 
   constructor(
@@ -252,10 +252,10 @@ export class SharedSource<K, V, T> implements Source<T> {
         partition = this.#delivery.claim()
         if (partition === undefined) return undefined
         this.#partition = partition
-        this.#turn = 0
+        this.#consecutive = 0
       }
-      this.#turn += 1
-      if (this.#turn <= maxConsecutive && canDeliver(partition, this.#delivery)) {
+      this.#consecutive += 1
+      if (this.#consecutive <= maxConsecutive && canDeliver(partition, this.#delivery)) {
         this.#hasFailed = true
         const item = this.#read(partition)
         this.#hasFailed = false
@@ -301,7 +301,7 @@ export class SharedSource<K, V, T> implements Source<T> {
 }
 
 /** Supplies the messages of a single partition. */
-export class PartitionSource<K, V> implements Source<Message<K, V>> {
+export class PartitionSource<K, V> implements StreamSource<Message<K, V>> {
   readonly #delivery: Delivery<K, V>
   readonly #partition: OwnedPartition<K, V>
   #message: Message<K, V> | undefined
@@ -373,7 +373,7 @@ function canDeliver<K, V>(partition: OwnedPartition<K, V>, delivery: Delivery<K,
 }
 
 /** Returns a source of single messages. */
-export function messageSource<K, V>(delivery: Delivery<K, V>): Source<Message<K, V>> {
+export function messageSource<K, V>(delivery: Delivery<K, V>): StreamSource<Message<K, V>> {
   return new SharedSource<K, V, Message<K, V>>(
     delivery,
     partition => partition.reader.next(),
@@ -382,7 +382,10 @@ export function messageSource<K, V>(delivery: Delivery<K, V>): Source<Message<K,
 }
 
 /** Returns a source of batches, each from one partition. */
-export function batchSource<K, V>(delivery: Delivery<K, V>, maxBytes: number): Source<Batch<K, V>> {
+export function batchSource<K, V>(
+  delivery: Delivery<K, V>,
+  maxBytes: number,
+): StreamSource<Batch<K, V>> {
   return new SharedSource<K, V, Batch<K, V>>(
     delivery,
     partition => {

@@ -1,5 +1,5 @@
 // Sends the requests of the fetch state machine and feeds it the responses. It makes no decisions
-// of its own: `pump` does all pending work, and is called whenever the state may have changed.
+// of its own: `poll` does all pending work, and is called whenever the state may have changed.
 
 import { zeroUuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -14,10 +14,10 @@ import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { TopicInfo } from '../../metadata/metadata.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
-import type { FetchingEffect, FetchPlan } from './core/effects.ts'
+import type { FetcherEffect, FetchPlan } from './core/effects.ts'
 import type { FetchPartition } from './core/fetch-partition.ts'
 import type { PartitionRequest } from './core/fetch-session.ts'
-import { Fetching } from './core/fetching.ts'
+import { Fetcher } from './core/fetcher.ts'
 import { requestOffsets, shouldRetry } from './offset-requests.ts'
 
 /** The last Fetch version that identifies topics by name; later ones use topic ids. */
@@ -34,18 +34,18 @@ interface FetchDriverOptions {
 }
 
 export class FetchDriver {
-  readonly fetching: Fetching
-  readonly #given: FetchDriverOptions
+  readonly fetcher: Fetcher
+  readonly #options: FetchDriverOptions
   readonly #core: ClientCore
   #timer: Timer | undefined
   #isStopped = false
   #lastFetchAtMs: number | undefined
 
   constructor(given: FetchDriverOptions) {
-    this.#given = given
+    this.#options = given
     this.#core = given.core
     const { options, core } = given
-    this.fetching = new Fetching(
+    this.fetcher = new Fetcher(
       {
         maxBufferedBytes: options.maxBufferedBytes,
         maxBytesPerPartition: options.maxBytesPerPartition,
@@ -64,31 +64,31 @@ export class FetchDriver {
   }
 
   /** Applies a topic's metadata; `topic` is undefined if it was deleted. */
-  topicKnown(name: string, topic: TopicInfo | undefined): void {
-    this.fetching.topicKnown(name, topic)
+  updateTopic(name: string, topic: TopicInfo | undefined): void {
+    this.fetcher.updateTopic(name, topic)
   }
 
   /** Sends all requests that are due. */
-  pump(): void {
+  poll(): void {
     if (this.#isStopped) return
-    const { fetching } = this
+    const { fetcher } = this
     const nowMs = this.#core.env.clock.monotonicMs()
-    const unpositioned = fetching.positions.takeUnpositioned(nowMs)
-    if (unpositioned.length > 0) this.#given.position(unpositioned)
-    for (const request of fetching.positions.takeRequests(nowMs)) {
+    const unpositioned = fetcher.positions.takeUnpositioned(nowMs)
+    if (unpositioned.length > 0) this.#options.position(unpositioned)
+    for (const request of fetcher.positions.takeRequests(nowMs)) {
       this.#core.scope.spawn('offsets', async signal => {
-        await requestOffsets(this.#core, request, fetching.positions, {
-          isReadCommitted: this.#given.options.isReadCommitted,
+        await requestOffsets(this.#core, request, fetcher.positions, {
+          isReadCommitted: this.#options.options.isReadCommitted,
           signal,
         })
-        for (const { partition } of request.entries) this.#given.onProgress(partition)
-        this.pump()
+        for (const { partition } of request.entries) this.#options.onProgress(partition)
+        this.poll()
       })
     }
-    for (const plan of fetching.plans(nowMs)) {
+    for (const plan of fetcher.plans(nowMs)) {
       this.#core.scope.spawn('fetch', signal => this.#fetch(plan, signal))
     }
-    this.#perform(fetching.takeEffects())
+    this.#perform(fetcher.takeEffects())
     this.#setTimer(nowMs)
   }
 
@@ -99,9 +99,9 @@ export class FetchDriver {
   }
 
   async #fetch(plan: FetchPlan, signal: AbortSignal): Promise<void> {
-    const { core, fetching } = { core: this.#core, fetching: this.fetching }
+    const { core, fetcher } = { core: this.#core, fetcher: this.fetcher }
     const { clock } = core.env
-    const { maxWaitMs } = this.#given.options
+    const { maxWaitMs } = this.#options.options
     const sentAtMs = clock.monotonicMs()
     try {
       const response = await core.brokers.request(plan.brokerId, Fetch, this.#request(plan), {
@@ -112,19 +112,19 @@ export class FetchDriver {
         maxVersion: plan.request.usesTopicIds ? undefined : lastVersionByName,
       })
       this.#lastFetchAtMs = clock.wallMs()
-      this.#take(plan, response)
+      this.#onResponse(plan, response)
       this.#publish(plan, response, clock.monotonicMs() - sentAtMs)
     } catch (error) {
       if (signal.aborted) return
       if (!KafkaError.is(error)) throw error
-      const failures = fetching.lost(plan, clock.monotonicMs())
-      if (!shouldRetry(error, failures)) this.#given.onFailed(error)
+      const failures = fetcher.onNoResponse(plan, clock.monotonicMs())
+      if (!shouldRetry(error, failures)) this.#options.onFailed(error)
     }
-    this.pump()
+    this.poll()
   }
 
   #request(plan: FetchPlan): FetchRequest {
-    const { minBytes, maxWaitMs, isReadCommitted, rackId } = this.#given.options
+    const { minBytes, maxWaitMs, isReadCommitted, rackId } = this.#options.options
     const { request, isExpress } = plan
     return {
       clusterId: null,
@@ -136,24 +136,24 @@ export class FetchDriver {
       isolationLevel: isReadCommitted ? 1 : 0,
       sessionId: request.sessionId,
       sessionEpoch: request.sessionEpoch,
-      topics: topicsOf(request.asks),
+      topics: topicsOf(request.partitionRequests),
       forgottenTopicsData: forgottenOf(request.forgotten),
       rackId: plan.allowsReadReplica ? (rackId ?? '') : '',
     }
   }
 
-  #take(plan: FetchPlan, response: FetchResponse): void {
-    const { fetching } = this
+  #onResponse(plan: FetchPlan, response: FetchResponse): void {
+    const { fetcher } = this
     const nowMs = this.#core.env.clock.monotonicMs()
     for (const { topic, topicId, partitions } of response.responses) {
       const name = topic === '' ? this.#core.metadata.nameOf(topicId) : topic
       if (name === undefined) continue
       for (const data of partitions) {
-        fetching.partitionAnswered(plan, `${name}-${data.partitionIndex}`, data, nowMs)
+        fetcher.onPartitionResponse(plan, `${name}-${data.partitionIndex}`, data, nowMs)
       }
     }
-    fetching.answered(plan, errorNameOf(response.errorCode), response.sessionId, nowMs)
-    for (const { partition } of plan.partitions.values()) this.#given.onProgress(partition)
+    fetcher.onResponse(plan, errorNameOf(response.errorCode), response.sessionId, nowMs)
+    for (const { partition } of plan.partitions.values()) this.#options.onProgress(partition)
     const hints = response.nodeEndpoints
     if (hints.length > 0) {
       const endpoints = hints.map(({ nodeId, host, port, rack }) => {
@@ -163,7 +163,7 @@ export class FetchDriver {
     }
   }
 
-  #perform(effects: readonly FetchingEffect[]): void {
+  #perform(effects: readonly FetcherEffect[]): void {
     const { metadata, env } = this.#core
     for (const effect of effects) {
       switch (effect.kind) {
@@ -178,14 +178,14 @@ export class FetchDriver {
           metadata.leaderHint(topic, partition, leaderId, leaderEpoch)
           break
         }
-        case 'note':
+        case 'warning':
           env.log.warn(effect.message)
           break
         default: {
           const { error, message, partition } = effect
           const where = { topic: partition.topic, partition: partition.partition, fatal: true }
           const code = error === 'NO_OFFSET' ? 'ERR_NO_OFFSET' : error
-          this.#given.onFailed(new KafkaError(code, message, where))
+          this.#options.onFailed(new KafkaError(code, message, where))
         }
       }
     }
@@ -193,13 +193,13 @@ export class FetchDriver {
 
   #setTimer(nowMs: number): void {
     this.#timer?.cancel()
-    const atMs = this.fetching.nextDeadlineMs(nowMs)
+    const atMs = this.fetcher.nextDeadlineMs(nowMs)
     this.#timer =
       atMs === undefined
         ? undefined
         : this.#core.env.clock.setTimer(atMs - nowMs, () => {
             this.#timer = undefined
-            this.pump()
+            this.poll()
           })
   }
 
@@ -213,7 +213,7 @@ export class FetchDriver {
       }
     }
     const { clientId } = this.#core
-    const { groupId } = this.#given.options
+    const { groupId } = this.#options.options
     consumerFetch.publish({ clientId, groupId, brokerId: plan.brokerId, bytes, durationMs })
   }
 }
@@ -221,40 +221,42 @@ export class FetchDriver {
 type RequestedTopic = ItemOf<FetchRequest['topics']>
 type RequestedPartition = ItemOf<RequestedTopic['partitions']>
 
-function topicsOf(asks: readonly PartitionRequest[]): RequestedTopic[] {
-  const byTopic = new Map<string, { ask: PartitionRequest; partitions: RequestedPartition[] }>()
-  for (const ask of asks) {
-    let known = byTopic.get(ask.topic)
+function topicsOf(partitionRequests: readonly PartitionRequest[]): RequestedTopic[] {
+  const byTopic = new Map<string, { wanted: PartitionRequest; partitions: RequestedPartition[] }>()
+  for (const wanted of partitionRequests) {
+    let known = byTopic.get(wanted.topic)
     if (known === undefined) {
-      known = { ask, partitions: [] }
-      byTopic.set(ask.topic, known)
+      known = { wanted, partitions: [] }
+      byTopic.set(wanted.topic, known)
     }
     known.partitions.push({
-      partition: ask.partition,
-      currentLeaderEpoch: ask.leaderEpoch,
-      fetchOffset: ask.fetchOffset,
+      partition: wanted.partition,
+      currentLeaderEpoch: wanted.leaderEpoch,
+      fetchOffset: wanted.fetchOffset,
       lastFetchedEpoch: -1,
       logStartOffset: -1,
-      partitionMaxBytes: ask.maxBytes,
+      partitionMaxBytes: wanted.maxBytes,
       replicaDirectoryId: zeroUuid,
       highWatermark: Number.MAX_SAFE_INTEGER,
     })
   }
-  return [...byTopic.values()].map(({ ask, partitions }) => {
-    return { topic: ask.topic, topicId: ask.topicId, partitions }
+  return [...byTopic.values()].map(({ wanted, partitions }) => {
+    return { topic: wanted.topic, topicId: wanted.topicId, partitions }
   })
 }
 
-function forgottenOf(asks: readonly PartitionRequest[]): FetchRequest['forgottenTopicsData'] {
-  const byTopic = new Map<string, { ask: PartitionRequest; partitions: number[] }>()
-  for (const ask of asks) {
+function forgottenOf(
+  partitionRequests: readonly PartitionRequest[],
+): FetchRequest['forgottenTopicsData'] {
+  const byTopic = new Map<string, { wanted: PartitionRequest; partitions: number[] }>()
+  for (const wanted of partitionRequests) {
     // Group by id as well: a re-created topic has two ids under one name.
-    const key = `${ask.topicId} ${ask.topic}`
-    const known = byTopic.get(key) ?? { ask, partitions: [] }
+    const key = `${wanted.topicId} ${wanted.topic}`
+    const known = byTopic.get(key) ?? { wanted, partitions: [] }
     byTopic.set(key, known)
-    known.partitions.push(ask.partition)
+    known.partitions.push(wanted.partition)
   }
-  return [...byTopic.values()].map(({ ask, partitions }) => {
-    return { topic: ask.topic, topicId: ask.topicId, partitions }
+  return [...byTopic.values()].map(({ wanted, partitions }) => {
+    return { topic: wanted.topic, topicId: wanted.topicId, partitions }
   })
 }

@@ -15,23 +15,23 @@ interface Topic {
 
 /** Partitions are added at the end of a topic, so one number per topic describes the new ones. */
 export class NewPartitions {
-  #wanted: readonly (string | RegExp)[] = []
+  #subscribed: readonly (string | RegExp)[] = []
   /** The topics that existed when this consumer subscribed to them, by name. */
   readonly #initial = new Map<string, Topic>()
   /** The first new partition by topic id, according to the group's leader or committed offsets. */
-  #ofGroup = new Map<Uuid, number>()
+  #firstNewInGroup = new Map<Uuid, number>()
 
   /** `existing`: current metadata of the topics that are `wanted`. */
   subscribed(wanted: readonly (string | RegExp)[], existing: readonly Topic[]): void {
     for (const name of this.#initial.keys()) if (!matches(wanted, name)) this.#initial.delete(name)
     for (const topic of existing) {
-      const isAdded = matches(wanted, topic.name) && !matches(this.#wanted, topic.name)
+      const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
       // What was new during an earlier subscription is not new to this one.
-      this.#ofGroup.delete(topic.topicId)
+      this.#firstNewInGroup.delete(topic.topicId)
     }
-    this.#wanted = wanted
+    this.#subscribed = wanted
   }
 
   has({ topic, topicId, partition }: TopicPartition & { readonly topicId: Uuid }): boolean {
@@ -49,7 +49,7 @@ export class NewPartitions {
     const covered = committed.slice(0, count)
     const isComplete = covered.every(({ offset }) => offset >= 0)
     if (!isComplete || !covered.some(({ leaderEpoch }) => leaderEpoch >= 0)) return
-    this.#ofGroup.set(topicId, Math.min(count, this.#ofGroup.get(topicId) ?? count))
+    this.#firstNewInGroup.set(topicId, Math.min(count, this.#firstNewInGroup.get(topicId) ?? count))
   }
 
   /**
@@ -69,15 +69,15 @@ export class NewPartitions {
   adopt(userData: Uint8Array | null): void {
     const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned
     if (firsts === undefined) return
-    this.#ofGroup = new Map([...firsts].map(([topicId, [first = 0]]) => [topicId, first]))
+    this.#firstNewInGroup = new Map([...firsts].map(([topicId, [first = 0]]) => [topicId, first]))
   }
 
   /** Infinite when this consumer knows of no new partition. */
   #firstNew(name: string, topicId: Uuid): number {
-    const ofGroup = this.#ofGroup.get(topicId) ?? Number.POSITIVE_INFINITY
-    if (!matches(this.#wanted, name)) return ofGroup
+    const inGroup = this.#firstNewInGroup.get(topicId) ?? Number.POSITIVE_INFINITY
+    if (!matches(this.#subscribed, name)) return inGroup
     const initial = this.#initial.get(name)
-    return initial?.topicId === topicId ? Math.min(ofGroup, initial.partitions.length) : 0
+    return initial?.topicId === topicId ? Math.min(inGroup, initial.partitions.length) : 0
   }
 }
 

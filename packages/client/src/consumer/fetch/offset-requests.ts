@@ -14,9 +14,9 @@ import {
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
-import { actionFor } from '../group/membership/actions.ts'
-import { maxMalformedResponses } from './core/actions.ts'
+import { actionFor } from '../group/core/error-actions.ts'
 import type { OffsetRequest, OffsetRequestEntry } from './core/effects.ts'
+import { maxMalformedResponses } from './core/error-actions.ts'
 import type { Positions } from './core/positions.ts'
 
 interface RequestOptions {
@@ -41,11 +41,11 @@ export async function requestOffsets(
     const nowMs = core.env.clock.monotonicMs()
     if (error.code === 'ERR_UNSUPPORTED_VERSION' && request.kind === 'validate') {
       for (const entry of entries.values()) {
-        positions.validated(entry, 'UNSUPPORTED_VERSION', -1, -1, nowMs)
+        positions.onEpochEndOffset(entry, 'UNSUPPORTED_VERSION', -1, -1, nowMs)
       }
       return
     }
-    positions.unanswered([...entries.values()], nowMs)
+    positions.onNoResponse([...entries.values()], nowMs)
     const [{ partition } = { partition: undefined }] = request.entries
     if (!shouldRetry(error, partition?.failures ?? 0)) throw error
   }
@@ -84,16 +84,16 @@ async function list(
   }
   const response = await core.brokers.request(request.brokerId, ListOffsets, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
-  const answered = new Set<string>()
+  const received = new Set<string>()
   for (const { name, partitions } of response.topics) {
     for (const { partitionIndex, errorCode, offset, leaderEpoch } of partitions) {
       const entry = entries.get(`${name}-${partitionIndex}`)
       if (entry === undefined) continue
-      answered.add(entry.partition.key)
-      positions.listed(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
+      received.add(entry.partition.key)
+      positions.onListOffsets(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
     }
   }
-  positions.unanswered(left(entries, answered), nowMs)
+  positions.onNoResponse(missing(entries, received), nowMs)
 }
 
 async function validate(
@@ -121,23 +121,23 @@ async function validate(
   const { brokerId } = request
   const response = await core.brokers.request(brokerId, OffsetForLeaderEpoch, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
-  const answered = new Set<string>()
+  const received = new Set<string>()
   for (const { topic, partitions } of response.topics) {
     for (const { partition, errorCode, leaderEpoch, endOffset } of partitions) {
       const entry = entries.get(`${topic}-${partition}`)
       if (entry === undefined) continue
-      answered.add(entry.partition.key)
-      positions.validated(entry, errorNameOf(errorCode), leaderEpoch, endOffset, nowMs)
+      received.add(entry.partition.key)
+      positions.onEpochEndOffset(entry, errorNameOf(errorCode), leaderEpoch, endOffset, nowMs)
     }
   }
-  positions.unanswered(left(entries, answered), nowMs)
+  positions.onNoResponse(missing(entries, received), nowMs)
 }
 
-function left(
+function missing(
   entries: ReadonlyMap<string, OffsetRequestEntry>,
-  answered: ReadonlySet<string>,
+  received: ReadonlySet<string>,
 ): OffsetRequestEntry[] {
-  return [...entries.values()].filter(({ partition }) => !answered.has(partition.key))
+  return [...entries.values()].filter(({ partition }) => !received.has(partition.key))
 }
 
 export interface CommittedOffset {
@@ -191,15 +191,15 @@ export async function committedOffsets(
     core.coordinators.forget('group', groupId)
     throw error
   }
-  const answer = response.groups[0] ?? response
-  const error = errorNameOf(answer.errorCode)
-  if (answer.errorCode !== errorCodes.NONE) {
+  const group = response.groups[0] ?? response
+  const error = errorNameOf(group.errorCode)
+  if (group.errorCode !== errorCodes.NONE) {
     const action = actionFor('fetchOffsets', error)
     if (action === 'findCoordinator') core.coordinators.forget('group', groupId)
     throw new KafkaError(error, `OffsetFetch for group ${groupId} failed: ${error}`)
   }
   const found = new Map<string, CommittedOffset>()
-  for (const topic of answer.topics) {
+  for (const topic of group.topics) {
     const name = isByTopicId && 'topicId' in topic ? names.get(topic.topicId) : topic.name
     for (const each of topic.partitions) {
       found.set(`${name}-${each.partitionIndex}`, {

@@ -59,8 +59,8 @@ export class PartitionHistory {
     })
     for (const { name, topicId, partitions } of topics) {
       const committed = partitions.flatMap(each => offsets.get(`${name}-${each.partition}`) ?? [])
-      const answered = committed.filter(({ error }) => error === 'NONE').length
-      if (answered === partitions.length) this.#newPartitions.infer(topicId, committed)
+      const received = committed.filter(({ error }) => error === 'NONE').length
+      if (received === partitions.length) this.#newPartitions.infer(topicId, committed)
     }
   }
 }

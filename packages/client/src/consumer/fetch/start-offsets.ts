@@ -4,14 +4,14 @@
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { isOtherTopic } from '../../metadata/topic-info.ts'
-import type { Progress } from '../commit/auto-commit.ts'
+import type { PartitionProgress } from '../commit/auto-commit.ts'
 import { invalid } from '../consumer-options.ts'
-import { actionFor, type GroupError } from '../group/membership/actions.ts'
+import { actionFor, type GroupError } from '../group/core/error-actions.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
 import type { PendingSeek } from '../partition-overrides.ts'
 import type { ResetPolicy } from './core/effects.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './core/fetch-partition.ts'
-import type { Fetching } from './core/fetching.ts'
+import type { Fetcher } from './core/fetcher.ts'
 import type { NewPartitions } from './new-partitions.ts'
 import { type CommittedOffset, committedOffsets, shouldRetry } from './offset-requests.ts'
 
@@ -21,7 +21,8 @@ export type SeekTarget =
   | { readonly timestamp: number }
 
 /** The fields of an assigned partition that `StartOffsets` uses. */
-type Starting = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> & Progress
+type StartingPartition = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> &
+  PartitionProgress
 
 interface StartOffsetsOptions {
   readonly core: ClientCore
@@ -32,12 +33,12 @@ interface StartOffsetsOptions {
   readonly resetPolicy: (topic: string) => ResetPolicy
   /** Pending seeks by `topic-partition`. Each is applied once. */
   readonly seeks: Map<string, PendingSeek>
-  readonly fetching: Fetching
+  readonly fetcher: Fetcher
   readonly newPartitions: NewPartitions
   /** Undefined when the partition is no longer assigned. */
-  readonly ownedOf: (partition: FetchPartition) => Starting | undefined
+  readonly ownedOf: (partition: FetchPartition) => StartingPartition | undefined
   /** Another consumer would not find this start offset unless it is committed. */
-  readonly onUncommitted: (partition: Starting) => void
+  readonly onUncommitted: (partition: StartingPartition) => void
   readonly onProgress: (partition: FetchPartition) => void
   readonly onDone: () => void
   readonly onFailed: (error: KafkaError) => void
@@ -81,13 +82,13 @@ export class StartOffsets {
   }
 
   #startWithoutCommit(fetch: FetchPartition): void {
-    const { fetching, newPartitions, readsAll, resetPolicy, ownedOf, onUncommitted } = this.#options
+    const { fetcher, newPartitions, readsAll, resetPolicy, ownedOf, onUncommitted } = this.#options
     const policy = resetPolicy(fetch.topic)
     const earlier = this.#earlierPosition(fetch)
     const mayReset = policy !== 'none' || readsAll
     if (policy === 'latest' && earlier >= 0) fetch.seek(earlier)
     else if (mayReset && newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
-    else fetching.positions.committed(fetch, fetch.version, -1, -1)
+    else fetcher.positions.committed(fetch, fetch.version, -1, -1)
     const owned = ownedOf(fetch)
     if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
   }
@@ -102,7 +103,12 @@ export class StartOffsets {
     try {
       const { offsets, isByTopicId } = await committedOffsets(core, groupId, partitions, signal)
       partitions.forEach((fetch, index) => {
-        this.#found(fetch, versions[index] ?? -1, offsets.get(fetch.key) ?? unanswered, isByTopicId)
+        this.#found(
+          fetch,
+          versions[index] ?? -1,
+          offsets.get(fetch.key) ?? missingOffset,
+          isByTopicId,
+        )
       })
     } catch (error) {
       if (signal.aborted) return
@@ -122,7 +128,7 @@ export class StartOffsets {
     committed: CommittedOffset,
     isByTopicId: boolean,
   ): void {
-    const { core, fetching, ownedOf, onFailed } = this.#options
+    const { core, fetcher, ownedOf, onFailed } = this.#options
     const { error, offset, leaderEpoch } = committed
     const action = actionFor('fetchOffsets', error)
     if (action === 'succeed') {
@@ -131,7 +137,7 @@ export class StartOffsets {
       if (fetch.version !== version) return
       // Looked up by name, the offset may be this consumer's late commit for the deleted topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
-      else fetching.positions.committed(fetch, version, offset, leaderEpoch)
+      else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {
       const where = { topic: fetch.topic, partition: fetch.partition, fatal: true }
       const message = `OffsetFetch of ${fetch.key} failed: ${error}`
@@ -143,8 +149,8 @@ export class StartOffsets {
   }
 
   #retryLookup(fetch: FetchPartition, version: number): void {
-    const { core, fetching } = this.#options
-    fetching.positions.retryLookup(fetch, version, core.env.clock.monotonicMs())
+    const { core, fetcher } = this.#options
+    fetcher.positions.retryLookup(fetch, version, core.env.clock.monotonicMs())
   }
 }
 
@@ -152,7 +158,7 @@ export class StartOffsets {
  * The result for a partition missing from the response. It must be retried: treating it as having
  * no committed offset would reprocess or skip the whole partition.
  */
-const unanswered: CommittedOffset = {
+const missingOffset: CommittedOffset = {
   error: 'COORDINATOR_NOT_AVAILABLE',
   offset: -1,
   leaderEpoch: -1,

@@ -15,7 +15,7 @@ export class TopicSubscription implements Disposable {
   readonly newPartitions = new NewPartitions()
   readonly #core: ClientCore
   readonly #watch: Watch
-  #wanted: readonly (string | RegExp)[]
+  #subscribed: readonly (string | RegExp)[]
   /** Topics that match a pattern. */
   #matched = new Set<string>()
   /** Recently deleted matching topics, each with the monotonic time of its deletion. */
@@ -29,7 +29,7 @@ export class TopicSubscription implements Disposable {
     onChange: (change: MetadataChange) => void,
   ) {
     this.#core = core
-    this.#wanted = wanted
+    this.#subscribed = wanted
     this.#watch = core.metadata.watch([])
     this.#deletedWatch = core.metadata.watch([])
     this.#watch.onChange(change => {
@@ -41,14 +41,14 @@ export class TopicSubscription implements Disposable {
 
   /** The topics subscribed to by name, whether or not they exist, and those matching a pattern. */
   get topics(): ReadonlySet<string> {
-    const names = this.#wanted.filter(each => typeof each === 'string')
+    const names = this.#subscribed.filter(each => typeof each === 'string')
     return new Set([...names, ...this.#matched])
   }
 
   /** Loads the subscribed topics' metadata. Rejects like `Metadata.topics`. */
   async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
     const { metadata } = this.#core
-    const wanted = this.#wanted
+    const wanted = this.#subscribed
     const hasPattern = wanted.some(each => typeof each !== 'string')
     const names = wanted.filter(each => typeof each === 'string')
     const options = { signal, allowAutoTopicCreation }
@@ -64,7 +64,7 @@ export class TopicSubscription implements Disposable {
     allowAutoTopicCreation: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    this.#wanted = wanted
+    this.#subscribed = wanted
     await this.open(allowAutoTopicCreation, signal)
   }
 
@@ -88,7 +88,7 @@ export class TopicSubscription implements Disposable {
   #consider(name: string, isInternal: boolean): void {
     // Patterns never match internal topics such as `__consumer_offsets`.
     if (isInternal) return
-    for (const pattern of this.#wanted) {
+    for (const pattern of this.#subscribed) {
       if (typeof pattern === 'string') continue
       // A pattern with the g or y flag keeps state between matches.
       pattern.lastIndex = 0

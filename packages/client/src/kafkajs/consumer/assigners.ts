@@ -5,7 +5,7 @@ import type { AssignorInput, GroupAssignment } from '../../consumer/group/assign
 import { listOf, partitionsOf } from '../../consumer/group/assignors/partitions.ts'
 import type { AssignorName } from '../../consumer/group/assignors/registry.ts'
 import { kafkaJsRoundRobin } from '../../consumer/group/assignors/round-robin.ts'
-import type { PatientAssignor } from '../../consumer/group/leader.ts'
+import type { PatientAssignor } from '../../consumer/group/classic/leader.ts'
 import type { Logger } from '../logger.ts'
 import { AssignerProtocol, type Assignment } from './assigner-protocol.ts'
 import type { Cluster } from './cluster.ts'

@@ -4,7 +4,7 @@
 import { describeGroups } from '../../admin/groups.ts'
 import type { ConsumerOptions } from '../../consumer/consumer-options.ts'
 import type { AssignorName } from '../../consumer/group/assignors/registry.ts'
-import type { PatientAssignor } from '../../consumer/group/leader.ts'
+import type { PatientAssignor } from '../../consumer/group/classic/leader.ts'
 import type { ClientCore } from '../../core.ts'
 import { type GroupDescription, groupOf } from '../admin/groups.ts'
 import { KafkaJSError, KafkaJSNonRetriableError } from '../errors.ts'

@@ -9,7 +9,7 @@ import type { AbortedTransaction } from './fetched-batches.ts'
 /** Where to start when there is no committed offset or the offset is out of range. */
 export type ResetPolicy = 'earliest' | 'latest' | 'none'
 
-export interface FetchingOptions {
+export interface FetcherOptions {
   /** Limit on buffered plus requested bytes. A single oversized batch may exceed it. */
   readonly maxBufferedBytes: number
   /** Bytes requested per partition per fetch. Up to twice as many are buffered. */
@@ -61,7 +61,7 @@ export interface FetchedPartition {
 
 /** An offset request to one leader. Each entry gets its own result. */
 export interface OffsetRequest {
-  /** Results go to `Positions.listed`, or for `validate` (OffsetForLeaderEpoch) to `validated`. */
+  /** `validate` is OffsetForLeaderEpoch. The results go to `Positions`. */
   readonly kind: 'listOffsets' | 'validate'
   readonly brokerId: number
   readonly entries: readonly OffsetRequestEntry[]
@@ -89,7 +89,7 @@ export interface TopicLeaders {
   readonly partitions: readonly PartitionLeader[]
 }
 
-export type FetchingEffect =
+export type FetcherEffect =
   /** The topic's cached leaders are stale or missing. */
   | { readonly kind: 'refresh'; readonly topic: string }
   /** Like `refresh`, but the broker that supplied the metadata is known to be out of date. */
@@ -101,7 +101,7 @@ export type FetchingEffect =
       readonly partition: number
     } & PartitionLeader)
   /** A message to log. */
-  | { readonly kind: 'note'; readonly isWarning: boolean; readonly message: string }
+  | { readonly kind: 'warning'; readonly message: string }
   /** The partition failed and is no longer fetched. */
   | {
       readonly kind: 'failed'

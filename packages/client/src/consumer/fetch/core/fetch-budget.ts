@@ -1,13 +1,13 @@
 // The prefetch memory budget: a total limit, and a share of it for each partition, so that a
 // partition that is not being consumed does not starve the others.
 
-import type { FetchingOptions } from './effects.ts'
+import type { FetcherOptions } from './effects.ts'
 import type { FetchPartition } from './fetch-partition.ts'
 
 /** The minimum share of a partition, however many partitions there are. */
 const minShareBytes = 16_384
 
-type Limits = Pick<FetchingOptions, 'maxBufferedBytes' | 'maxBytesPerPartition'>
+type Limits = Pick<FetcherOptions, 'maxBufferedBytes' | 'maxBytesPerPartition'>
 
 export class FetchBudget {
   readonly #limits: Limits
@@ -41,29 +41,29 @@ export class FetchBudget {
   }
 
   /** Returns the bytes to request for a partition; 0 if enough is buffered. */
-  of({ bufferedBytes, nextBatchBytes }: FetchPartition): number {
+  bytesFor({ bufferedBytes, nextBatchBytes }: FetchPartition): number {
     const { maxBytesPerPartition } = this.#limits
     const limitBytes = Math.min(2 * maxBytesPerPartition, this.#shareBytes)
-    const roomBytes = Math.min(maxBytesPerPartition, limitBytes - bufferedBytes)
-    if (2 * roomBytes < limitBytes) return 0
-    return Math.max(roomBytes, nextBatchBytes)
+    const freeBytes = Math.min(maxBytesPerPartition, limitBytes - bufferedBytes)
+    if (2 * freeBytes < limitBytes) return 0
+    return Math.max(freeBytes, nextBatchBytes)
   }
 
   /** Returns the total bytes available, evicting paused partitions' batches if that runs low. */
-  make(): number {
-    let roomBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#requestedBytes
+  availableBytes(): number {
+    let freeBytes = this.#limits.maxBufferedBytes - this.bufferedBytes - this.#requestedBytes
     for (const partition of this.#partitions()) {
-      if (roomBytes >= this.#shareBytes) break
-      if (partition.isPaused && partition.hasBatches) roomBytes += partition.evict()
+      if (freeBytes >= this.#shareBytes) break
+      if (partition.isPaused && partition.hasBatches) freeBytes += partition.evict()
     }
-    return roomBytes
+    return freeBytes
   }
 
-  asked(bytes: number): void {
+  reserve(bytes: number): void {
     this.#requestedBytes += bytes
   }
 
-  answered(bytes: number): void {
+  release(bytes: number): void {
     this.#requestedBytes -= bytes
   }
 }

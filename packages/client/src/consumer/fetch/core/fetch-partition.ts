@@ -9,7 +9,7 @@ import type { FetchedBatch } from './fetched-batches.ts'
  * - `positioning`: the start offset is not known yet.
  * - `resetting`: the offset is being looked up by timestamp.
  * - `validating`: the leader changed, and its log is being checked for truncation (KIP-320).
- * - `fetching`: the position is known and valid.
+ * - `fetcher`: the position is known and valid.
  */
 export type FetchPhase = 'positioning' | 'resetting' | 'validating' | 'fetching'
 
@@ -61,7 +61,7 @@ export class FetchPartition {
   /** Whether an offset request is in flight. */
   isLookupInFlight = false
   /** The id of the in-flight fetch that includes this partition, if any. */
-  coveredBy: number | undefined
+  inFlightFetchId: number | undefined
   /** The id of the session fetch that was in flight when an express fetch found no new records. */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
@@ -113,7 +113,7 @@ export class FetchPartition {
   }
 
   /** Returns the id of the broker to fetch from. */
-  sourceId(nowMs: number): number {
+  fetchBrokerId(nowMs: number): number {
     if (this.readReplicaId >= 0 && nowMs >= this.readReplicaUntilMs) this.readReplicaId = -1
     return this.readReplicaId >= 0 ? this.readReplicaId : this.leaderId
   }
@@ -215,7 +215,7 @@ export class FetchPartition {
     this.#head = 0
     this.#workBytes = 0
     this.bufferedBytes = 0
-    this.coveredBy = undefined
+    this.inFlightFetchId = undefined
     this.caughtUpDuring = undefined
     this.nextBatchBytes = 0
     this.isLookupInFlight = false

@@ -22,7 +22,7 @@ export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
   /** Partitions that are new to the session or have changed. */
-  readonly asks: readonly PartitionRequest[]
+  readonly partitionRequests: readonly PartitionRequest[]
   readonly forgotten: readonly PartitionRequest[]
   /** Whether topics are identified by id (Fetch v13 and later) or by name (up to v12). */
   readonly usesTopicIds: boolean
@@ -40,38 +40,39 @@ export class FetchSession {
   #id = 0
   #epoch = firstEpoch
   #usesTopicIds = false
-  #asked = new Map<string, PartitionRequest>()
+  #cached = new Map<string, PartitionRequest>()
 
   get partitionCount(): number {
-    return this.#asked.size
+    return this.#cached.size
   }
 
-  /** Builds the request after which the broker's session contains exactly `asks`. */
-  request(asks: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
+  /** Builds the request after which the broker's session contains exactly `partitionRequests`. */
+  request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
     // The partition was reassigned. The broker has reported it before and would omit it.
-    if (asks.some(({ key, needsResponse }) => needsResponse && this.#asked.has(key))) this.restart()
+    if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
+      this.restart()
     this.#usesTopicIds = usesTopicIds
-    const before = this.#asked
-    const asked = new Map(asks.map(ask => [ask.key, ask]))
-    this.#asked = asked
+    const before = this.#cached
+    const cached = new Map(partitionRequests.map(wanted => [wanted.key, wanted]))
+    this.#cached = cached
     const [sessionId, sessionEpoch] = [this.#id, this.#epoch]
     if (sessionEpoch === firstEpoch) {
-      return { sessionId, sessionEpoch, asks, forgotten: [], usesTopicIds }
+      return { sessionId, sessionEpoch, partitionRequests, forgotten: [], usesTopicIds }
     }
     const forgotten: PartitionRequest[] = []
-    for (const [key, ask] of before) {
-      const now = asked.get(key)
+    for (const [key, wanted] of before) {
+      const now = cached.get(key)
       // A re-created topic has a new id, so to the broker this is a different partition.
-      if (now === undefined || now.topicId !== ask.topicId) forgotten.push(ask)
+      if (now === undefined || now.topicId !== wanted.topicId) forgotten.push(wanted)
     }
-    const changed = asks.filter(ask => !isSame(before.get(ask.key), ask))
-    return { sessionId, sessionEpoch, asks: changed, forgotten, usesTopicIds }
+    const changed = partitionRequests.filter(wanted => !isSame(before.get(wanted.key), wanted))
+    return { sessionId, sessionEpoch, partitionRequests: changed, forgotten, usesTopicIds }
   }
 
   /** Handles the top-level error code and session id of a response. */
-  answered(error: ErrorName, sessionId: number): void {
+  onResponse(error: ErrorName, sessionId: number): void {
     if (error === 'FETCH_SESSION_ID_NOT_FOUND') {
       this.#id = 0
       this.restart()
@@ -90,7 +91,7 @@ export class FetchSession {
   /** Makes the next request start a new session. Used when the broker's state is uncertain. */
   restart(): void {
     this.#epoch = firstEpoch
-    this.#asked = new Map()
+    this.#cached = new Map()
   }
 }
 

@@ -77,13 +77,13 @@ export function fetchedRecords(
 }
 
 /** A batch may stay buffered for a long time, and must not pin a much larger response in memory. */
-const maxKept = 4
+const maxRetained = 4
 
-/** Returns contiguous bytes that retain at most `maxKept` times their size in memory. */
+/** Returns contiguous bytes that retain at most `maxRetained` times their size in memory. */
 function ownBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]
   if (only === undefined || chunks.length > 1) return concatBytes(chunks)
-  const isMostOfIt = only.byteLength * maxKept >= only.buffer.byteLength
+  const isMostOfIt = only.byteLength * maxRetained >= only.buffer.byteLength
   return isMostOfIt ? only : new Uint8Array(only)
 }
 

@@ -3,14 +3,14 @@
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import { fetchActionFor } from './actions.ts'
 import type {
-  FetchingEffect,
+  FetcherEffect,
   OffsetRequest,
   OffsetRequestEntry,
   PartitionLeader,
   ResetPolicy,
 } from './effects.ts'
+import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
@@ -22,7 +22,7 @@ const maxStaleLeaderRetries = 10
 interface PositionsHost {
   readonly resetPolicy: (topic: string) => ResetPolicy
   readonly partitions: () => Iterable<FetchPartition>
-  readonly onEffect: (effect: FetchingEffect) => void
+  readonly onEffect: (effect: FetcherEffect) => void
   readonly backOff: (partition: FetchPartition, nowMs: number) => void
 }
 
@@ -66,7 +66,7 @@ export class Positions {
   }
 
   /** A re-created topic is another log: the start offset has to be looked up again. */
-  topicKnown(partition: FetchPartition, topicId: Uuid): void {
+  updateTopic(partition: FetchPartition, topicId: Uuid): void {
     const before = partition.topicId
     partition.topicId = topicId
     if (before === topicId || before === zeroUuid || topicId === zeroUuid) return
@@ -74,13 +74,13 @@ export class Positions {
     partition.highWatermark = -1
     partition.isRecreated = true
     partition.reposition()
-    this.#note(
+    this.#warn(
       `topic ${partition.topic} was re-created: resetting the position of ${partition.key}`,
     )
   }
 
   /** Applies a partition's leader from metadata; undefined if the partition no longer exists. */
-  leaderKnown(partition: FetchPartition, leader: PartitionLeader | undefined): void {
+  updateLeader(partition: FetchPartition, leader: PartitionLeader | undefined): void {
     const leaderId = leader?.leaderId ?? -1
     const leaderEpoch = leader?.leaderEpoch ?? -1
     const isNew = leaderId !== partition.leaderId || leaderEpoch !== partition.leaderEpoch
@@ -126,7 +126,7 @@ export class Positions {
   }
 
   /** Handles one partition of a ListOffsets response. */
-  listed(
+  onListOffsets(
     { partition, version, timestamp }: OffsetRequestEntry,
     error: ErrorName,
     offset: number,
@@ -142,13 +142,13 @@ export class Positions {
       // No record is at or after the timestamp, so start at the end.
       partition.reset(latestTimestamp)
     } else {
-      this.#unanswered(partition, 'ListOffsets', error, nowMs)
+      this.#onError(partition, 'ListOffsets', error, nowMs)
     }
   }
 
   /** Handles one partition of an OffsetForLeaderEpoch response. */
-  validated(
-    { partition, version, leaderEpoch: askedEpoch }: OffsetRequestEntry,
+  onEpochEndOffset(
+    { partition, version, leaderEpoch: requestedEpoch }: OffsetRequestEntry,
     error: ErrorName,
     leaderEpoch: number,
     endOffset: number,
@@ -158,20 +158,20 @@ export class Positions {
     partition.isLookupInFlight = false
     const action = fetchActionFor('validate', error)
     if (action !== 'succeed' && action !== 'pass') {
-      this.#unanswered(partition, 'OffsetForLeaderEpoch', error, nowMs)
+      this.#onError(partition, 'OffsetForLeaderEpoch', error, nowMs)
       return
     }
     partition.phase = 'fetching'
     partition.failures = 0
     // Defensive: `fetchEpoch` should not change, since nothing is fetched during validation.
-    if (action === 'pass' || partition.fetchEpoch !== askedEpoch) return
+    if (action === 'pass' || partition.fetchEpoch !== requestedEpoch) return
     const isUnknown = endOffset < 0 || leaderEpoch < 0
     if (!isUnknown && endOffset >= partition.fetchOffset) return
     this.#truncated(partition, isUnknown ? undefined : { endOffset, leaderEpoch })
   }
 
   /** Schedules a retry for entries that got no response. */
-  unanswered(entries: readonly OffsetRequestEntry[], nowMs: number): void {
+  onNoResponse(entries: readonly OffsetRequestEntry[], nowMs: number): void {
     for (const { partition, version } of entries) {
       if (partition.version !== version) continue
       partition.isLookupInFlight = false
@@ -205,7 +205,7 @@ export class Positions {
       return
     }
     partition.seek(end.endOffset, end.leaderEpoch)
-    this.#note(`${text}; resuming at offset ${end.endOffset}, where the logs diverge`)
+    this.#warn(`${text}; resuming at offset ${end.endOffset}, where the logs diverge`)
   }
 
   #reset(
@@ -221,7 +221,7 @@ export class Positions {
       return
     }
     partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp)
-    if (error !== 'NO_OFFSET') this.#note(`${message}; resetting to the ${resetPolicy} offset`)
+    if (error !== 'NO_OFFSET') this.#warn(`${message}; resetting to the ${resetPolicy} offset`)
   }
 
   #validate(partition: FetchPartition): void {
@@ -233,7 +233,7 @@ export class Positions {
     partition.isLookupInFlight = false
   }
 
-  #unanswered(partition: FetchPartition, api: string, error: ErrorName, nowMs: number): void {
+  #onError(partition: FetchPartition, api: string, error: ErrorName, nowMs: number): void {
     if (fetchActionFor(api === 'ListOffsets' ? 'listOffsets' : 'validate', error) === 'fail') {
       const message = `${api} of ${partition.key} failed: ${error}`
       partition.retryAtMs = Number.POSITIVE_INFINITY
@@ -244,8 +244,8 @@ export class Positions {
     this.#host.onEffect({ kind: 'refresh', topic: partition.topic })
   }
 
-  #note(message: string): void {
-    this.#host.onEffect({ kind: 'note', isWarning: true, message })
+  #warn(message: string): void {
+    this.#host.onEffect({ kind: 'warning', message })
   }
 }
 

@@ -148,7 +148,10 @@ test('round robin deals across topics and passes over those who do not subscribe
 
 test('topics that do not exist and members without any get nothing', () => {
   for (const assignor of [range, roundRobin, sticky, cooperativeSticky]) {
-    const members = [member('a', { topics: ['gone', 't'] }), member('b', { topics: ['gone'] })]
+    const members = [
+      member('a', { topics: ['removed', 't'] }),
+      member('b', { topics: ['removed'] }),
+    ]
     expect(assign(assignor, members, { t: 1 })).toEqual({ a: 't-0', b: 'none' })
   }
 })

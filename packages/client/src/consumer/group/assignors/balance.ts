@@ -10,7 +10,7 @@ import {
   sortedMembers,
 } from './assignor.ts'
 import { listOf, partitionsOf, type TopicPartition } from './partitions.ts'
-import { exchange, nearness } from './rack-locality.ts'
+import { rackMatcher, swapForRacks } from './rack-locality.ts'
 
 /** A member's working assignment. */
 interface MemberLoad {
@@ -54,10 +54,12 @@ export function balance(input: AssignorInput): GroupAssignment {
     give(leastLoaded(subscribers.get(topic) ?? []), topic, partition)
   }
   while (moveOne(loads, subscribers)) {}
-  const lots = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
-  const isNear = nearness(input)
-  if (isNear !== undefined) exchange(lots, isNear)
-  return new Map(lots.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]))
+  const shares = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
+  const isSameRack = rackMatcher(input)
+  if (isSameRack !== undefined) swapForRacks(shares, isSameRack)
+  return new Map(
+    shares.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]),
+  )
 }
 
 /**

@@ -4,16 +4,16 @@
 import type { AssignorInput, GroupMember } from './assignor.ts'
 import { compareText, type TopicPartition } from './partitions.ts'
 
-export type IsNear = (member: GroupMember, topic: string, partition: number) => boolean
+export type IsSameRack = (member: GroupMember, topic: string, partition: number) => boolean
 
 /** Returns undefined if racks make no difference to the assignment. */
-export function nearness({ members, partitionRacks }: AssignorInput): IsNear | undefined {
+export function rackMatcher({ members, partitionRacks }: AssignorInput): IsSameRack | undefined {
   const places = new Set(members.flatMap(({ rackId }) => rackId ?? []))
   if (partitionRacks === undefined || places.size === 0) return undefined
   const layouts = new Set<string>()
   for (const racks of [...partitionRacks.values()].flat()) {
-    const reached = [...places].filter(place => racks.includes(place))
-    layouts.add(reached.sort(compareText).join('\0'))
+    const until = [...places].filter(place => racks.includes(place))
+    layouts.add(until.sort(compareText).join('\0'))
   }
   if (layouts.size < 2) return undefined
   return ({ rackId }, topic, partition) => {
@@ -22,7 +22,7 @@ export function nearness({ members, partitionRacks }: AssignorInput): IsNear | u
 }
 
 /** A member and its proposed partitions. */
-export interface Lot {
+export interface MemberShare {
   readonly member: GroupMember
   readonly partitions: TopicPartition[]
 }
@@ -31,22 +31,22 @@ export interface Lot {
  * Swaps partitions between members to improve rack locality. Counts per member are unchanged, and
  * each swap increases the number of rack-local partitions and lowers it for neither member.
  */
-export function exchange(lots: readonly Lot[], isNear: IsNear): void {
-  const isFor = ({ member }: Lot, { topic, partition }: TopicPartition): boolean =>
-    isNear(member, topic, partition)
-  const mayTake = ({ member }: Lot, { topic }: TopicPartition): boolean =>
+export function swapForRacks(shares: readonly MemberShare[], isSameRack: IsSameRack): void {
+  const isFor = ({ member }: MemberShare, { topic, partition }: TopicPartition): boolean =>
+    isSameRack(member, topic, partition)
+  const mayTake = ({ member }: MemberShare, { topic }: TopicPartition): boolean =>
     member.topics.includes(topic)
-  for (const lot of lots) {
-    for (const [at, far] of lot.partitions.entries()) {
-      if (isFor(lot, far)) continue
-      for (const other of lots) {
-        if (other === lot || !mayTake(other, far) || !isFor(other, far)) continue
+  for (const share of shares) {
+    for (const [at, far] of share.partitions.entries()) {
+      if (isFor(share, far)) continue
+      for (const other of shares) {
+        if (other === share || !mayTake(other, far) || !isFor(other, far)) continue
         const there = other.partitions.findIndex(each => {
-          return mayTake(lot, each) && (isFor(lot, each) || !isFor(other, each))
+          return mayTake(share, each) && (isFor(share, each) || !isFor(other, each))
         })
         const back = other.partitions[there]
         if (back === undefined) continue
-        lot.partitions[at] = back
+        share.partitions[at] = back
         other.partitions[there] = far
         break
       }

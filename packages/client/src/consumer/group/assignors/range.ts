@@ -10,7 +10,7 @@ import {
   sortedMembers,
 } from './assignor.ts'
 import { partitionsOf, type TopicPartition } from './partitions.ts'
-import { type IsNear, nearness } from './rack-locality.ts'
+import { type IsSameRack, rackMatcher } from './rack-locality.ts'
 
 /**
  * Equivalent to Java's RangeAssignor. With several racks the ranges may have gaps, because as many
@@ -20,10 +20,10 @@ export const range: Assignor = { name: 'range', isCooperative: false, assign }
 
 function assign(input: AssignorInput): GroupAssignment {
   const members = sortedMembers(input.members)
-  const isNear = nearness(input)
+  const isSameRack = rackMatcher(input)
   const lists = new Map(members.map(({ memberId }): [string, TopicPartition[]] => [memberId, []]))
-  for (const { topics, subscribers, count } of splitAlike(input, members)) {
-    const owners = split(topics, subscribers, count, isNear)
+  for (const { topics, subscribers, count } of groupCopartitioned(input, members)) {
+    const owners = split(topics, subscribers, count, isSameRack)
     for (const topic of topics) {
       for (const [partition, owner] of owners.entries()) {
         lists.get(owner.memberId)?.push({ topic, partition })
@@ -33,14 +33,17 @@ function assign(input: AssignorInput): GroupAssignment {
   return new Map([...lists].map(([memberId, list]) => [memberId, partitionsOf(list)]))
 }
 
-interface Alike {
+interface CopartitionedTopics {
   readonly topics: string[]
   readonly subscribers: readonly GroupMember[]
   readonly count: number
 }
 
-function splitAlike(input: AssignorInput, members: readonly GroupMember[]): Iterable<Alike> {
-  const groups = new Map<string, Alike>()
+function groupCopartitioned(
+  input: AssignorInput,
+  members: readonly GroupMember[],
+): Iterable<CopartitionedTopics> {
+  const groups = new Map<string, CopartitionedTopics>()
   for (const topic of assignableTopics(input)) {
     const subscribers = members.filter(({ topics }) => topics.includes(topic))
     const count = input.partitionCounts.get(topic) ?? 0
@@ -57,16 +60,16 @@ function split(
   topics: readonly string[],
   subscribers: readonly GroupMember[],
   count: number,
-  isNear: IsNear | undefined,
+  isSameRack: IsSameRack | undefined,
 ): GroupMember[] {
   const each = Math.floor(count / subscribers.length)
   const extra = count % subscribers.length
   const shares = subscribers.map((member, index) => ({ member, left: each + +(index < extra) }))
   const partitions = Array.from({ length: count }, (_, partition) => partition)
   const owners = partitions.map(partition => {
-    if (isNear === undefined) return undefined
+    if (isSameRack === undefined) return undefined
     const share = shares.find(({ member, left }) => {
-      return left > 0 && topics.every(topic => isNear(member, topic, partition))
+      return left > 0 && topics.every(topic => isSameRack(member, topic, partition))
     })
     if (share !== undefined) share.left -= 1
     return share?.member

@@ -30,8 +30,12 @@ export const cooperativeSticky: Assignor = {
  * An eager member's subscription lists no owned partitions; its previous ones are in the user data.
  */
 function withUserData(member: GroupMember): GroupMember {
-  const told = member.userData === undefined ? undefined : decodeStickyUserData(member.userData)
-  return { ...member, owned: told?.owned ?? new Map(), generationId: told?.generationId ?? -1 }
+  const reported = member.userData === undefined ? undefined : decodeStickyUserData(member.userData)
+  return {
+    ...member,
+    owned: reported?.owned ?? new Map(),
+    generationId: reported?.generationId ?? -1,
+  }
 }
 
 /**

@@ -12,11 +12,11 @@ import {
 
 interface Change {
   readonly added: readonly TopicPartition[]
-  readonly gone: Partitions
+  readonly removed: Partitions
 }
 
 /** Returns the partitions to add and remove, given those currently `owned`. */
-export function standaloneChange(
+export function manualAssignmentChange(
   given: readonly TopicPartition[] | 'all',
   topics: ReadonlySet<string>,
   metadata: Pick<Metadata, 'cached'>,
@@ -24,7 +24,7 @@ export function standaloneChange(
 ): Change {
   const before = partitionsOf(owned)
   const now = partitionsOf(given === 'all' ? allOf(topics, metadata) : given)
-  return { added: listOf(difference(now, before)), gone: difference(before, now) }
+  return { added: listOf(difference(now, before)), removed: difference(before, now) }
 }
 
 function allOf(topics: ReadonlySet<string>, metadata: Pick<Metadata, 'cached'>): TopicPartition[] {

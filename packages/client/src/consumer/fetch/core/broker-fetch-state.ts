@@ -1,10 +1,10 @@
 // The fetch state of one broker: its fetch session, in-flight requests and backoff.
 
 import { backoffMs, type Random } from '@klamm/base'
-import type { FetchingOptions, FetchPlan } from './effects.ts'
+import type { FetcherOptions, FetchPlan } from './effects.ts'
 import { FetchSession } from './fetch-session.ts'
 
-export class Source {
+export class BrokerFetchState {
   readonly session = new FetchSession()
   /** The session fetch, which waits at the broker until there are new records. */
   inFlight: FetchPlan | undefined
@@ -13,11 +13,11 @@ export class Source {
   /** The id of the last request to this broker; 0 before the first. */
   lastPlanId = 0
   retryAtMs = 0
-  readonly #retry: FetchingOptions['retry']
+  readonly #retry: FetcherOptions['retry']
   readonly #random: Random
   #failures = 0
 
-  constructor(retry: FetchingOptions['retry'], random: Random) {
+  constructor(retry: FetcherOptions['retry'], random: Random) {
     this.#retry = retry
     this.#random = random
   }

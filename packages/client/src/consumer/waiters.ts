@@ -4,19 +4,19 @@ import type { KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 
 interface Waiter {
-  readonly isReached: () => boolean
+  readonly condition: () => boolean
   readonly promise: PromiseWithResolvers<void>
 }
 
-export class Milestones {
+export class Waiters {
   readonly #waiters = new Set<Waiter>()
   #failure: KafkaError | undefined
 
-  /** Resolves once `isReached` is true. Rejects with the error passed to `fail`, or ERR_ABORTED. */
-  async reached(isReached: () => boolean, signal?: AbortSignal): Promise<void> {
+  /** Resolves once `condition` is true. Rejects with the error passed to `fail`, or ERR_ABORTED. */
+  async until(condition: () => boolean, signal?: AbortSignal): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
-    if (isReached()) return
-    const waiter = { isReached, promise: Promise.withResolvers<void>() }
+    if (condition()) return
+    const waiter = { condition, promise: Promise.withResolvers<void>() }
     this.#waiters.add(waiter)
     try {
       await unlessAborted(waiter.promise.promise, signal)
@@ -28,7 +28,7 @@ export class Milestones {
   /** Re-evaluates the waiters' conditions after a state change. */
   check(): void {
     for (const waiter of this.#waiters) {
-      if (!waiter.isReached()) continue
+      if (!waiter.condition()) continue
       this.#waiters.delete(waiter)
       waiter.promise.resolve()
     }

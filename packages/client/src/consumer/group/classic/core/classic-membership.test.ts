@@ -4,7 +4,12 @@ import { readdirSync } from 'node:fs'
 import { runScript } from '@klamm/base/testing'
 import { type ErrorName, errorCodes, isRetriable } from '@klamm/protocol/errors'
 import { expect, test } from 'vitest'
-import { actionFor, type GroupAction, type GroupApi, type GroupError } from './actions.ts'
+import {
+  actionFor,
+  type GroupAction,
+  type GroupApi,
+  type GroupError,
+} from '../../core/error-actions.ts'
 import { MembershipScript } from './testing/membership-script.ts'
 
 const folder = new URL('./scripts/', import.meta.url)

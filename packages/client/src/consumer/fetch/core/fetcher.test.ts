@@ -4,16 +4,16 @@ import { readdirSync } from 'node:fs'
 import { runScript, ScriptCommand } from '@klamm/base/testing'
 import { type ErrorName, errorCodes, isRetriable } from '@klamm/protocol/errors'
 import { expect, test } from 'vitest'
-import { type FetchAction, fetchActionFor } from './actions.ts'
+import { type FetchAction, fetchActionFor } from './error-actions.ts'
 import { fetchedRecords } from './fetched-batches.ts'
-import { FetchingScript } from './testing/fetching-script.ts'
+import { FetcherScript } from './testing/fetcher-script.ts'
 import { testBatch } from './testing/test-batch.ts'
 
 const folder = new URL('./scripts/', import.meta.url)
 
 for (const name of readdirSync(folder)) {
   test(`${name} happens as it is written`, () => {
-    const script = new FetchingScript(line => new ScriptCommand(line, [], name))
+    const script = new FetcherScript(line => new ScriptCommand(line, [], name))
     runScript(new URL(name, folder), command => script.run(command))
   })
 }

@@ -2,32 +2,32 @@
 // revocation and leaving. It does no I/O; its driver sends the requests and runs the assignor.
 
 import { assert, Backoff, type Random } from '@klamm/base'
-import { countOf, noPartitions, type Partitions } from '../assignors/partitions.ts'
-import { actionFor, type GroupAction, type GroupApi, type GroupError } from './actions.ts'
-import type {
-  JoinAnswer,
-  MemberAssignment,
-  MemberIdentity,
-  MembershipEffect,
-  MembershipOptions,
-} from './effects.ts'
-import { Holdings, noGeneration } from './holdings.ts'
-import { Liveness } from './liveness.ts'
-import { isFinal, isInGroup, isSettled, type MembershipState } from './state.ts'
+import { countOf, noPartitions, type Partitions } from '../../assignors/partitions.ts'
+import type { MemberIdentity } from '../../core/effects.ts'
+import {
+  actionFor,
+  type GroupAction,
+  type GroupApi,
+  type GroupError,
+} from '../../core/error-actions.ts'
+import { HeartbeatState } from '../../core/heartbeat-state.ts'
+import type { ClassicEffect, ClassicOptions, JoinResult, MemberAssignment } from './effects.ts'
+import { MemberPartitions, noGeneration } from './member-partitions.ts'
+import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
 
 /** After this many lost LeaveGroup requests, the member leaves it to the session timeout. */
 const maxLostLeaves = 2
 
 /** The member fails after this many UNKNOWN_SERVER_ERRORs without becoming stable. */
-const maxUnexplained = 5
+const maxUnknownErrors = 5
 
 /** Invariant: at most one request whose response changes the state is outstanding. */
-export class Membership {
-  readonly #options: MembershipOptions
+export class ClassicMembership {
+  readonly #options: ClassicOptions
   readonly #backoff: Backoff
-  readonly #liveness: Liveness
-  readonly #holdings: Holdings
-  #state: MembershipState = 'idle'
+  readonly #heartbeats: HeartbeatState
+  readonly #partitions: MemberPartitions
+  #state: ClassicState = 'idle'
   #memberId = ''
   #generationId = noGeneration
   #leaderId = ''
@@ -39,18 +39,18 @@ export class Membership {
   #joinAtMs: number | undefined
   #revoking: Partitions = noPartitions
   #lostLeaves = 0
-  #unexplained = 0
+  #unknownErrors = 0
   #token = 0
-  #effects: MembershipEffect[] = []
+  #effects: ClassicEffect[] = []
 
-  constructor(options: MembershipOptions, random: Random) {
+  constructor(options: ClassicOptions, random: Random) {
     this.#options = options
     this.#backoff = new Backoff(options.retry, random)
-    this.#liveness = new Liveness(options)
-    this.#holdings = new Holdings(options.isCooperative)
+    this.#heartbeats = new HeartbeatState(options)
+    this.#partitions = new MemberPartitions(options.isCooperative)
   }
 
-  get state(): MembershipState {
+  get state(): ClassicState {
     return this.#state
   }
 
@@ -77,7 +77,7 @@ export class Membership {
   }
 
   /** Returns and clears the effects produced since the last call. */
-  takeEffects(): readonly MembershipEffect[] {
+  takeEffects(): readonly ClassicEffect[] {
     const effects = this.#effects
     this.#effects = []
     return effects
@@ -86,20 +86,20 @@ export class Membership {
   /** When to call `tick` next; undefined if nothing is scheduled. */
   nextDeadlineMs(): number | undefined {
     const joinAtMs = this.#joinAtMs
-    const aliveAtMs = this.#liveness.nextDeadlineMs(this.#sendsHeartbeats, this.#ownsSomething)
+    const aliveAtMs = this.#heartbeats.nextDeadlineMs(this.#sendsHeartbeats, this.#ownsSomething)
     if (joinAtMs === undefined) return aliveAtMs
     return aliveAtMs === undefined ? joinAtMs : Math.min(joinAtMs, aliveAtMs)
   }
 
   start(topics: Iterable<string>, nowMs: number): void {
     assert(this.#state === 'idle', 'a member must be started only once')
-    this.#holdings.subscribe(topics)
+    this.#partitions.subscribe(topics)
     this.#prepareJoin('the consumer starts', nowMs)
   }
 
   /** Replaces the subscription and rejoins. */
   subscribe(topics: Iterable<string>, nowMs: number): void {
-    this.#holdings.subscribe(topics)
+    this.#partitions.subscribe(topics)
     this.requestRejoin('the subscription changed', nowMs)
   }
 
@@ -111,15 +111,15 @@ export class Membership {
 
   tick(nowMs: number): void {
     if (this.#joinAtMs !== undefined && nowMs >= this.#joinAtMs) this.#sendJoin()
-    const liveness = this.#liveness
+    const heartbeats = this.#heartbeats
     if (this.#sendsHeartbeats) {
-      const lateMs = liveness.takeStall(nowMs)
+      const lateMs = heartbeats.takeStall(nowMs)
       if (lateMs !== undefined) this.#effects.push({ kind: 'stalled', lateMs })
     }
-    if (this.#ownsSomething && liveness.takeExpiry(nowMs)) this.#effects.push({ kind: 'suspend' })
-    if (this.#sendsHeartbeats && liveness.isHeartbeatDue(nowMs)) {
+    if (this.#ownsSomething && heartbeats.takeExpiry(nowMs)) this.#effects.push({ kind: 'suspend' })
+    if (this.#sendsHeartbeats && heartbeats.isHeartbeatDue(nowMs)) {
       const { memberId, generationId } = this
-      const token = liveness.heartbeatSent(nowMs)
+      const token = heartbeats.heartbeatSent(nowMs)
       this.#effects.push({ kind: 'heartbeat', token, identity: { memberId, generationId } })
     }
   }
@@ -129,7 +129,7 @@ export class Membership {
     if (token !== this.#token) return
     if (this.#state === 'revoking') {
       // The subscription may have changed meanwhile, so more partitions may have to be revoked.
-      this.#holdings.release(this.#revoking)
+      this.#partitions.release(this.#revoking)
       this.#prepareJoin(this.#joinReason, nowMs)
     } else if (this.#state === 'releasing') {
       this.#rejoinReason ??= 'partitions were revoked'
@@ -140,35 +140,35 @@ export class Membership {
   /**
    * `sentAtMs` is when the request was sent, the earliest start of the coordinator's session timer.
    */
-  joined(token: number, answer: JoinAnswer, sentAtMs: number, nowMs: number): void {
+  joined(token: number, result: JoinResult, sentAtMs: number, nowMs: number): void {
     if (token !== this.#token || this.#state !== 'joining') return
-    const action = actionFor('join', answer.error)
+    const action = actionFor('join', result.error)
     if (action === 'adoptMemberId') {
-      this.#memberId = answer.memberId
+      this.#memberId = result.memberId
       this.#scheduleJoin(nowMs)
       return
     }
     if (action !== 'succeed') {
-      this.#react('join', action, answer.error, nowMs)
+      this.#onError('join', action, result.error, nowMs)
       return
     }
     this.#backoff.succeeded()
-    this.#memberId = answer.memberId
-    this.#generationId = answer.generationId
-    this.#protocolName = answer.protocolName
-    this.#leaderId = answer.leader
+    this.#memberId = result.memberId
+    this.#generationId = result.generationId
+    this.#protocolName = result.protocolName
+    this.#leaderId = result.leader
     // The JoinGroup may have waited long. A member without partitions can safely count from now.
-    this.#liveness.acknowledged(this.#holdings.isEmpty ? nowMs : sentAtMs, nowMs)
+    this.#heartbeats.acknowledged(this.#partitions.isEmpty ? nowMs : sentAtMs, nowMs)
     this.#resumeIfSuspended()
-    const { protocolName, members } = answer
-    if (this.isLeader && !answer.skipAssignment) {
+    const { protocolName, members } = result
+    if (this.isLeader && !result.skipAssignment) {
       this.#state = 'assigning'
       this.#token += 1
       this.#effects.push({ kind: 'assign', token: this.#token, protocolName, members })
       return
     }
     // The assignment is unchanged, but the leader must still watch for topic changes (KIP-814).
-    if (this.isLeader) this.#effects.push({ kind: 'oversee', members })
+    if (this.isLeader) this.#effects.push({ kind: 'watchTopics', members })
     this.#sendSync([])
   }
 
@@ -189,46 +189,46 @@ export class Membership {
     if (token !== this.#token || this.#state !== 'syncing') return
     const action = actionFor('sync', error)
     if (action !== 'succeed') {
-      this.#react('sync', action, error, nowMs)
+      this.#onError('sync', action, error, nowMs)
       return
     }
-    this.#liveness.acknowledged(sentAtMs, nowMs)
-    this.#holdings.assign(partitions)
-    const { surplus } = this.#holdings
-    if (countOf(surplus) === 0) {
+    this.#heartbeats.acknowledged(sentAtMs, nowMs)
+    this.#partitions.assign(partitions)
+    const { toRevoke } = this.#partitions
+    if (countOf(toRevoke) === 0) {
       this.#becomeStable(nowMs)
       return
     }
     this.#state = 'releasing'
-    this.#revoke(surplus)
+    this.#revoke(toRevoke)
   }
 
-  heartbeatAnswered(token: number, error: GroupError, nowMs: number): void {
-    const sentAtMs = this.#liveness.heartbeatAnswered(token)
+  onHeartbeatResponse(token: number, error: GroupError, nowMs: number): void {
+    const sentAtMs = this.#heartbeats.onHeartbeatResponse(token)
     // The heartbeat belongs to an earlier generation, which a join has superseded.
     if (sentAtMs === undefined || !this.#sendsHeartbeats) return
     const action = actionFor('heartbeat', error)
     if (action === 'succeed' || action === 'rejoin') {
-      this.#liveness.acknowledged(sentAtMs, nowMs)
-      this.#effects.push({ kind: 'alive', generationId: this.#generationId })
+      this.#heartbeats.acknowledged(sentAtMs, nowMs)
+      this.#effects.push({ kind: 'acknowledged', generationId: this.#generationId })
       this.#resumeIfSuspended()
     }
     if (action === 'succeed') return
     if (action === 'retry' || action === 'findCoordinator') {
-      this.#liveness.retryHeartbeat(nowMs + this.#options.retry.initialMs)
+      this.#heartbeats.retryHeartbeat(nowMs + this.#options.retry.initialMs)
       if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
       return
     }
     if (this.#state !== 'joining') {
-      this.#interrupted(action, error, 'heartbeat', nowMs)
+      this.#onSessionError(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
       // Defer to the JoinGroup response, which may be on its way with the next generation.
-      this.#liveness.retryHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
+      this.#heartbeats.retryHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
 
   /** Reports that a commit with this identity failed. */
-  commitRefused(identity: MemberIdentity, error: GroupError, nowMs: number): void {
+  onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void {
     const isCurrent =
       identity.memberId === this.#memberId && identity.generationId === this.#generationId
     // Ignored while joining: the next generation may be on its way.
@@ -237,7 +237,7 @@ export class Membership {
     // Of the fatal errors, only fencing ends the membership; the others fail just the commit.
     if (action === 'fail' && error !== 'FENCED_INSTANCE_ID') return
     if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
-    else if (action !== 'retry') this.#interrupted(action, error, 'commit', nowMs)
+    else if (action !== 'retry') this.#onSessionError(action, error, 'commit', nowMs)
   }
 
   /**
@@ -247,7 +247,7 @@ export class Membership {
     if (isFinal(this.#state) || this.#state === 'leaving') return
     this.#joinAtMs = undefined
     this.#token += 1
-    this.#holdings.lose()
+    this.#partitions.lose()
     if (this.#options.groupInstanceId !== undefined || this.#memberId === '') {
       this.#state = 'left'
       return
@@ -257,7 +257,7 @@ export class Membership {
   }
 
   /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
-  leaveAnswered(token: number, error: GroupError): boolean {
+  onLeaveResponse(token: number, error: GroupError): boolean {
     if (token !== this.#token || this.#state !== 'leaving') return true
     if (error === 'LOST') this.#lostLeaves += 1
     const action = this.#lostLeaves >= maxLostLeaves ? 'fail' : actionFor('leave', error)
@@ -283,26 +283,26 @@ export class Membership {
    */
   get #sendsHeartbeats(): boolean {
     if (this.#generationId === noGeneration || !isInGroup(this.#state)) return false
-    return this.#state !== 'joining' || !this.#holdings.isEmpty
+    return this.#state !== 'joining' || !this.#partitions.isEmpty
   }
 
   get #ownsSomething(): boolean {
-    return !this.#holdings.isEmpty && isInGroup(this.#state)
+    return !this.#partitions.isEmpty && isInGroup(this.#state)
   }
 
   /** Handles an error from a heartbeat or commit, as opposed to a join or sync. */
-  #interrupted(action: GroupAction, error: GroupError, during: GroupApi, nowMs: number): void {
+  #onSessionError(action: GroupAction, error: GroupError, during: GroupApi, nowMs: number): void {
     if (action === 'rejoin') {
       if (this.#state === 'stable') this.#prepareJoin('the group rebalances', nowMs)
       return
     }
-    this.#react(during, action, error, nowMs)
+    this.#onError(during, action, error, nowMs)
   }
 
   /** Handles a failed request. */
-  #react(api: GroupApi, action: GroupAction, error: GroupError, nowMs: number): void {
-    if (error === 'UNKNOWN_SERVER_ERROR') this.#unexplained += 1
-    switch (this.#unexplained >= maxUnexplained ? 'fail' : action) {
+  #onError(api: GroupApi, action: GroupAction, error: GroupError, nowMs: number): void {
+    if (error === 'UNKNOWN_SERVER_ERROR') this.#unknownErrors += 1
+    switch (this.#unknownErrors >= maxUnknownErrors ? 'fail' : action) {
       case 'fail':
         this.fail(error, api)
         return
@@ -321,20 +321,21 @@ export class Membership {
     }
     this.#token += 1
     this.#state = 'joining'
-    const isNews = action === 'rejoin' || action === 'resetMember' || action === 'resetGeneration'
-    this.#joinAtMs = isNews && api !== 'join' ? nowMs : nowMs + this.#backoff.failed()
+    const mustRejoin =
+      action === 'rejoin' || action === 'resetMember' || action === 'resetGeneration'
+    this.#joinAtMs = mustRejoin && api !== 'join' ? nowMs : nowMs + this.#backoff.failed()
     if (this.#joinAtMs <= nowMs) this.#sendJoin()
   }
 
   #prepareJoin(reason: string, nowMs: number): void {
     this.#joinReason = reason
-    const surplus = this.#holdings.surplusForJoin
-    if (countOf(surplus) === 0) {
+    const toRevoke = this.#partitions.toRevokeBeforeJoin
+    if (countOf(toRevoke) === 0) {
       this.#scheduleJoin(nowMs)
       return
     }
     this.#state = 'revoking'
-    this.#revoke(surplus)
+    this.#revoke(toRevoke)
   }
 
   #scheduleJoin(nowMs: number): void {
@@ -352,8 +353,8 @@ export class Membership {
       kind: 'join',
       token: this.#token,
       memberId: this.#memberId,
-      owned: this.#holdings.owned,
-      generationId: this.#holdings.generationId,
+      owned: this.#partitions.owned,
+      generationId: this.#partitions.generationId,
       reason: this.#joinReason,
     })
   }
@@ -377,29 +378,29 @@ export class Membership {
   }
 
   #becomeStable(nowMs: number): void {
-    const added = this.#holdings.take(this.#generationId)
+    const added = this.#partitions.acceptAssignment(this.#generationId)
     this.#state = 'stable'
-    this.#unexplained = 0
+    this.#unknownErrors = 0
     this.#effects.push({
-      kind: 'own',
-      partitions: this.#holdings.owned,
+      kind: 'assigned',
+      partitions: this.#partitions.owned,
       added,
       generationId: this.#generationId,
       leaderId: this.#leaderId,
       protocolName: this.#protocolName,
-      unsubscribed: this.#holdings.unsubscribed,
+      unsubscribed: this.#partitions.unsubscribed,
     })
     if (this.#rejoinReason !== undefined) this.#prepareJoin(this.#rejoinReason, nowMs)
   }
 
   #lose(): void {
-    const lost = this.#holdings.lose()
+    const lost = this.#partitions.lose()
     if (countOf(lost) > 0) this.#effects.push({ kind: 'lose', partitions: lost })
     // Lift any suspension so that the next assignment is consumed.
     this.#resumeIfSuspended()
   }
 
   #resumeIfSuspended(): void {
-    if (this.#liveness.takeSuspension()) this.#effects.push({ kind: 'resume' })
+    if (this.#heartbeats.takeSuspension()) this.#effects.push({ kind: 'resume' })
   }
 }

@@ -14,7 +14,7 @@ import { seededRandom } from '@klamm/base'
 import { type ErrorName, errorCodes } from '@klamm/protocol/errors'
 import type { FetchedPartition, FetchPlan, OffsetRequestEntry, ResetPolicy } from '../effects.ts'
 import type { FetchPartition } from '../fetch-partition.ts'
-import { Fetching } from '../fetching.ts'
+import { Fetcher } from '../fetcher.ts'
 import { testBatch } from './test-batch.ts'
 
 interface Command {
@@ -32,9 +32,9 @@ interface Command {
 /** Makes a command of a line below another one. */
 type Parse = (line: string) => Command
 
-export class FetchingScript {
+export class FetcherScript {
   readonly #parse: Parse
-  #fetching: Fetching | undefined
+  #fetcher: Fetcher | undefined
   #nowMs = 0
   #lines: string[] = []
   readonly #plans = new Map<number, FetchPlan>()
@@ -51,9 +51,9 @@ export class FetchingScript {
     return this.#lines.length === 0 ? 'ok' : this.#lines.join('\n')
   }
 
-  get #machine(): Fetching {
-    if (this.#fetching === undefined) throw new Error('there is no consumer yet')
-    return this.#fetching
+  get #machine(): Fetcher {
+    if (this.#fetcher === undefined) throw new Error('there is no consumer yet')
+    return this.#fetcher
   }
 
   #perform(command: Command): void {
@@ -74,7 +74,7 @@ export class FetchingScript {
         this.#answer(command)
         break
       case 'lost':
-        this.#machine.lost(this.#plan(command.number('plan')), this.#nowMs)
+        this.#machine.onNoResponse(this.#plan(command.number('plan')), this.#nowMs)
         break
       case 'questions':
         this.#questions()
@@ -134,7 +134,7 @@ export class FetchingScript {
 
   #open(command: Command): void {
     const policy = command.string('policy', 'latest') as ResetPolicy
-    this.#fetching = new Fetching(
+    this.#fetcher = new Fetcher(
       {
         maxBufferedBytes: command.number('buffer', 1_000_000),
         maxBytesPerPartition: command.number('partition-bytes', 100_000),
@@ -154,7 +154,7 @@ export class FetchingScript {
     const epochs = command.numbers('epochs', [])
     const made = command.number('made', 1)
     const topicId = command.boolean('ids', true) ? `${name}${made}AAAAAAAAAAAAAAAAAAAA` : undefined
-    this.#machine.topicKnown(name, {
+    this.#machine.updateTopic(name, {
       topicId: topicId ?? 'AAAAAAAAAAAAAAAAAAAAAA',
       partitions: leaders.map((leaderId, index) => ({ leaderId, leaderEpoch: epochs[index] ?? 0 })),
     })
@@ -173,9 +173,11 @@ export class FetchingScript {
   #fetch(): void {
     for (const plan of this.#machine.plans(this.#nowMs)) {
       this.#plans.set(plan.id, plan)
-      const { sessionId, sessionEpoch, asks, forgotten } = plan.request
+      const { sessionId, sessionEpoch, partitionRequests, forgotten } = plan.request
       const how = plan.isExpress ? 'express' : `session=${sessionId}/${sessionEpoch}`
-      const what = asks.map(ask => `${ask.key}@${ask.fetchOffset} ${ask.maxBytes}`)
+      const what = partitionRequests.map(
+        wanted => `${wanted.key}@${wanted.fetchOffset} ${wanted.maxBytes}`,
+      )
       const less = forgotten.length === 0 ? '' : ` forget ${forgotten.map(({ key }) => key)}`
       const ids = plan.request.usesTopicIds ? '' : ' by name'
       const stays = plan.allowsReadReplica ? '' : ' nowhere else'
@@ -190,10 +192,10 @@ export class FetchingScript {
     const plan = this.#plan(command.number('plan'))
     for (const line of command.input) {
       const part = this.#parse(line)
-      this.#machine.partitionAnswered(plan, part.name, answerOf(part), this.#nowMs)
+      this.#machine.onPartitionResponse(plan, part.name, answerOf(part), this.#nowMs)
     }
     const error = command.string('error', 'NONE') as ErrorName
-    this.#machine.answered(plan, error, command.number('session', 0), this.#nowMs)
+    this.#machine.onResponse(plan, error, command.number('session', 0), this.#nowMs)
   }
 
   #questions(): void {
@@ -217,14 +219,14 @@ export class FetchingScript {
     const error = command.string('error', 'NONE') as ErrorName
     const epoch = command.number('epoch', -1)
     if (command.name === 'listed') {
-      positions.listed(entry, error, command.number('offset', -1), epoch, this.#nowMs)
+      positions.onListOffsets(entry, error, command.number('offset', -1), epoch, this.#nowMs)
     } else {
-      positions.validated(entry, error, epoch, command.number('end', -1), this.#nowMs)
+      positions.onEpochEndOffset(entry, error, epoch, command.number('end', -1), this.#nowMs)
     }
   }
 
   #tellEffects(): void {
-    for (const effect of this.#fetching?.takeEffects() ?? []) {
+    for (const effect of this.#fetcher?.takeEffects() ?? []) {
       switch (effect.kind) {
         case 'refresh':
         case 'distrust':
@@ -233,7 +235,7 @@ export class FetchingScript {
         case 'leaderHint':
           this.#lines.push(`hint ${effect.topic}-${effect.partition} leader=${effect.leaderId}`)
           break
-        case 'note':
+        case 'warning':
           this.#lines.push(`note: ${effect.message}`)
           break
         default:

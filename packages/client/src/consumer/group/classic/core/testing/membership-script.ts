@@ -9,10 +9,10 @@
 // Answers are to the last request of their kind. `advance` stops at each deadline.
 
 import { seededRandom } from '@klamm/base'
-import { partitionsOf, partitionsText } from '../../assignors/partitions.ts'
-import type { GroupError } from '../actions.ts'
-import type { MembershipEffect } from '../effects.ts'
-import { Membership } from '../membership.ts'
+import { partitionsOf, partitionsText } from '../../../assignors/partitions.ts'
+import type { GroupError } from '../../../core/error-actions.ts'
+import { ClassicMembership } from '../classic-membership.ts'
+import type { ClassicEffect } from '../effects.ts'
 
 /** What is needed of a script's command: of ScriptCommand in the test tools, which are not pure. */
 interface Command {
@@ -28,7 +28,7 @@ interface Command {
 type Sent = 'join' | 'assign' | 'sync' | 'heartbeat' | 'revoke' | 'leave'
 
 export class MembershipScript {
-  #member: Membership | undefined
+  #member: ClassicMembership | undefined
   #nowMs = 0
   #lines: string[] = []
   #state = ''
@@ -42,7 +42,7 @@ export class MembershipScript {
     return this.#lines.length === 0 ? 'ok' : this.#lines.join('\n')
   }
 
-  get #membership(): Membership {
+  get #membership(): ClassicMembership {
     if (this.#member === undefined) throw new Error('there is no member yet')
     return this.#member
   }
@@ -65,7 +65,11 @@ export class MembershipScript {
         break
       }
       case 'heartbeat':
-        this.#membership.heartbeatAnswered(this.#token('heartbeat'), errorOf(command), this.#nowMs)
+        this.#membership.onHeartbeatResponse(
+          this.#token('heartbeat'),
+          errorOf(command),
+          this.#nowMs,
+        )
         break
       default:
         this.#performOther(command)
@@ -82,14 +86,14 @@ export class MembershipScript {
         membership.leave()
         break
       case 'left':
-        if (!membership.leaveAnswered(this.#token('leave'), errorOf(command))) {
+        if (!membership.onLeaveResponse(this.#token('leave'), errorOf(command))) {
           this.#lines.push('try again')
         }
         break
       case 'commit-refused': {
         const generationId = command.number('generation', membership.generationId)
         const identity = { memberId: membership.memberId, generationId }
-        membership.commitRefused(identity, errorOf(command), this.#nowMs)
+        membership.onCommitFailed(identity, errorOf(command), this.#nowMs)
         break
       }
       case 'subscribe':
@@ -114,13 +118,13 @@ export class MembershipScript {
       isCooperative: command.boolean('cooperative'),
       retry: { initialMs: 100, maxMs: 1_000 },
     }
-    this.#member = new Membership(options, seededRandom(1))
+    this.#member = new ClassicMembership(options, seededRandom(1))
     this.#member.start(command.list('topics', ['t']), this.#nowMs)
   }
 
   #joined(command: Command): void {
     const memberId = command.string('as', this.#membership.memberId || 'a')
-    const answer = {
+    const result = {
       error: errorOf(command),
       memberId,
       generationId: command.number('generation', this.#membership.generationId + 1 || 1),
@@ -132,7 +136,7 @@ export class MembershipScript {
       }),
     }
     const { token, atMs } = this.#last('join')
-    this.#membership.joined(token, answer, atMs, this.#nowMs)
+    this.#membership.joined(token, result, atMs, this.#nowMs)
   }
 
   #advance(byMs: number): void {
@@ -164,7 +168,7 @@ export class MembershipScript {
     }
   }
 
-  #note(effect: MembershipEffect): void {
+  #note(effect: ClassicEffect): void {
     switch (effect.kind) {
       case 'join':
       case 'assign':
@@ -189,7 +193,7 @@ export class MembershipScript {
   }
 }
 
-function effectText(effect: MembershipEffect): string {
+function effectText(effect: ClassicEffect): string {
   switch (effect.kind) {
     case 'join': {
       const who = effect.memberId === '' ? 'nobody' : effect.memberId
@@ -198,8 +202,8 @@ function effectText(effect: MembershipEffect): string {
     }
     case 'assign':
       return `-> assign ${effect.protocolName} (${effect.members.map(each => each.memberId)})`
-    case 'oversee':
-      return `oversee ${effect.members.map(each => each.memberId)}`
+    case 'watchTopics':
+      return `watch the topics of ${effect.members.map(each => each.memberId)}`
     case 'sync':
       return `-> sync generation=${effect.identity.generationId}`
     case 'heartbeat':
@@ -212,8 +216,10 @@ function effectText(effect: MembershipEffect): string {
       return `revoke ${partitionsText(effect.partitions)}`
     case 'lose':
       return `lose ${partitionsText(effect.partitions)}`
-    case 'own':
+    case 'assigned':
       return `own ${partitionsText(effect.partitions)} added ${partitionsText(effect.added)}`
+    case 'acknowledged':
+      return 'alive'
     case 'stalled':
       return `stalled ${effect.lateMs} ms`
     case 'failed':

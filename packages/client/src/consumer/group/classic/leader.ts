@@ -9,10 +9,15 @@ import {
   encodeSubscription,
   type Subscription,
 } from '@klamm/protocol'
-import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
-import type { TopicInfo } from '../../metadata/topic-info.ts'
-import type { Assignor, AssignorInput, GroupAssignment, GroupMember } from './assignors/assignor.ts'
+import type { ClientCore } from '../../../core.ts'
+import { KafkaError } from '../../../errors.ts'
+import type { TopicInfo } from '../../../metadata/topic-info.ts'
+import type {
+  Assignor,
+  AssignorInput,
+  GroupAssignment,
+  GroupMember,
+} from '../assignors/assignor.ts'
 import {
   countOf,
   difference,
@@ -20,8 +25,8 @@ import {
   noPartitions,
   type Partitions,
   partitionsOf,
-} from './assignors/partitions.ts'
-import type { JoinedMember, MemberAssignment } from './membership/effects.ts'
+} from '../assignors/partitions.ts'
+import type { JoinedMember, MemberAssignment } from './core/effects.ts'
 
 /** An assignor whose `assign` may be asynchronous. */
 export interface PatientAssignor extends Omit<Assignor, 'assign'> {
@@ -170,11 +175,11 @@ export function subscriptionFor(
   last: Ownership,
   rackId: string | undefined,
 ): Uint8Array {
-  const told = assignor.isCooperative ? now : last
+  const reported = assignor.isCooperative ? now : last
   const topics = [...subscribed].sort()
   return encodeSubscription({
     topics,
-    userData: assignor.userData?.(told.owned, told.generationId, topics) ?? null,
+    userData: assignor.userData?.(reported.owned, reported.generationId, topics) ?? null,
     ownedPartitions: assignor.isCooperative ? topicsOf(now.owned) : [],
     generationId: now.generationId,
     rackId: rackId ?? null,

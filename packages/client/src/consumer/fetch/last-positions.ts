@@ -3,9 +3,9 @@
 // have been: a broker with stale metadata reports an existing topic as unknown.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
-import { maxBookmarks } from '../../limits.ts'
+import { maxLastPositions } from '../../limits.ts'
 
-export interface Bookmark {
+export interface LastPosition {
   readonly topic: string
   /** `topic-partition`. */
   readonly key: string
@@ -16,27 +16,27 @@ export interface Bookmark {
   readonly isRecreated: boolean
 }
 
-export class Bookmarks {
-  readonly #byKey = new Map<string, Bookmark>()
+export class LastPositions {
+  readonly #byKey = new Map<string, LastPosition>()
 
-  add({ topic, key, topicId, position, isRecreated }: Bookmark): void {
+  add({ topic, key, topicId, position, isRecreated }: LastPosition): void {
     if (topicId === zeroUuid) return
     this.#byKey.set(key, { topic, key, topicId, position, isRecreated })
     const [oldest = key] = this.#byKey.keys()
-    if (this.#byKey.size > maxBookmarks) this.#byKey.delete(oldest)
+    if (this.#byKey.size > maxLastPositions) this.#byKey.delete(oldest)
   }
 
-  get(key: string): Bookmark | undefined {
+  get(key: string): LastPosition | undefined {
     return this.#byKey.get(key)
   }
 
-  take(key: string): Bookmark | undefined {
-    const bookmark = this.#byKey.get(key)
+  take(key: string): LastPosition | undefined {
+    const last = this.#byKey.get(key)
     this.#byKey.delete(key)
-    return bookmark
+    return last
   }
 
-  retain(isNeeded: (bookmark: Bookmark) => boolean): void {
-    for (const [key, bookmark] of this.#byKey) if (!isNeeded(bookmark)) this.#byKey.delete(key)
+  retain(isNeeded: (last: LastPosition) => boolean): void {
+    for (const [key, last] of this.#byKey) if (!isNeeded(last)) this.#byKey.delete(key)
   }
 }

@@ -3,35 +3,35 @@
 
 import { assert, backoffMs, type Random, zeroUuid } from '@klamm/base'
 import { type ErrorName, errorNameOf } from '@klamm/protocol/errors'
-import { fetchActionFor, maxMalformedResponses } from './actions.ts'
+import { BrokerFetchState } from './broker-fetch-state.ts'
 import type {
   FetchedPartition,
-  FetchingEffect,
-  FetchingOptions,
+  FetcherEffect,
+  FetcherOptions,
   FetchPlan,
   PlannedPartition,
   TopicLeaders,
 } from './effects.ts'
+import { fetchActionFor, maxMalformedResponses } from './error-actions.ts'
 import { FetchBudget } from './fetch-budget.ts'
 import { FetchPartition } from './fetch-partition.ts'
 import type { PartitionRequest } from './fetch-session.ts'
 import { fetchedRecords } from './fetched-batches.ts'
 import { Positions } from './positions.ts'
-import { Source } from './source.ts'
 
 /** Invariant: a partition is in at most one in-flight request. */
-export class Fetching {
+export class Fetcher {
   readonly positions: Positions
-  readonly #options: FetchingOptions
+  readonly #options: FetcherOptions
   readonly #random: Random
   readonly #partitions = new Map<string, FetchPartition>()
   readonly #topics = new Map<string, TopicLeaders>()
-  readonly #sources = new Map<number, Source>()
+  readonly #brokers = new Map<number, BrokerFetchState>()
   readonly #budget: FetchBudget
   #planCount = 0
-  #effects: FetchingEffect[] = []
+  #effects: FetcherEffect[] = []
 
-  constructor(options: FetchingOptions, random: Random) {
+  constructor(options: FetcherOptions, random: Random) {
     this.#options = options
     this.#random = random
     this.#budget = new FetchBudget(options, () => this.#partitions.values())
@@ -59,7 +59,7 @@ export class Fetching {
     return this.#partitions.get(`${topic}-${partition}`)
   }
 
-  takeEffects(): readonly FetchingEffect[] {
+  takeEffects(): readonly FetcherEffect[] {
     if (this.#effects.length === 0) return noEffects
     const effects = this.#effects
     this.#effects = []
@@ -78,7 +78,7 @@ export class Fetching {
     assert(!this.#partitions.has(added.key), 'a partition must not be added twice', () => added.key)
     this.#partitions.set(added.key, added)
     this.#budget.recomputeShares()
-    this.#topicKnown(added)
+    this.#updateTopic(added)
     return added
   }
 
@@ -101,29 +101,29 @@ export class Fetching {
   }
 
   /** Applies a topic's metadata; `leaders` is undefined if the topic was deleted. */
-  topicKnown(topic: string, leaders: TopicLeaders | undefined): void {
+  updateTopic(topic: string, leaders: TopicLeaders | undefined): void {
     if (leaders === undefined) this.#topics.delete(topic)
     else this.#topics.set(topic, leaders)
     for (const partition of this.#partitions.values()) {
-      if (partition.topic === topic) this.#topicKnown(partition)
+      if (partition.topic === topic) this.#updateTopic(partition)
     }
   }
 
-  #topicKnown(partition: FetchPartition): void {
+  #updateTopic(partition: FetchPartition): void {
     const topic = this.#topics.get(partition.topic)
-    if (topic !== undefined) this.positions.topicKnown(partition, topic.topicId)
-    this.positions.leaderKnown(partition, topic?.partitions[partition.partition])
+    if (topic !== undefined) this.positions.updateTopic(partition, topic.topicId)
+    this.positions.updateLeader(partition, topic?.partitions[partition.partition])
   }
 
   /** Whether the partition has buffer space for another fetch and none is in flight. */
   wantsMore(partition: FetchPartition): boolean {
-    if (partition.coveredBy !== undefined || partition.phase !== 'fetching') return false
-    return this.#budget.of(partition) > 0
+    if (partition.inFlightFetchId !== undefined || partition.phase !== 'fetching') return false
+    return this.#budget.bytesFor(partition) > 0
   }
 
-  /** Returns the requests to send now. The driver completes each with `answered` or `lost`. */
+  /** Returns the requests to send now. Each ends with `onResponse` or `onNoResponse`. */
   plans(nowMs: number): readonly FetchPlan[] {
-    const bySource = new Map<number, FetchPartition[]>()
+    const byBroker = new Map<number, FetchPartition[]>()
     for (const partition of this.#partitions.values()) {
       if (!this.#isFetchable(partition, nowMs)) continue
       if (partition.leaderId < 0) {
@@ -131,20 +131,20 @@ export class Fetching {
         this.#effects.push({ kind: 'refresh', topic: partition.topic })
         continue
       }
-      const sourceId = partition.sourceId(nowMs)
-      const known = bySource.get(sourceId)
-      if (known === undefined) bySource.set(sourceId, [partition])
+      const fetchBrokerId = partition.fetchBrokerId(nowMs)
+      const known = byBroker.get(fetchBrokerId)
+      if (known === undefined) byBroker.set(fetchBrokerId, [partition])
       else known.push(partition)
     }
     // The budget may not cover all brokers: the least recently fetched goes first and takes a
     // share.
-    const due = [...bySource]
-      .map(([brokerId, partitions]) => ({ brokerId, partitions, source: this.#source(brokerId) }))
-      .filter(({ source }) => nowMs >= source.retryAtMs)
-      .sort((a, b) => a.source.lastPlanId - b.source.lastPlanId)
+    const due = [...byBroker]
+      .map(([brokerId, partitions]) => ({ brokerId, partitions, broker: this.#broker(brokerId) }))
+      .filter(({ broker }) => nowMs >= broker.retryAtMs)
+      .sort((a, b) => a.broker.lastPlanId - b.broker.lastPlanId)
     const plans: FetchPlan[] = []
-    for (const [i, { brokerId, source, partitions }] of due.entries()) {
-      const plan = this.#plan(brokerId, source, partitions, due.length - i, nowMs)
+    for (const [i, { brokerId, broker, partitions }] of due.entries()) {
+      const plan = this.#plan(brokerId, broker, partitions, due.length - i, nowMs)
       if (plan !== undefined) plans.push(plan)
     }
     return plans
@@ -156,34 +156,34 @@ export class Fetching {
     for (const partition of this.#partitions.values()) {
       if (partition.retryAtMs > nowMs && partition.retryAtMs < atMs) atMs = partition.retryAtMs
     }
-    for (const { retryAtMs } of this.#sources.values()) {
+    for (const { retryAtMs } of this.#brokers.values()) {
       if (retryAtMs > nowMs && retryAtMs < atMs) atMs = retryAtMs
     }
     return atMs === Number.POSITIVE_INFINITY ? undefined : atMs
   }
 
-  /** Handles one partition of a response. Called for every partition before `answered`. */
-  partitionAnswered(plan: FetchPlan, key: string, data: FetchedPartition, nowMs: number): void {
+  /** Handles one partition of a response. Called for every partition before `onResponse`. */
+  onPartitionResponse(plan: FetchPlan, key: string, data: FetchedPartition, nowMs: number): void {
     const planned = plan.partitions.get(key)
     if (planned === undefined || !this.#isCurrent(planned)) return
     const { partition } = planned
     const error = errorNameOf(data.errorCode)
-    if (error === 'NONE') this.#take(plan, partition, data, nowMs)
-    else this.#refused(plan, partition, error, data, nowMs)
+    if (error === 'NONE') this.#onRecords(plan, partition, data, nowMs)
+    else this.#onPartitionError(plan, partition, error, data, nowMs)
   }
 
   /** Handles the top-level result of a response, after its partitions. */
-  answered(plan: FetchPlan, error: ErrorName, sessionId: number, nowMs: number): void {
-    const source = this.#source(plan.brokerId)
-    this.#settle(plan, source)
-    if (!plan.isExpress) source.session.answered(error, sessionId)
+  onResponse(plan: FetchPlan, error: ErrorName, sessionId: number, nowMs: number): void {
+    const broker = this.#broker(plan.brokerId)
+    this.#complete(plan, broker)
+    if (!plan.isExpress) broker.session.onResponse(error, sessionId)
     if (error === 'NONE') {
-      source.succeeded()
+      broker.succeeded()
       return
     }
-    source.failed(nowMs)
+    broker.failed(nowMs)
     // Start a new session immediately after a session error, but back off if it repeats.
-    if (sessionErrors.has(error) && source.failures === 1) source.retryAtMs = nowMs
+    if (sessionErrors.has(error) && broker.failures === 1) broker.retryAtMs = nowMs
     const action = fetchActionFor('fetch', error)
     for (const { partition } of plan.partitions.values()) {
       if (action === 'refresh') this.#effects.push({ kind: 'refresh', topic: partition.topic })
@@ -195,74 +195,74 @@ export class Fetching {
    * Handles a missing or malformed response: the broker may be down, and its partitions may have
    * new leaders. Returns the number of consecutive failures.
    */
-  lost(plan: FetchPlan, nowMs: number): number {
-    const source = this.#source(plan.brokerId)
-    this.#settle(plan, source)
-    if (!plan.isExpress) source.session.restart()
-    source.failed(nowMs)
+  onNoResponse(plan: FetchPlan, nowMs: number): number {
+    const broker = this.#broker(plan.brokerId)
+    this.#complete(plan, broker)
+    if (!plan.isExpress) broker.session.restart()
+    broker.failed(nowMs)
     const topics = new Set<string>()
     for (const { partition } of plan.partitions.values()) {
       this.#leaveReplica(plan, partition, nowMs)
       topics.add(partition.topic)
     }
     for (const topic of topics) this.#effects.push({ kind: 'refresh', topic })
-    return source.failures
+    return broker.failures
   }
 
   #isFetchable(partition: FetchPartition, nowMs: number): boolean {
     return (
       partition.phase === 'fetching' &&
-      partition.coveredBy === undefined &&
+      partition.inFlightFetchId === undefined &&
       !partition.isPaused &&
       nowMs >= partition.retryAtMs &&
-      this.#budget.of(partition) > 0
+      this.#budget.bytesFor(partition) > 0
     )
   }
 
   #plan(
     brokerId: number,
-    source: Source,
+    broker: BrokerFetchState,
     partitions: readonly FetchPartition[],
-    sharers: number,
+    brokerCount: number,
     nowMs: number,
   ): FetchPlan | undefined {
-    const isExpress = source.inFlight !== undefined
+    const isExpress = broker.inFlight !== undefined
     let chosen = partitions
     if (isExpress) {
-      if (source.express !== undefined) return undefined
-      const parked = source.inFlight?.id
-      chosen = partitions.filter(({ caughtUpDuring }) => caughtUpDuring !== parked)
+      if (broker.express !== undefined) return undefined
+      const sessionFetchId = broker.inFlight?.id
+      chosen = partitions.filter(({ caughtUpDuring }) => caughtUpDuring !== sessionFetchId)
     }
-    const roomBytes = Math.ceil(this.#budget.make() / sharers)
-    if (chosen.length === 0 || roomBytes <= 0) return undefined
+    const freeBytes = Math.ceil(this.#budget.availableBytes() / brokerCount)
+    if (chosen.length === 0 || freeBytes <= 0) return undefined
     this.#planCount += 1
     const id = this.#planCount
-    source.lastPlanId = id
+    broker.lastPlanId = id
     const planned = new Map<string, PlannedPartition>()
-    const asks: PartitionRequest[] = []
+    const partitionRequests: PartitionRequest[] = []
     let wantedBytes = 0
     // Rotate the order, since only the first partition is guaranteed at least one batch.
     const first = id % chosen.length
     for (let i = 0; i < chosen.length; i++) {
       const partition = chosen[(first + i) % chosen.length]
       if (partition === undefined) continue
-      const maxBytes = this.#budget.of(partition)
+      const maxBytes = this.#budget.bytesFor(partition)
       wantedBytes += maxBytes
       const { key, version, fetchOffset } = partition
       planned.set(key, { partition, version, fetchOffset })
-      asks.push(this.#requestOf(partition, maxBytes))
-      partition.coveredBy = id
+      partitionRequests.push(this.#requestOf(partition, maxBytes))
+      partition.inFlightFetchId = id
     }
-    const usesTopicIds = asks.every(({ topicId }) => topicId !== zeroUuid)
-    const alone = { sessionId: 0, sessionEpoch: -1, asks, forgotten: [], usesTopicIds }
-    const request = isExpress ? alone : source.session.request(asks, usesTopicIds)
-    const maxBytes = Math.min(roomBytes, wantedBytes)
+    const usesTopicIds = partitionRequests.every(({ topicId }) => topicId !== zeroUuid)
+    const alone = { sessionId: 0, sessionEpoch: -1, partitionRequests, forgotten: [], usesTopicIds }
+    const request = isExpress ? alone : broker.session.request(partitionRequests, usesTopicIds)
+    const maxBytes = Math.min(freeBytes, wantedBytes)
     const allowsReadReplica = chosen.every(({ leaderOnlyUntilMs }) => nowMs >= leaderOnlyUntilMs)
     const what = { request, partitions: planned, maxBytes }
     const plan = { id, brokerId, isExpress, allowsReadReplica, ...what }
-    this.#budget.asked(maxBytes)
-    if (isExpress) source.express = plan
-    else source.inFlight = plan
+    this.#budget.reserve(maxBytes)
+    if (isExpress) broker.express = plan
+    else broker.inFlight = plan
     return plan
   }
 
@@ -281,18 +281,18 @@ export class Fetching {
     }
   }
 
-  #settle(plan: FetchPlan, source: Source): void {
-    const parked = source.inFlight?.id
-    if (plan.isExpress) source.express = undefined
-    else source.inFlight = undefined
-    this.#budget.answered(plan.maxBytes)
+  #complete(plan: FetchPlan, broker: BrokerFetchState): void {
+    const sessionFetchId = broker.inFlight?.id
+    if (plan.isExpress) broker.express = undefined
+    else broker.inFlight = undefined
+    this.#budget.release(plan.maxBytes)
     for (const planned of plan.partitions.values()) {
       const { partition } = planned
-      if (partition.coveredBy !== plan.id) continue
-      partition.coveredBy = undefined
+      if (partition.inFlightFetchId !== plan.id) continue
+      partition.inFlightFetchId = undefined
       // No new records: the partition needs no other express fetch before the next session fetch.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
-      partition.caughtUpDuring = isCaughtUp ? parked : undefined
+      partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }
   }
 
@@ -303,7 +303,12 @@ export class Fetching {
     return partition.version === version && partition.fetchOffset === fetchOffset
   }
 
-  #take(plan: FetchPlan, partition: FetchPartition, data: FetchedPartition, nowMs: number): void {
+  #onRecords(
+    plan: FetchPlan,
+    partition: FetchPartition,
+    data: FetchedPartition,
+    nowMs: number,
+  ): void {
     partition.highWatermark = data.highWatermark
     partition.lastStableOffset = data.lastStableOffset
     partition.logStartOffset = data.logStartOffset
@@ -331,10 +336,10 @@ export class Fetching {
     const message = `${partition.key} at offset ${partition.fetchOffset}: ${problem}`
     if (partition.failures >= maxMalformedResponses)
       this.#fail(partition, 'CORRUPT_MESSAGE', message)
-    else this.#effects.push({ kind: 'note', isWarning: true, message })
+    else this.#effects.push({ kind: 'warning', message })
   }
 
-  #refused(
+  #onPartitionError(
     plan: FetchPlan,
     partition: FetchPartition,
     error: ErrorName,
@@ -391,12 +396,12 @@ export class Fetching {
     this.#effects.push({ kind: 'failed', partition, error, message })
   }
 
-  #source(brokerId: number): Source {
-    const known = this.#sources.get(brokerId)
+  #broker(brokerId: number): BrokerFetchState {
+    const known = this.#brokers.get(brokerId)
     if (known !== undefined) return known
-    const source = new Source(this.#options.retry, this.#random)
-    this.#sources.set(brokerId, source)
-    return source
+    const broker = new BrokerFetchState(this.#options.retry, this.#random)
+    this.#brokers.set(brokerId, broker)
+    return broker
   }
 }
 
@@ -406,4 +411,4 @@ const sessionErrors: ReadonlySet<ErrorName> = new Set([
   'FETCH_SESSION_TOPIC_ID_ERROR',
 ])
 
-const noEffects: readonly FetchingEffect[] = []
+const noEffects: readonly FetcherEffect[] = []

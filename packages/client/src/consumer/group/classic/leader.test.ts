@@ -2,9 +2,9 @@
 
 import { decodeAssignment, encodeSubscription } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { openCore } from '../../core.ts'
-import { FakeCluster } from '../../testing/fake-cluster.ts'
-import { roundRobin } from './assignors/round-robin.ts'
+import { openCore } from '../../../core.ts'
+import { FakeCluster } from '../../../testing/fake-cluster.ts'
+import { roundRobin } from '../assignors/round-robin.ts'
 import { assignGroup } from './leader.ts'
 
 const nothing = { userData: null, ownedPartitions: [], generationId: -1, rackId: null }

@@ -7,13 +7,13 @@ import {
   noPartitions,
   type Partitions,
   partitionsOf,
-} from '../assignors/partitions.ts'
+} from '../../assignors/partitions.ts'
 
 /** Kafka's "no generation". */
 export const noGeneration = -1
 
 /** Invariant: owned partitions always have the generation that assigned them. */
-export class Holdings {
+export class MemberPartitions {
   readonly #isCooperative: boolean
   #topics: ReadonlySet<string> = new Set()
   #owned: Partitions = noPartitions
@@ -51,8 +51,8 @@ export class Holdings {
   }
 
   /** The partitions to revoke before joining. */
-  get surplusForJoin(): Partitions {
-    return difference(this.#owned, this.#keptThroughJoin)
+  get toRevokeBeforeJoin(): Partitions {
+    return difference(this.#owned, this.#keptDuringJoin)
   }
 
   /** Removes partitions that have been revoked. */
@@ -72,14 +72,14 @@ export class Holdings {
   }
 
   /** The partitions to revoke after `assign`. */
-  get surplus(): Partitions {
+  get toRevoke(): Partitions {
     return difference(this.#owned, this.#assigned)
   }
 
   /**
-   * Takes ownership of the assignment once the surplus is revoked. Returns the added partitions.
+   * Takes ownership of the assignment after the revocation. Returns the added partitions.
    */
-  take(generationId: number): Partitions {
+  acceptAssignment(generationId: number): Partitions {
     const added = difference(this.#assigned, this.#owned)
     this.#owned = this.#assigned
     this.#generationId = generationId
@@ -94,7 +94,7 @@ export class Holdings {
     return lost
   }
 
-  get #keptThroughJoin(): Partitions {
+  get #keptDuringJoin(): Partitions {
     if (!this.#isCooperative || countOf(this.#owned) === 0) return noPartitions
     return partitionsOf(listOf(this.#owned).filter(({ topic }) => this.#topics.has(topic)))
   }

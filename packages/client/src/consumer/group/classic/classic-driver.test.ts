@@ -12,9 +12,9 @@ import {
   SyncGroup,
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { ConsumerBench } from '../testing/consumer-bench.ts'
-import type { Assignor, AssignorInput } from './assignors/assignor.ts'
-import { range } from './assignors/range.ts'
+import { ConsumerBench } from '../../testing/consumer-bench.ts'
+import type { Assignor, AssignorInput } from '../assignors/assignor.ts'
+import { range } from '../assignors/range.ts'
 import type { PatientAssignor } from './leader.ts'
 
 test('the leader has the group assign again when a topic grows', async () => {
@@ -253,19 +253,19 @@ test('who joined tells by whose word, and is told when it has to join again', as
 test("an assignor of the program's own may take its time, and hears what members tell", async () => {
   await using bench = new ConsumerBench({ topics: { t: 2 } })
   const { cluster } = bench
-  const told: string[] = []
+  const reported: string[] = []
   const assignor: PatientAssignor = {
     name: 'patient',
     isCooperative: false,
     userData: (_owned, _generationId, topics) => new TextEncoder().encode(topics.join()),
     assign: async ({ members }) => {
       await cluster.env.clock.sleep(5_000)
-      for (const { userData } of members) told.push(new TextDecoder().decode(userData))
+      for (const { userData } of members) reported.push(new TextDecoder().decode(userData))
       return new Map(members.map(({ memberId }) => [memberId, new Map([['t', [1]]])]))
     },
   }
   const consumer = bench.consumer({ assignors: [assignor] })
   await cluster.settle(consumer.joined())
-  expect(told).toEqual(['t'])
+  expect(reported).toEqual(['t'])
   expect(consumer.assignment()).toEqual([{ topic: 't', partition: 1 }])
 })

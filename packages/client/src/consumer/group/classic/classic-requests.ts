@@ -1,5 +1,5 @@
 // Sends a group member's requests to its coordinator, finding the coordinator first if needed. Each
-// returns a response or a `GroupError` that `Membership` can handle.
+// returns a response or a `GroupError` that `ClassicMembership` can handle.
 
 import {
   DescribeGroups,
@@ -11,13 +11,14 @@ import {
   LeaveGroup,
   SyncGroup,
 } from '@klamm/protocol'
-import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
-import type { ResolvedConsumerOptions } from '../consumer-options.ts'
-import { listOf, type Partitions, partitionsOf } from './assignors/partitions.ts'
+import type { ClientCore } from '../../../core.ts'
+import { KafkaError } from '../../../errors.ts'
+import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
+import { listOf, type Partitions, partitionsOf } from '../assignors/partitions.ts'
+import type { MemberIdentity } from '../core/effects.ts'
+import type { GroupError } from '../core/error-actions.ts'
+import type { JoinResult, MemberAssignment } from './core/effects.ts'
 import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
-import type { GroupError } from './membership/actions.ts'
-import type { JoinAnswer, MemberAssignment, MemberIdentity } from './membership/effects.ts'
 
 /** Time allowed for a response beyond the rebalance timeout, in ms. */
 const graceMs = 5_000
@@ -37,7 +38,7 @@ type MemberOptions = Pick<
   'groupInstanceId' | 'sessionTimeoutMs' | 'rebalanceTimeoutMs' | 'heartbeatIntervalMs'
 >
 
-export class GroupRequests {
+export class ClassicRequests {
   readonly #core: ClientCore
   readonly #groupId: string
   readonly #options: MemberOptions
@@ -62,10 +63,10 @@ export class GroupRequests {
     reason: string,
     protocols: () => JoinGroupRequest['protocols'],
     signal: AbortSignal,
-  ): Promise<JoinAnswer & Sent> {
+  ): Promise<JoinResult & Sent> {
     const { groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options
     let sentAtMs = this.#nowMs
-    const answer = await this.#send(signal, async brokerId => {
+    const result = await this.#send(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const body = {
         groupId: this.#groupId,
@@ -81,10 +82,10 @@ export class GroupRequests {
         if (groupInstanceId !== undefined && version < 5) throw tooOldForStaticMembers()
         return body
       }
-      const options = { ...this.#parked, signal }
-      return joinAnswer(await this.#core.brokers.request(brokerId, JoinGroup, bodyFor, options))
+      const options = { ...this.#blockingOptions, signal }
+      return joinResult(await this.#core.brokers.request(brokerId, JoinGroup, bodyFor, options))
     })
-    return { ...(typeof answer === 'string' ? { ...noAnswer, error: answer } : answer), sentAtMs }
+    return { ...(typeof result === 'string' ? { ...noResponse, error: result } : result), sentAtMs }
   }
 
   /** The response comes once the leader has sent the assignment. */
@@ -100,11 +101,11 @@ export class GroupRequests {
       sentAtMs = this.#nowMs
       const protocol = { protocolType: 'consumer', protocolName, assignments }
       const body = { ...this.#member(identity), ...protocol }
-      const options = { ...this.#parked, signal }
+      const options = { ...this.#blockingOptions, signal }
       const response = await this.#core.brokers.request(brokerId, SyncGroup, body, options)
-      const answered = errorNameOf(response.errorCode)
-      if (answered === 'NONE') assignment = readAssignment(response.assignment)
-      return answered
+      const code = errorNameOf(response.errorCode)
+      if (code === 'NONE') assignment = readAssignment(response.assignment)
+      return code
     })
     return { error, ...assignment, sentAtMs }
   }
@@ -134,7 +135,7 @@ export class GroupRequests {
 
   /** Returns the partitions assigned across all members; undefined if DescribeGroups fails. */
   async assigned(signal: AbortSignal): Promise<Partitions | undefined> {
-    const answer = await this.#send(signal, async brokerId => {
+    const result = await this.#send(signal, async brokerId => {
       const body = { groups: [this.#groupId], includeAuthorizedOperations: false }
       const { groups } = await this.#core.brokers.request(brokerId, DescribeGroups, body, {
         signal,
@@ -144,7 +145,7 @@ export class GroupRequests {
       const parts = group.members.map(member => readAssignment(member.memberAssignment).partitions)
       return partitionsOf(parts.flatMap(listOf))
     })
-    return typeof answer === 'string' ? undefined : answer
+    return typeof result === 'string' ? undefined : result
   }
 
   get #nowMs(): number {
@@ -152,7 +153,7 @@ export class GroupRequests {
   }
 
   /** Options for slow requests, which use their own connection so that they do not block others. */
-  get #parked() {
+  get #blockingOptions() {
     const timeoutMs = this.#options.rebalanceTimeoutMs + graceMs
     return { lane: 'coordinator' as const, timeoutMs }
   }
@@ -185,7 +186,7 @@ export class GroupRequests {
   }
 }
 
-const noAnswer: JoinAnswer = {
+const noResponse: JoinResult = {
   error: 'LOST',
   memberId: '',
   generationId: -1,
@@ -195,7 +196,7 @@ const noAnswer: JoinAnswer = {
   members: [],
 }
 
-function joinAnswer(response: JoinGroupResponse): JoinAnswer {
+function joinResult(response: JoinGroupResponse): JoinResult {
   return {
     error: errorNameOf(response.errorCode),
     memberId: response.memberId,

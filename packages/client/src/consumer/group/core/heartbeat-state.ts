@@ -1,7 +1,7 @@
 // Tracks when heartbeats are due, whether they are acknowledged, and whether the session may have
 // expired without the member's knowledge.
 
-interface LivenessOptions {
+interface HeartbeatTimings {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
 }
@@ -13,8 +13,8 @@ const stallIntervals = 3
  * Measures the session from when an acknowledged request was *sent*. The coordinator's timer cannot
  * have started earlier, so the session never expires later here than on the coordinator.
  */
-export class Liveness {
-  readonly #options: LivenessOptions
+export class HeartbeatState {
+  readonly #options: HeartbeatTimings
   #acknowledgedAtMs = 0
   #heartbeatAtMs = 0
   #inFlight: { readonly token: number; readonly sentAtMs: number } | undefined
@@ -22,7 +22,7 @@ export class Liveness {
   #isStallReported = false
   #isSuspended = false
 
-  constructor(options: LivenessOptions) {
+  constructor(options: HeartbeatTimings) {
     this.#options = options
   }
 
@@ -45,7 +45,7 @@ export class Liveness {
   }
 
   /** Returns when the heartbeat was sent, or undefined if it is not the one in flight. */
-  heartbeatAnswered(token: number): number | undefined {
+  onHeartbeatResponse(token: number): number | undefined {
     const { sentAtMs } = this.#inFlight?.token === token ? this.#inFlight : { sentAtMs: undefined }
     if (sentAtMs !== undefined) this.#inFlight = undefined
     return sentAtMs

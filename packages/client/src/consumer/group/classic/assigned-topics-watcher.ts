@@ -1,8 +1,8 @@
 // Lets the group leader watch the partition counts of all topics it has assigned, including topics
 // that only other members subscribe to.
 
-import type { ClientCore } from '../../core.ts'
-import type { MetadataChange, Watch } from '../../metadata/watch.ts'
+import type { ClientCore } from '../../../core.ts'
+import type { MetadataChange, Watch } from '../../../metadata/watch.ts'
 
 export class AssignedTopicsWatcher implements Disposable {
   readonly #metadata: ClientCore['metadata']
@@ -16,7 +16,7 @@ export class AssignedTopicsWatcher implements Disposable {
     this.#onChanged = onChanged
     this.#metadata = core.metadata
     this.#watch = core.metadata.watch([])
-    this.#watch.onChange(change => this.#learn(change))
+    this.#watch.onChange(change => this.#onMetadataChange(change))
   }
 
   watch(partitionCounts: ReadonlyMap<string, number>): void {
@@ -24,7 +24,7 @@ export class AssignedTopicsWatcher implements Disposable {
     this.#watch.update(partitionCounts.keys())
     // The watch does not report changes that arrived while the assignor ran, so check now.
     const known = [...partitionCounts.keys()].flatMap(name => this.#metadata.cached(name) ?? [])
-    this.#learn({ changed: known, gone: [] })
+    this.#onMetadataChange({ changed: known, gone: [] })
   }
 
   /** Stops watching: a new assignment is being computed, or another member is the leader. */
@@ -37,7 +37,7 @@ export class AssignedTopicsWatcher implements Disposable {
     this.#watch[Symbol.dispose]()
   }
 
-  #learn({ changed, gone }: MetadataChange): void {
+  #onMetadataChange({ changed, gone }: MetadataChange): void {
     const counts = this.#partitionCounts
     if (counts === undefined) return
     const grown = changed.find(({ name, partitions }) => counts.get(name) !== partitions.length)

@@ -7,7 +7,7 @@
 // that those can be reassigned (KIP-429).
 
 /** `left` and `failed` are final. */
-export type MembershipState =
+export type ClassicState =
   | 'idle'
   | 'revoking'
   | 'joining'
@@ -19,15 +19,15 @@ export type MembershipState =
   | 'left'
   | 'failed'
 
-export function isFinal(state: MembershipState): boolean {
+export function isFinal(state: ClassicState): boolean {
   return state === 'left' || state === 'failed'
 }
 
-export function isInGroup(state: MembershipState): boolean {
+export function isInGroup(state: ClassicState): boolean {
   return !isFinal(state) && state !== 'leaving' && state !== 'idle'
 }
 
 /** Whether the member's partitions belong to its current generation; false during join and sync. */
-export function isSettled(state: MembershipState): boolean {
+export function isSettled(state: ClassicState): boolean {
   return state === 'stable' || state === 'revoking' || state === 'releasing'
 }

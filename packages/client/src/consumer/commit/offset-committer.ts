@@ -1,0 +1,100 @@
+// All offset commits of a consumer with a `groupId`: explicit ones, periodic ones, those of start
+// offsets, and those that precede a revocation.
+
+import { zeroUuid } from '@klamm/base'
+import type { ClientCore } from '../../core.ts'
+import type { Assignment } from '../assignment.ts'
+import type { ResolvedConsumerOptions } from '../consumer-options.ts'
+import type { EventHub } from '../events.ts'
+import type { MemberIdentity } from '../group/core/effects.ts'
+import type { GroupDriver } from '../group/group-driver.ts'
+import type { OwnedPartition } from '../owned-partition.ts'
+import type { Waiters } from '../waiters.ts'
+import { AutoCommit } from './auto-commit.ts'
+import type { OffsetToCommit } from './commit-request.ts'
+import { Commits } from './commits.ts'
+import { StartCommits } from './start-commits.ts'
+
+interface Dependencies<K, V> {
+  readonly core: ClientCore
+  readonly options: ResolvedConsumerOptions<K, V>
+  readonly groupId: string
+  readonly events: EventHub
+  readonly assignment: Assignment<K, V>
+  readonly waiters: Waiters
+  /** Undefined with manual assignment. */
+  readonly group: () => GroupDriver | undefined
+}
+
+const nonMember: MemberIdentity = { memberId: '', generationId: -1 }
+
+export class OffsetCommitter<K, V> {
+  readonly commits: Commits
+  readonly autoCommit: AutoCommit
+  /** Undefined without `autoCommit`. */
+  readonly startCommits: StartCommits | undefined
+  /** Undefined unless the consumer is a static member. */
+  readonly groupInstanceId: string | undefined
+  readonly #deps: Dependencies<K, V>
+
+  constructor(deps: Dependencies<K, V>) {
+    const { core, options, groupId, events, assignment, waiters, group } = deps
+    const { clock, log } = core.env
+    this.#deps = deps
+    this.groupInstanceId = options.partitions === undefined ? options.groupInstanceId : undefined
+    this.commits = new Commits({
+      core,
+      events,
+      groupId,
+      groupInstanceId: this.groupInstanceId,
+      identity: () => this.identity,
+      onFailed: (identity, error) => group()?.onCommitFailed(identity, error),
+    })
+    this.autoCommit = new AutoCommit(this.commits, {
+      clock,
+      log,
+      intervalMs: options.autoCommit ? options.autoCommitIntervalMs : undefined,
+      partitions: () => assignment.owned.values(),
+    })
+    if (options.autoCommit) this.startCommits = new StartCommits(this.autoCommit, waiters, clock)
+  }
+
+  /** Undefined while commits must wait, and after the membership has failed. */
+  get identity(): MemberIdentity | undefined {
+    const group = this.#deps.group()
+    return group === undefined ? nonMember : group.commitIdentity
+  }
+
+  /** Commits `offsets`, or all processed offsets if undefined. */
+  commit(offsets: readonly OffsetToCommit[] | undefined): Promise<void> {
+    const { assignment } = this.#deps
+    if (offsets === undefined) return this.autoCommit.commitProcessed(assignment.owned.values())
+    const current = offsets.flatMap(at => {
+      const { topicId = zeroUuid, isRecreated = false } = assignment.lastSeen(at) ?? {}
+      return isRecreated && at.offset > 0 ? [] : [{ ...at, topicId }]
+    })
+    return this.commits.commit(current, at => assignment.get(at.topic, at.partition))
+  }
+
+  /** Commits the partitions' positions, including start offsets. The caller bounds the wait. */
+  async beforeRevoke(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {
+    const { core, options } = this.#deps
+    await this.autoCommit.flush(partitions)
+    const starting = partitions.filter(({ topic, committed }) => {
+      return committed < 0 && options.resetPolicy(topic) !== 'earliest'
+    })
+    if (starting.length === 0 || this.startCommits === undefined) return
+    await this.startCommits.whenPositioned(starting, core.scope.signal)
+    await this.autoCommit.flush(starting.filter(({ state }) => state !== 'removed'))
+  }
+
+  afterRemove(partitions: readonly OwnedPartition<K, V>[]): void {
+    this.commits.drop(partitions)
+    this.startCommits?.check()
+  }
+
+  close(): void {
+    this.autoCommit.stop()
+    this.commits.close()
+  }
+}

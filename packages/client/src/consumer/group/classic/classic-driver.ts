@@ -1,0 +1,220 @@
+// Drives the `ClassicMembership` state machine: sends its requests to the coordinator, and runs the
+// assignor when this member is the leader.
+
+import type { ClientCore } from '../../../core.ts'
+import { KafkaError } from '../../../errors.ts'
+import { unlessAborted } from '../../../network/with-timeout.ts'
+import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
+import type { NewPartitions } from '../../fetch/new-partitions.ts'
+import { PartitionHistory } from '../../fetch/partition-history.ts'
+import { noPartitions } from '../assignors/partitions.ts'
+import { isCooperative } from '../assignors/registry.ts'
+import { type Failure, GroupDriver, type GroupListener } from '../group-driver.ts'
+import { AssignedTopicsWatcher } from './assigned-topics-watcher.ts'
+import { ClassicRequests } from './classic-requests.ts'
+import { ClassicMembership } from './core/classic-membership.ts'
+import type { ClassicEffect } from './core/effects.ts'
+import { assignGroup, countTopics, type Ownership, subscriptionFor } from './leader.ts'
+
+type Effect<K extends ClassicEffect['kind']> = Extract<ClassicEffect, { kind: K }>
+
+export class ClassicDriver extends GroupDriver<ClassicEffect> {
+  protected readonly membership: ClassicMembership
+  readonly #options: ResolvedConsumerOptions<unknown, unknown>
+  readonly #newPartitions: NewPartitions
+  readonly #requests: ClassicRequests
+  readonly #topicsWatcher: AssignedTopicsWatcher
+  readonly #history: PartitionHistory
+  #topics: ReadonlySet<string> = new Set()
+  #last: Ownership = { owned: noPartitions, generationId: -1 }
+  #cause: unknown
+
+  constructor(
+    core: ClientCore,
+    options: ResolvedConsumerOptions<unknown, unknown>,
+    groupId: string,
+    listener: GroupListener,
+    newPartitions: NewPartitions,
+  ) {
+    super(core, groupId, listener)
+    this.#options = options
+    this.#newPartitions = newPartitions
+    this.membership = new ClassicMembership(
+      {
+        groupInstanceId: options.groupInstanceId,
+        sessionTimeoutMs: options.sessionTimeoutMs,
+        heartbeatIntervalMs: options.heartbeatIntervalMs,
+        isCooperative: isCooperative(options.assignors),
+        retry: core.options.retry,
+      },
+      core.env.random,
+    )
+    this.#requests = new ClassicRequests(core, groupId, options)
+    this.#history = new PartitionHistory(core, options, newPartitions)
+    this.#topicsWatcher = new AssignedTopicsWatcher(core, topic => {
+      const reason = `the partitions of ${topic} changed`
+      this.input(nowMs => this.membership.requestRejoin(reason, nowMs))
+    })
+  }
+
+  start(topics: ReadonlySet<string>): void {
+    this.#topics = topics
+    this.input(nowMs => this.membership.start(topics, nowMs))
+  }
+
+  subscribe(topics: ReadonlySet<string>): void {
+    if (isSameSet(topics, this.#topics)) return
+    this.#topics = topics
+    this.input(nowMs => this.membership.subscribe(topics, nowMs))
+  }
+
+  onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void {
+    if (this.membership.state !== 'idle') this.subscribe(topics)
+    // The partitions may have changed, and a leader that reads none of them cannot notice.
+    if (!isRecreated || this.membership.isLeader) return
+    this.input(nowMs => this.membership.requestRejoin('a topic was re-created', nowMs))
+  }
+
+  override stop(): void {
+    this.#topicsWatcher[Symbol.dispose]()
+    super.stop()
+  }
+
+  protected perform(effect: ClassicEffect): void {
+    switch (effect.kind) {
+      case 'join':
+        this.rebalanceStarts(this.membership.memberId !== '')
+        this.#spawn('join', signal => this.#join(effect, signal))
+        break
+      case 'assign':
+        this.#spawn('assign', signal => this.#assign(effect, signal))
+        break
+      case 'watchTopics':
+        this.#spawn('watch topics', signal => this.#watchTopics(effect, signal))
+        break
+      case 'sync':
+        this.#spawn('sync', signal => this.#sync(effect, signal))
+        break
+      case 'heartbeat':
+        this.#spawn('heartbeat', signal => this.#heartbeat(effect, signal))
+        break
+      case 'leave':
+        this.#spawn('leave', signal => this.#leave(effect, signal))
+        break
+      case 'assigned':
+        this.#last = { owned: effect.partitions, generationId: effect.generationId }
+        this.performCommon(effect)
+        break
+      default:
+        this.performCommon(effect)
+    }
+  }
+
+  #spawn(task: string, work: (signal: AbortSignal) => Promise<void>): void {
+    this.core.scope.spawn(task, work)
+  }
+
+  async #join(effect: Effect<'join'>, signal: AbortSignal): Promise<void> {
+    const { token, memberId, owned, generationId, reason } = effect
+    const { assignors, rackId } = this.#options
+    const protocols = () =>
+      assignors.map(assignor => {
+        const now = { owned, generationId }
+        const metadata = subscriptionFor(assignor, this.#topics, now, this.#last, rackId)
+        return { name: assignor.name, metadata }
+      })
+    const result = await this.#requests.join(memberId, reason, protocols, signal)
+    this.input(nowMs => this.membership.joined(token, result, result.sentAtMs, nowMs))
+    if (!this.membership.isLeader) this.#topicsWatcher.unwatch()
+  }
+
+  async #assign(effect: Effect<'assign'>, signal: AbortSignal): Promise<void> {
+    const { token, protocolName, members } = effect
+    const assignor = this.#options.assignors.find(({ name }) => name === protocolName)
+    this.#topicsWatcher.unwatch()
+    try {
+      if (assignor === undefined) {
+        const message = `this member does not support the selected assignor ${protocolName}`
+        throw new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message)
+      }
+      // A custom assignor may itself be waiting for the consumer to close.
+      const assigning = assignGroup(this.core, assignor, members, signal, async topics => {
+        await this.#history.compare(topics, signal)
+        return this.#newPartitions.encode(topics)
+      })
+      const assigned = await unlessAborted(assigning, signal)
+      this.#topicsWatcher.watch(assigned.partitionCounts)
+      this.input(() => this.membership.assigned(token, assigned.assignments))
+      if (assigned.needsSecondRound)
+        this.#spawn('second round', end => this.#ensureSecondRound(end))
+    } catch (error) {
+      if (signal.aborted) return
+      this.#cause = error
+      this.input(() => this.membership.fail('UNKNOWN_SERVER_ERROR', 'assignment'))
+    }
+  }
+
+  /** Monitors an existing assignment, made by this member or its previous static instance. */
+  async #watchTopics({ members }: Effect<'watchTopics'>, signal: AbortSignal): Promise<void> {
+    const counts = await countTopics(this.core, members, signal)
+    this.#topicsWatcher.watch(counts)
+    if (!isCooperative(this.#options.assignors)) return
+    await this.#ensureSecondRound(signal, async () => {
+      const assigned = await this.#requests.assigned(signal)
+      if (assigned === undefined) return true
+      return [...counts].every(([topic, count]) => (assigned.get(topic)?.length ?? 0) >= count)
+    })
+  }
+
+  /**
+   * Forces the second round of a cooperative rebalance if it never comes. It normally starts when
+   * members have revoked their partitions. A static member that crashes in between and returns has
+   * nothing to revoke, so its old partitions would stay unassigned forever (KIP-345 and KIP-429 do
+   * not cover this case).
+   */
+  async #ensureSecondRound(signal: AbortSignal, isComplete = async () => false): Promise<void> {
+    const { generationId } = this.membership
+    await this.core.env.clock.sleep(this.#options.rebalanceTimeoutMs, signal)
+    const isUnchanged = () =>
+      this.membership.generationId === generationId && this.membership.isLeader
+    if (!isUnchanged() || (await isComplete()) || !isUnchanged()) return
+    const reason = 'revoked partitions are still unassigned'
+    this.input(nowMs => this.membership.requestRejoin(reason, nowMs))
+  }
+
+  async #sync(effect: Effect<'sync'>, signal: AbortSignal): Promise<void> {
+    const { token, identity, protocolName, assignments } = effect
+    const result = await this.#requests.sync(identity, protocolName, assignments, signal)
+    const { error, partitions, userData, sentAtMs } = result
+    this.#newPartitions.adopt(userData)
+    this.input(nowMs => this.membership.synced(token, error, partitions, sentAtMs, nowMs))
+  }
+
+  async #heartbeat({ token, identity }: Effect<'heartbeat'>, signal: AbortSignal): Promise<void> {
+    const error = await this.#requests.heartbeat(identity, signal)
+    this.input(nowMs => this.membership.onHeartbeatResponse(token, error, nowMs))
+  }
+
+  async #leave({ token, memberId }: Effect<'leave'>, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const error = await this.#requests.leave(memberId, signal)
+      if (this.input(() => this.membership.onLeaveResponse(token, error))) return
+      await this.core.env.clock.sleep(this.core.options.retry.initialMs, signal)
+    }
+  }
+
+  protected errorOf({ error, during }: Failure): KafkaError {
+    // Attach an earlier error as the cause only if the error code is a generic one.
+    const isGeneric = error === 'UNKNOWN_SERVER_ERROR' || error === 'UNSUPPORTED_VERSION'
+    const cause = isGeneric ? (this.#cause ?? this.#requests.cause) : undefined
+    if (KafkaError.is(cause)) return cause
+    const code = error === 'LOST' ? 'ERR_CONNECTION' : error
+    const why = cause instanceof Error ? `: ${cause.message}` : ''
+    const message = `membership in group ${this.groupId} failed (${during}): ${error}${why}`
+    return new KafkaError(code, message, { fatal: true, retriable: false, cause })
+  }
+}
+
+function isSameSet(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  return a.size === b.size && [...a].every(each => b.has(each))
+}

@@ -1,0 +1,39 @@
+// The effects that the membership state machines of both group protocols request from their driver.
+
+import type { Partitions } from '../assignors/partitions.ts'
+import type { GroupError } from './error-actions.ts'
+
+/** The member id and generation with which offsets are committed. */
+export interface MemberIdentity {
+  readonly memberId: string
+  readonly generationId: number
+}
+
+/** The member now owns `partitions`, of which `added` are new. */
+export interface NewAssignment {
+  readonly partitions: Partitions
+  readonly added: Partitions
+  readonly generationId: number
+  readonly leaderId: string
+  /** The assignor that the group agreed on. */
+  readonly protocolName: string
+  /** Topics that were assigned though this member does not subscribe to them. */
+  readonly unsubscribed: readonly string[]
+}
+
+export type GroupEffect =
+  /** Rediscover the coordinator before the next request. */
+  | { readonly kind: 'forgetCoordinator' }
+  /** Stop fetching these partitions, wait for their handlers and commit → `revoked`. */
+  | { readonly kind: 'revoke'; readonly token: number; readonly partitions: Partitions }
+  /** These partitions may have a new owner already: drop them without committing. */
+  | { readonly kind: 'lose'; readonly partitions: Partitions }
+  | ({ readonly kind: 'assigned' } & NewAssignment)
+  /** The session may have expired: deliver no records until `resume` or `lose`. */
+  | { readonly kind: 'suspend' }
+  | { readonly kind: 'resume' }
+  /** Heartbeats are overdue by `lateMs`. */
+  | { readonly kind: 'stalled'; readonly lateMs: number }
+  /** The coordinator acknowledged a heartbeat. */
+  | { readonly kind: 'acknowledged'; readonly generationId: number }
+  | { readonly kind: 'failed'; readonly error: GroupError; readonly during: string }

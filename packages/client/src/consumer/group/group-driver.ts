@@ -1,0 +1,194 @@
+// What the drivers of the group protocols have in common: feeding a membership state machine,
+// running its timer, and passing its effects on partitions to the `RebalanceListener`.
+
+import type { Timer } from '@klamm/base/env'
+import type { ClientCore } from '../../core.ts'
+import type { KafkaError } from '../../errors.ts'
+import type { Partitions } from './assignors/partitions.ts'
+import type { GroupEffect, MemberIdentity, NewAssignment } from './core/effects.ts'
+import type { GroupError } from './core/error-actions.ts'
+
+/** The callbacks through which the group controls the consumer. */
+export interface GroupListener {
+  /** An existing member starts to rebalance. */
+  onRebalancing(memberId: string): void
+  /** Stops delivery, waits for handlers and commits. Always resolves, in bounded time. */
+  onPartitionsRevoked(partitions: Partitions): Promise<void>
+  /** Drops partitions that may already belong to another member. */
+  onPartitionsLost(partitions: Partitions): void
+  /** `durationMs` is the time that the rebalance took, including revocation. */
+  onPartitionsAssigned(memberId: string, assignment: NewAssignment, durationMs: number): void
+  onSuspended(): void
+  onResumed(): void
+  onHeartbeat(generationId: number): void
+  onHeartbeatStalled(lateMs: number): void
+  /** The member has a `commitIdentity`, so queued commits may be sent. */
+  onCommitsAllowed(): void
+  onFailed(error: KafkaError): void
+}
+
+/** The state machine of a group protocol, with effects of type `E`. */
+export interface Membership<E> {
+  readonly state: string
+  readonly memberId: string
+  /** Undefined while commits must wait. */
+  readonly commitIdentity: MemberIdentity | undefined
+  takeEffects(): readonly E[]
+  nextDeadlineMs(): number | undefined
+  tick(nowMs: number): void
+  revoked(token: number, nowMs: number): void
+  onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void
+  leave(): void
+}
+
+export type Failure = Extract<GroupEffect, { kind: 'failed' }>
+
+export abstract class GroupDriver<E = unknown> {
+  protected abstract readonly membership: Membership<E>
+  protected readonly core: ClientCore
+  protected readonly groupId: string
+  readonly #listener: GroupListener
+  #timer: Timer | undefined
+  /** Monotonic time at which the current rebalance started; undefined if none is in progress. */
+  #rebalancingSinceMs: number | undefined
+  #left: PromiseWithResolvers<void> | undefined
+  #isDriving = false
+
+  constructor(core: ClientCore, groupId: string, listener: GroupListener) {
+    this.core = core
+    this.groupId = groupId
+    this.#listener = listener
+  }
+
+  /** Whether the member has its assignment and no rebalance is in progress. */
+  get isStable(): boolean {
+    return this.membership.state === 'stable'
+  }
+
+  get commitIdentity(): MemberIdentity | undefined {
+    return this.membership.commitIdentity
+  }
+
+  /** Joins the group. */
+  abstract start(topics: ReadonlySet<string>): void
+
+  /** Called when the subscription changes. */
+  abstract subscribe(topics: ReadonlySet<string>): void
+
+  /** Called when metadata of `topics` changes. `isRecreated`: an assigned topic has a new id. */
+  abstract onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void
+
+  onCommitFailed(identity: MemberIdentity, error: GroupError): void {
+    this.input(nowMs => this.membership.onCommitFailed(identity, error, nowMs))
+  }
+
+  /**
+   * Leaves the group, if this member is configured to. Resolves when the coordinator has responded
+   * or the signal aborts. The caller must have stopped all partitions first.
+   */
+  async leave(signal: AbortSignal): Promise<void> {
+    this.#left ??= Promise.withResolvers()
+    const { promise, resolve } = this.#left
+    const onAbort = (): void => resolve()
+    if (signal.aborted) resolve()
+    else signal.addEventListener('abort', onAbort, { once: true })
+    this.input(() => this.membership.leave())
+    await promise
+    signal.removeEventListener('abort', onAbort)
+    this.stop()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#left?.resolve()
+  }
+
+  protected abstract perform(effect: E): void
+
+  /** The error with which the consumer stops. */
+  protected abstract errorOf(failure: Failure): KafkaError
+
+  protected get nowMs(): number {
+    return this.core.env.clock.monotonicMs()
+  }
+
+  /** Gives the state machine an input, then performs its effects. */
+  protected input<T>(feed: (nowMs: number) => T): T {
+    const result = feed(this.nowMs)
+    this.#drive()
+    return result
+  }
+
+  protected rebalanceStarts(isMember: boolean): void {
+    if (this.#rebalancingSinceMs !== undefined) return
+    this.#rebalancingSinceMs = this.nowMs
+    if (isMember) this.#listener.onRebalancing(this.membership.memberId)
+  }
+
+  protected performCommon(effect: GroupEffect): void {
+    const listener = this.#listener
+    switch (effect.kind) {
+      case 'forgetCoordinator':
+        this.core.coordinators.forget('group', this.groupId)
+        break
+      case 'revoke':
+        this.rebalanceStarts(true)
+        this.core.scope.spawn('revoke', async () => {
+          await listener.onPartitionsRevoked(effect.partitions)
+          this.input(nowMs => this.membership.revoked(effect.token, nowMs))
+        })
+        break
+      case 'lose':
+        listener.onPartitionsLost(effect.partitions)
+        break
+      case 'assigned': {
+        const durationMs = this.nowMs - (this.#rebalancingSinceMs ?? this.nowMs)
+        listener.onPartitionsAssigned(this.membership.memberId, effect, durationMs)
+        this.#rebalancingSinceMs = undefined
+        break
+      }
+      case 'suspend':
+        listener.onSuspended()
+        break
+      case 'resume':
+        listener.onResumed()
+        break
+      case 'stalled':
+        listener.onHeartbeatStalled(effect.lateMs)
+        break
+      case 'acknowledged':
+        listener.onHeartbeat(effect.generationId)
+        break
+      default:
+        listener.onFailed(this.errorOf(effect))
+    }
+  }
+
+  #drive(): void {
+    // If the listener calls back in, the loop that is already running performs the new effects.
+    if (this.#isDriving) return
+    this.#isDriving = true
+    const { membership } = this
+    for (;;) {
+      const effects = membership.takeEffects()
+      if (effects.length === 0) break
+      for (const effect of effects) this.perform(effect)
+    }
+    this.#isDriving = false
+    if (membership.state === 'left' || membership.state === 'failed') this.#left?.resolve()
+    if (membership.commitIdentity !== undefined) this.#listener.onCommitsAllowed()
+    this.#setTimer()
+  }
+
+  #setTimer(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    const atMs = this.membership.nextDeadlineMs()
+    if (atMs === undefined) return
+    this.#timer = this.core.env.clock.setTimer(Math.max(0, atMs - this.nowMs), () => {
+      this.#timer = undefined
+      this.input(nowMs => this.membership.tick(nowMs))
+    })
+  }
+}

@@ -1,0 +1,117 @@
+// The graceful part of stopping a consumer: its deadlines, and waiting for handlers and commits.
+
+import type { Clock } from '@klamm/base/env'
+import { within } from '../network/with-timeout.ts'
+import type { Caller } from './delivery/running-handlers.ts'
+import type { Engine } from './engine.ts'
+import type { OwnedPartition } from './owned-partition.ts'
+
+/**
+ * The fraction of the timeout given to handlers and commits. The rest is for leaving the group, or
+ * else a hung handler would block the reassignment of its partitions until the session times out.
+ */
+const workShare = 0.9
+
+/** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
+const callerCheckMs = 100
+
+/** After this many ms, the handler is assumed to be awaiting the call in an untraceable way. */
+const callerLimitMs = 2_000
+
+export class CloseDeadlines {
+  readonly #work = new AbortController()
+  readonly #all = new AbortController()
+
+  /** Aborts at the deadline for handlers and commits. */
+  get work(): AbortSignal {
+    return this.#work.signal
+  }
+
+  /** Aborts at the final deadline. */
+  get all(): AbortSignal {
+    return this.#all.signal
+  }
+
+  /** Adds a deadline in `timeoutMs`; the earliest one applies. Disposing the result cancels it. */
+  limit(clock: Clock, timeoutMs: number): Disposable {
+    if (timeoutMs <= 0) {
+      this.#work.abort()
+      this.#all.abort()
+    }
+    const timers = [
+      clock.setTimer(workShare * timeoutMs, () => this.#work.abort()),
+      clock.setTimer(timeoutMs, () => this.#all.abort()),
+    ]
+    return {
+      [Symbol.dispose]() {
+        for (const timer of timers) timer.cancel()
+      },
+    }
+  }
+}
+
+/** Waits for the handlers of stopped partitions and commits, until `signal` aborts. */
+export async function finishHandlers<K, V>(
+  engine: Engine<K, V>,
+  partitions: readonly OwnedPartition<K, V>[],
+  signal: AbortSignal,
+): Promise<void> {
+  const aborted = Promise.withResolvers<void>()
+  const onAbort = (): void => aborted.resolve()
+  signal.addEventListener('abort', onAbort, { once: true })
+  if (signal.aborted) onAbort()
+  const idle = Promise.all(partitions.map(each => engine.handlers.whenDone(each)))
+  // Commit the offsets processed so far, in case a handler uses up the whole timeout.
+  const early = commitIfAllowed(engine, partitions)
+  await Promise.race([Promise.all([idle, early]), aborted.promise])
+  await Promise.race([commitIfAllowed(engine, partitions), aborted.promise])
+  signal.removeEventListener('abort', onAbort)
+}
+
+/**
+ * The part of `stop` that handlers which call it can wait for: the other handlers return, and
+ * finished messages are committed, each within `limitMs`. Callers that are not awaiting it get time
+ * to return as well, unless they are abandoned. Never rejects.
+ */
+export async function finishOtherHandlers<K, V>(
+  engine: Engine<K, V>,
+  callers: readonly Caller[],
+  limitMs: number,
+  abandonsCallers: boolean,
+): Promise<void> {
+  const { clock } = engine.core.env
+  const { signal } = engine.core.scope
+  const partitions = [...engine.owned.values()]
+  const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
+  // Bounded, because another handler may be waiting for a caller, or sharing its promise.
+  const ended = Promise.all(partitions.map(each => engine.handlers.whenDoneOrStopping(each)))
+  const others = within(ended, clock, limitMs, 'the other handlers', { signal })
+  await Promise.allSettled([grace, others])
+  const committed = signal.aborted ? undefined : commitIfAllowed(engine, partitions)
+  if (committed === undefined) return
+  await Promise.allSettled([within(committed, clock, limitMs, 'committing', { signal })])
+}
+
+/** Commits are allowed after a handler or record failure, but not after a membership failure. */
+function commitIfAllowed<K, V>(
+  { committer, failure }: Engine<K, V>,
+  partitions: readonly OwnedPartition<K, V>[],
+): Promise<void> | undefined {
+  if (failure !== undefined && committer?.identity === undefined) return undefined
+  return committer?.autoCommit.flush(partitions)
+}
+
+/** Its promise must have a single listener, or `isAwaiting` cannot follow it to the caller. */
+async function whenReturnedOrAwaiting(
+  callers: readonly Caller[],
+  limitMs: number,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + limitMs
+  const returned = Promise.all(callers.map(({ partition }) => partition.whenIdle()))
+  do {
+    await within(returned, clock, callerCheckMs, 'the caller', { signal }).catch(() => {})
+    if (callers.every(caller => !caller.partition.isBusy || caller.isAwaiting())) return
+  } while (!signal.aborted && clock.monotonicMs() < deadlineMs)
+}
