@@ -123,13 +123,16 @@ test('a client from the future learns which versions there are, and goes on', as
   expect((await other.ask(ApiVersions, 5, software)).errorCode).toBe(errorCodes.NONE)
 })
 
-test('no feature is finalized that a client would take for transactions or new groups', async () => {
+test('a new cluster finalizes every feature at its highest level', async () => {
   const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' }
   const { finalizedFeatures } = await client.ask(ApiVersions, 4, software)
-  const names = finalizedFeatures.map(({ name }) => name)
-  for (const name of ['transaction.version', 'group.version', 'share.version']) {
-    expect(names).not.toContain(name)
-  }
+  const levels = finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])
+  expect(Object.fromEntries(levels)).toEqual({
+    'klamm.version': 2,
+    'transaction.version': 2,
+    'group.version': 1,
+    'metadata.version': 25,
+  })
 })
 
 test('what is no request closes its connection, and nobody else notices', async () => {

@@ -20,7 +20,11 @@ test.each(versionsOf(apiVersions))('v%i tells what is served', async apiVersion 
   if (apiVersion >= 3) expect(answer.finalizedFeaturesEpoch).toBe(1)
   // Older clients take a level 0 for nonsense (KIP-1022).
   const features = answer.supportedFeatures.map(({ name }) => name)
-  expect(features).toEqual(apiVersion >= 4 ? ['klamm.version'] : [])
+  expect(features).toEqual(
+    apiVersion >= 4
+      ? ['klamm.version', 'transaction.version', 'group.version', 'metadata.version']
+      : ['metadata.version'].filter(() => apiVersion === 3),
+  )
 })
 
 test.each([

@@ -13,7 +13,12 @@ export {
   type Predecessor,
 } from './controller/options.ts'
 export { repeated } from './controller/state.ts'
-export { auditTopic, isInternalTopic, problemWithTopicName } from './controller/topic-names.ts'
+export {
+  auditTopic,
+  isInternalTopic,
+  problemWithTopicName,
+  transactionsTopic,
+} from './controller/topic-names.ts'
 export type * from './controller/types.ts'
 export { AclsImage } from './image/acls.ts'
 export { type Change, changesBetween, type MetadataChanges } from './image/changes.ts'
@@ -50,7 +55,12 @@ export {
   anyName,
   clusterResource,
 } from './records/acl.ts'
-export { supportedFeatures } from './records/features.ts'
+export {
+  consumerGroupsEnabled,
+  supportedFeatures,
+  transactionsEnabled,
+  transactionsV2Enabled,
+} from './records/features.ts'
 export type * from './records/records.ts'
 export { noLeader, quotaEntityTypes, scramMechanisms } from './records/records.ts'
 export {

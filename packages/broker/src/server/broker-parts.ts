@@ -23,6 +23,7 @@ import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import type { BrokerContext, WiringContext } from './wiring/context.ts'
 import {
+  coordinatorContext,
   createGroupPublisher,
   createGroups,
   createProducerIds,
@@ -66,10 +67,10 @@ export class BrokerParts implements AsyncDisposable {
     this.controllerChannel = createControllerChannel(context, peers)
     const { disk, incarnationId, listeners, controllerChannel } = this
     const replication = all.use(createReplication(context, { disk, peers, controllerChannel }))
-    this.groups = all.use(createGroups(context))
+    this.groups = all.use(createGroups(context, coordinatorContext(context)))
     const groupPublisher = createGroupPublisher(context, this.groups)
     this.uncleanElections = new UncleanElections(options.brokerId)
-    const onLeadership = groupPublisher.leadershipChanged.bind(groupPublisher)
+    const onLeadership = this.groups.runtime.leadershipChanged.bind(this.groups.runtime)
     this.partitions = all.use(
       createPartitions(context, { incarnationId, stores, disk, replication, onLeadership }),
     )

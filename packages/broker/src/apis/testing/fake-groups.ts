@@ -9,6 +9,7 @@ export function fakeGroups(methods: Partial<GroupCoordinator>): GroupCoordinator
   }
   return {
     partitionFor: unexpected('partitionFor'),
+    appendMarker: unexpected('appendMarker'),
     joinGroup: unexpected('joinGroup'),
     syncGroup: unexpected('syncGroup'),
     heartbeat: unexpected('heartbeat'),

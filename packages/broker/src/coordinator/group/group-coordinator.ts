@@ -1,6 +1,7 @@
 // The interface that the group API handlers call. Implemented by GroupService; tests pass fakes.
 
 import type { ErrorName } from '@klamm/protocol'
+import type { Marker } from '../runtime/core/outcome.ts'
 import type {
   DeletedGroup,
   DescribedGroup,
@@ -38,6 +39,8 @@ export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
 export interface GroupCoordinator {
   /** The partition of `__consumer_offsets` that owns a group. */
   partitionFor(groupId: string): number
+  /** Writes a transaction marker to `__consumer_offsets`; see `CoordinatorRuntime.appendMarker`. */
+  appendMarker(partition: number, marker: Marker, signal: AbortSignal): Promise<void>
   /** Resolves when the join phase of the member's rebalance is complete. */
   joinGroup(request: JoinGroupCall, signal: AbortSignal): Promise<JoinReply>
   /** Resolves when the leader's assignment is committed. */

@@ -1,5 +1,3 @@
-import { seededRandom } from '@klamm/base'
-import { type Env, silentLogger } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { maxBytesPerGroup, maxGroupsBytes } from '../../limits.ts'
@@ -7,6 +5,7 @@ import { shardPartition } from '../runtime/core/placement.ts'
 import { writeBatch } from '../runtime/testing/batch-writer.ts'
 import { ManualClock } from '../runtime/testing/manual-clock.ts'
 import { MemoryShardLog } from '../runtime/testing/memory-shard-log.ts'
+import { testContext } from '../runtime/testing/test-context.ts'
 import { defaultGroupConfig, type JoinRequest } from './core/types.ts'
 import { GroupService } from './group-service.ts'
 
@@ -16,15 +15,11 @@ const partitionCount = 4
 
 function service(count = partitionCount, topicIds = new Map([['t', 'AAECAwQFBgcICQoLDA0ODw']])) {
   const clock = new ManualClock()
-  const env = { clock, random: seededRandom(1), log: silentLogger } as unknown as Env
+  const topics = new Map([...topicIds].map(([name, id]) => [name, { id, partitionCount: 1 }]))
+  if (count > 0) topics.set('__consumer_offsets', { id: 'offsets', partitionCount: count })
   const groups = new GroupService({
-    env,
+    ...testContext(clock, topics),
     config: { ...defaultGroupConfig, initialRebalanceDelayMs: 0 },
-    partitionCount: () => count,
-    topicIdOf: topic => topicIds.get(topic),
-    onBug: error => {
-      throw error
-    },
   })
   return { clock, groups }
 }
@@ -32,7 +27,7 @@ function service(count = partitionCount, topicIds = new Map([['t', 'AAECAwQFBgcI
 /** A service that leads all partitions; what is appended is committed at once unless `holds`. */
 async function leading(logs: readonly MemoryShardLog[] = newLogs()) {
   const { clock, groups } = service()
-  for (const [partition, log] of logs.entries()) groups.elected(partition, log)
+  for (const [partition, log] of logs.entries()) groups.runtime.elected(partition, log)
   await settled()
   return { clock, groups, logs }
 }
@@ -161,12 +156,12 @@ test('while the topic of the groups does not exist nobody is their coordinator',
 test('what is loading is told to come again, but heartbeats are left in peace', async () => {
   const { groups } = service()
   const log = new MemoryShardLog(writeBatch)
-  groups.elected(groups.partitionFor('g'), log)
+  groups.runtime.elected(groups.partitionFor('g'), log)
   expect(await errorOf(offsetOf(groups))).toBe('COORDINATOR_LOAD_IN_PROGRESS')
   const list = groups.listGroups({ states: [], types: [] }, never)
   expect(await errorOf(list)).toBe('COORDINATOR_LOAD_IN_PROGRESS')
   const beat = { groupId: 'g', memberId: 'a', generationId: 1, groupInstanceId: undefined }
-  groups.elected(groups.partitionFor('g'), log)
+  groups.runtime.elected(groups.partitionFor('g'), log)
   expect(await groups.heartbeat(beat, never)).toBe('NONE')
   await settled()
   expect(await groups.heartbeat(beat, never)).toBe('UNKNOWN_MEMBER_ID')
@@ -226,10 +221,10 @@ test('resigning answers whoever waits; being elected again loads again', async (
   const { memberId } = await groups.joinGroup(joining(), never)
   const home = groups.partitionFor('g')
   const waiting = errorOf(groups.joinGroup(joining({ memberId }), never))
-  groups.resigned(home)
+  groups.runtime.resigned(home)
   expect(await waiting).toBe('NOT_COORDINATOR')
   expect(await errorOf(offsetOf(groups))).toBe('NOT_COORDINATOR')
-  groups.elected(home, logs[home]!)
+  groups.runtime.elected(home, logs[home]!)
   await settled()
   expect(await offsetOf(groups)).toBe(-1)
   clock.advance(0)
@@ -319,7 +314,7 @@ test.each([
   await before.commitOffsets({ ...commit, topics }, never)
   await before[Symbol.asyncDispose]()
   const { clock, groups } = service(partitionCount, topicIds)
-  for (const [partition, log] of logs.entries()) groups.elected(partition, log)
+  for (const [partition, log] of logs.entries()) groups.runtime.elected(partition, log)
   await settled()
   clock.advance(0)
   await settled()

@@ -1,4 +1,4 @@
-// Maps errors of the coordinator's log to errors for group clients, which handle coordinator errors
+// Maps errors of the coordinator's log to errors for its clients, which handle coordinator errors
 // but not partition errors.
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
@@ -24,13 +24,26 @@ export function coordinatorError(error: ErrorName): ErrorName {
   }
 }
 
+/** The reverse, for WriteTxnMarkers, whose sender handles partition errors. */
+export function markerError(error: ErrorName): ErrorName {
+  switch (error) {
+    case 'NOT_COORDINATOR':
+    case 'COORDINATOR_LOAD_IN_PROGRESS':
+      return 'NOT_LEADER_OR_FOLLOWER'
+    case 'COORDINATOR_NOT_AVAILABLE':
+      return 'REQUEST_TIMED_OUT'
+    default:
+      return error
+  }
+}
+
 export function notCoordinator(): KafkaError {
-  return new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator of the group')
+  return new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator of this id')
 }
 
 export function loadInProgress(): KafkaError {
   return new KafkaError(
     'COORDINATOR_LOAD_IN_PROGRESS',
-    'the coordinator is still loading its groups',
+    'the coordinator is still loading its state',
   )
 }

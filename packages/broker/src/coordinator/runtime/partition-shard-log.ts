@@ -1,9 +1,16 @@
 // The log of a coordinator shard, on a partition that this broker leads, for one leader epoch.
 
-import { BatchBuilder, KafkaError, maxOpenedBatchBytes, splitBatches } from '@klamm/protocol'
+import {
+  BatchBuilder,
+  KafkaError,
+  markerBatch,
+  maxOpenedBatchBytes,
+  splitBatches,
+} from '@klamm/protocol'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { appendProduced } from '../../produce/append.ts'
+import type { Marker, Producer } from './core/outcome.ts'
 import type { ShardLog, ShardLogChunk, ShardLogRecord } from './shard-log.ts'
 
 export class PartitionShardLog implements ShardLog {
@@ -15,6 +22,10 @@ export class PartitionShardLog implements ShardLog {
     this.#partition = partition
     this.#leader = leader
     this.#wallMs = wallMs
+  }
+
+  get leaderEpoch(): number {
+    return this.#leader.leaderEpoch
   }
 
   get logStartOffset(): number {
@@ -29,10 +40,23 @@ export class PartitionShardLog implements ShardLog {
     return this.#partition.highWatermark
   }
 
-  append(records: readonly ShardLogRecord[]): number {
+  append(records: readonly ShardLogRecord[], producer?: Producer): number {
     if (this.#partition.leader !== this.#leader) throw notLeader()
     const wallMs = this.#wallMs()
-    const outcome = appendProduced(this.#partition, this.#batchOf(records, wallMs), {
+    return this.#append(this.#batchOf(records, producer, wallMs), wallMs)
+  }
+
+  appendMarker(marker: Marker): number {
+    if (this.#partition.leader !== this.#leader) throw notLeader()
+    const version = marker.transactionVersion === 2 ? 2 : 1
+    const error = this.#partition.log.producers.checkMarker(marker, version)
+    if (error !== 'NONE') throw new KafkaError(error, 'the transaction marker is outdated')
+    const wallMs = this.#wallMs()
+    return this.#append(markerBatch({ ...marker, timestamp: wallMs }), wallMs)
+  }
+
+  #append(batch: Uint8Array, wallMs: number): number {
+    const outcome = appendProduced(this.#partition, batch, {
       acks: -1,
       origin: 'coordinator',
       zstdIsAllowed: true,
@@ -47,7 +71,11 @@ export class PartitionShardLog implements ShardLog {
   }
 
   /** Compresses batches above max.message.bytes; the members of a group compress well. */
-  #batchOf(records: readonly ShardLogRecord[], wallMs: number): Uint8Array {
+  #batchOf(
+    records: readonly ShardLogRecord[],
+    producer: Producer | undefined,
+    wallMs: number,
+  ): Uint8Array {
     const builder = new BatchBuilder()
     for (const { key, value } of records) {
       builder.append({ key, value, headers: [], timestamp: wallMs })
@@ -56,7 +84,11 @@ export class PartitionShardLog implements ShardLog {
       throw new KafkaError('MESSAGE_TOO_LARGE', `the batch exceeds ${maxOpenedBatchBytes} bytes`)
     }
     const isLarge = builder.sizeInBytes > this.#partition.config.maxMessageBytes
-    return builder.build({ compression: isLarge ? 'zstd' : 'none' })
+    return builder.build({
+      compression: isLarge ? 'zstd' : 'none',
+      ...producer,
+      isTransactional: producer !== undefined,
+    })
   }
 
   whenCommitted(offset: number): Promise<void> {

@@ -1,22 +1,22 @@
 import { silentLogger } from '@klamm/base/env'
-import { KafkaError } from '@klamm/protocol'
+import { KafkaError, readBatchHeader, readRecords } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { Counter, type CounterOperation } from '../testing/counter.ts'
 import type { Ticket } from './core/outcome.ts'
 import { type ShardCodec, ShardDriver } from './shard-driver.ts'
+import { writeBatch } from './testing/batch-writer.ts'
 import { ManualClock } from './testing/manual-clock.ts'
 import { MemoryShardLog } from './testing/memory-shard-log.ts'
 
-/** One byte per record; a batch is its records. */
+/** One byte per record. */
 const codec: ShardCodec<number> = {
   encode: entry => ({ key: new Uint8Array(0), value: new Uint8Array([entry]) }),
-  decodeBatch: batch => batch,
+  decodeBatch: batch =>
+    [...readRecords(batch, readBatchHeader(batch))].map(({ value }) => value?.[0] ?? 0),
 }
 
 function emptyLog(): MemoryShardLog {
-  return new MemoryShardLog(records => {
-    return new Uint8Array(records.map(({ value }) => value?.[0] ?? 0))
-  })
+  return new MemoryShardLog(writeBatch)
 }
 
 /** A log that holds the records 1, 2 and 3, committed. */

@@ -1,12 +1,20 @@
 // Drives one coordinator shard on its partition: loads it from the log, runs operations, appends
-// their records, waits for commits and timers, and sends the responses. Contains no group logic.
+// their records, waits for commits and timers, and sends responses and outgoing requests.
 
+import { present } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { TaskScope } from '@klamm/base/env'
-import { KafkaError } from '@klamm/protocol'
+import {
+  isControlBatch,
+  isTransactionalBatch,
+  KafkaError,
+  readBatchHeader,
+  readMarker,
+} from '@klamm/protocol'
+import type { MetadataChanges } from '../../metadata/index.ts'
 import { coordinatorError, loadInProgress, notCoordinator } from './coordinator-errors.ts'
-import type { Instant, Ticket } from './core/outcome.ts'
-import { type Machine, Shard } from './core/shard.ts'
+import type { Instant, Marker, Ticket } from './core/outcome.ts'
+import { type AnyOperation, type Machine, Shard } from './core/shard.ts'
 import type { DueTimer } from './core/timers.ts'
 import { ParkedRequest } from './parked-request.ts'
 import type { ShardLog, ShardLogRecord } from './shard-log.ts'
@@ -14,12 +22,12 @@ import type { ShardLog, ShardLogRecord } from './shard-log.ts'
 /** Converts between the records of a shard and the bytes in its log. */
 export interface ShardCodec<Entry> {
   encode(entry: Entry): ShardLogRecord
-  /** The records of a stored batch, in order, skipping those that the shard does not know. */
+  /** The records of a stored data batch, in order, skipping those that the shard does not know. */
   decodeBatch(batch: Uint8Array): Iterable<Entry>
 }
 
-export interface ShardDriverOptions<Operation, Entry, Change> {
-  readonly machine: Machine<Operation, Entry, Change>
+export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
+  readonly machine: Machine<Operation, Entry, Change, Request>
   readonly codec: ShardCodec<Entry>
   readonly log: ShardLog
   readonly clock: Clock
@@ -29,6 +37,13 @@ export interface ShardDriverOptions<Operation, Entry, Change> {
   readonly commitTimeoutMs: number
   /** Resolves in a later event loop iteration, when this shard may continue loading. */
   readonly nextTurn: () => Promise<void>
+  /**
+   * Performs an outgoing request of the machine, and resolves with the operation that reports its
+   * result, if any. It must handle all failures itself. `signal` aborts when the shard closes.
+   */
+  readonly send?:
+    | ((request: Request, signal: AbortSignal) => Promise<Operation | undefined>)
+    | undefined
   /** Called when the log has been replayed, before the first request is served. */
   readonly onLoaded?: () => void
   /** Called on an unexpected error in the shard or its log. The broker must shut down. */
@@ -49,28 +64,27 @@ const maxTimersPerTurn = 200
 
 export type ShardState = 'loading' | 'active' | 'resigned'
 
-interface AnyOperation {
-  readonly ticket?: Ticket<unknown> | undefined
-}
-
 /**
  * One shard during one leader epoch of its partition. Every parked request gets a response even if
  * leadership is lost, and a shard that has resigned appends nothing.
  */
-export class ShardDriver<Operation extends AnyOperation, Entry, Change> implements AsyncDisposable {
-  readonly #options: ShardDriverOptions<Operation, Entry, Change>
-  readonly #shard: Shard<Operation, Entry, Change>
+export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request = never>
+  implements AsyncDisposable
+{
+  readonly #options: ShardDriverOptions<Operation, Entry, Change, Request>
+  readonly #shard: Shard<Operation, Entry, Change, Request>
   readonly #scope: TaskScope
   readonly #parked = new Set<ParkedRequest<unknown>>()
   #state: ShardState = 'loading'
   #requestCount = 0
+  #resultCount = 0
   /** Scheduled while loading. */
   #scheduled: { readonly key: string; readonly operation: Operation }[] = []
   #isAwaitingCommits = false
   #timer: Timer | undefined
   #timerDeadlineMs = Number.POSITIVE_INFINITY
 
-  private constructor(options: ShardDriverOptions<Operation, Entry, Change>) {
+  private constructor(options: ShardDriverOptions<Operation, Entry, Change, Request>) {
     this.#options = options
     const { machine, commitTimeoutMs } = options
     this.#shard = new Shard(machine, { commitTimeoutMs, appendRetryMs })
@@ -78,9 +92,9 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
   }
 
   /** Creates the driver and starts loading the shard. */
-  static start<Operation extends AnyOperation, Entry, Change>(
-    options: ShardDriverOptions<Operation, Entry, Change>,
-  ): ShardDriver<Operation, Entry, Change> {
+  static start<Operation extends AnyOperation, Entry, Change, Request = never>(
+    options: ShardDriverOptions<Operation, Entry, Change, Request>,
+  ): ShardDriver<Operation, Entry, Change, Request> {
     const driver = new ShardDriver(options)
     driver.#scope.spawn('load coordinator shard', signal => driver.#load(signal))
     return driver
@@ -96,24 +110,24 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
    * own error) or with `signal.reason`.
    */
   run<Reply>(make: (ticket: Ticket<Reply>) => Operation, signal: AbortSignal): Promise<Reply> {
-    if (signal.aborted) return Promise.reject(signal.reason)
-    if (this.#state === 'loading') return Promise.reject(loadInProgress())
-    if (this.#state === 'resigned') return Promise.reject(notCoordinator())
-    this.#requestCount += 1
-    const request = new ParkedRequest<Reply>(this.#requestCount, signal, aborted => {
-      this.#parked.delete(aborted)
+    return this.#park<Reply>(signal, ticket => this.#run(make(ticket), undefined))
+  }
+
+  /**
+   * Appends a marker synchronously, and resolves when it is committed and applied. Rejects like
+   * `run`, or with the error of the append.
+   */
+  async appendMarker(marker: Marker, signal: AbortSignal): Promise<void> {
+    await this.#park<void>(signal, ticket => {
+      const endOffset = this.#options.log.appendMarker(marker)
+      this.#shard.markerAppended(marker, ticket, endOffset, this.#at)
     })
-    this.#parked.add(request)
-    try {
-      this.#run(make(request), undefined)
-    } catch (error) {
-      // The caller never receives this promise, so a later rejection would be unhandled.
-      this.#parked.delete(request)
-      request.resolve(undefined)
-      throw error
-    }
+  }
+
+  metadataChanged(changes: MetadataChanges): void {
+    if (this.#state !== 'active') return
+    this.#shard.metadataChanged(changes, this.#at)
     this.#settle()
-    return request.promise
   }
 
   /** Schedules a background operation, which is retried until its append succeeds. */
@@ -145,6 +159,27 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     return { nowMs: clock.monotonicMs(), wallMs: clock.wallMs() }
   }
 
+  #park<Reply>(signal: AbortSignal, begin: (ticket: Ticket<Reply>) => void): Promise<Reply> {
+    if (signal.aborted) return Promise.reject(signal.reason)
+    if (this.#state === 'loading') return Promise.reject(loadInProgress())
+    if (this.#state === 'resigned') return Promise.reject(notCoordinator())
+    this.#requestCount += 1
+    const request = new ParkedRequest<Reply>(this.#requestCount, signal, aborted => {
+      this.#parked.delete(aborted)
+    })
+    this.#parked.add(request)
+    try {
+      begin(request)
+    } catch (error) {
+      // The caller never receives this promise, so a later rejection would be unhandled.
+      this.#parked.delete(request)
+      request.resolve(undefined)
+      throw error
+    }
+    this.#settle()
+    return request.promise
+  }
+
   async #load(signal: AbortSignal): Promise<void> {
     const { log, logger, clock } = this.#options
     const startedMs = clock.monotonicMs()
@@ -170,18 +205,31 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
 
   /** Loads the records from `offset` to the end of the log; resolves with the offset reached. */
   async #loadFrom(offset: number, signal: AbortSignal): Promise<number> {
-    const { log, codec, nextTurn } = this.#options
+    const { log, nextTurn } = this.#options
     let nextOffset = offset
     for (;;) {
       const chunk = await log.read(nextOffset, loadChunkBytes)
       signal.throwIfAborted()
       if (this.#state !== 'loading' || chunk.batches.length === 0) return nextOffset
-      for (const batch of chunk.batches) {
-        for (const entry of codec.decodeBatch(batch)) this.#shard.load(entry, this.#at)
-      }
+      for (const batch of chunk.batches) this.#loadBatch(batch)
       nextOffset = chunk.nextOffset
       if (nextOffset < log.logEndOffset) await untilAborted(nextTurn(), signal)
     }
+  }
+
+  #loadBatch(batch: Uint8Array): void {
+    const header = readBatchHeader(batch)
+    const { producerId, producerEpoch } = header
+    const at = this.#at
+    if (isControlBatch(header)) {
+      // Compaction may keep the header of a marker without its record.
+      const marker = header.recordCount === 0 ? undefined : readMarker(batch, header)
+      if (marker !== undefined) this.#shard.loadMarker({ producerId, producerEpoch, ...marker }, at)
+      return
+    }
+    const producer = isTransactionalBatch(header) ? { producerId, producerEpoch } : undefined
+    for (const entry of this.#options.codec.decodeBatch(batch))
+      this.#shard.load(entry, at, producer)
   }
 
   #run(operation: Operation, timer: DueTimer<Operation> | undefined): void {
@@ -191,13 +239,19 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
     if (outcome.records.length > 0) {
       try {
         const { log, codec } = this.#options
-        endOffset = log.append(outcome.records.map(record => codec.encode(record)))
+        endOffset = log.append(
+          outcome.records.map(record => codec.encode(record)),
+          outcome.producer,
+        )
       } catch (error) {
         this.#refused(operation, timer, error)
         return
       }
     }
     this.#shard.appended(outcome, endOffset, at)
+    for (const followUp of outcome.followUps ?? []) {
+      if (this.#state === 'active') this.#run(followUp, undefined)
+    }
   }
 
   #refused(operation: Operation, timer: DueTimer<Operation> | undefined, error: unknown): void {
@@ -216,8 +270,21 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change> implemen
       else ticket.reject(new KafkaError(coordinatorError(error), 'rejected by the coordinator'))
     }
     if (this.#state !== 'active') return
+    for (const request of this.#shard.takeRequests()) this.#send(request)
     this.#awaitCommits()
     this.#arm()
+  }
+
+  /** The result runs like a timer, so that it is retried if its records cannot be appended. */
+  #send(request: Request): void {
+    const send = present(this.#options.send, 'a machine with outgoing requests must have a sender')
+    this.#scope.spawn('send coordinator request', async signal => {
+      const operation = await send(request, signal)
+      if (operation === undefined || this.#state !== 'active') return
+      this.#resultCount += 1
+      this.#run(operation, { key: `result ${this.#resultCount}`, deadlineMs: 0, operation })
+      this.#settle()
+    })
   }
 
   #awaitCommits(): void {

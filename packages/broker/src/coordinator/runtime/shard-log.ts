@@ -1,5 +1,7 @@
 // The minimal interface that a coordinator shard needs from its partition's log.
 
+import type { Marker, Producer } from './core/outcome.ts'
+
 /** One record of an internal topic. A null value is a tombstone. */
 export interface ShardLogRecord {
   readonly key: Uint8Array
@@ -18,6 +20,7 @@ export interface ShardLogChunk {
  * that has lost leadership cannot write to the log in a later epoch.
  */
 export interface ShardLog {
+  readonly leaderEpoch: number
   readonly logStartOffset: number
   /** Exclusive. Records below it are appended locally, but not necessarily committed. */
   readonly logEndOffset: number
@@ -26,9 +29,12 @@ export interface ShardLog {
   /**
    * Appends one batch and returns the new log end offset. On failure it appends nothing and throws
    * KafkaError: NOT_COORDINATOR (or NOT_LEADER_OR_FOLLOWER) if this broker is no longer the leader,
-   * NOT_ENOUGH_REPLICAS, or MESSAGE_TOO_LARGE.
+   * NOT_ENOUGH_REPLICAS, or MESSAGE_TOO_LARGE. With `producer` the batch is transactional, and
+   * INVALID_PRODUCER_EPOCH is possible too.
    */
-  append(records: readonly ShardLogRecord[]): number
+  append(records: readonly ShardLogRecord[], producer?: Producer): number
+  /** Like `append`, for a marker. Also throws TRANSACTION_COORDINATOR_FENCED. */
+  appendMarker(marker: Marker): number
   /**
    * Resolves when the high watermark has reached `offset`; rejects with KafkaError when the
    * leadership is lost first.

@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest'
-import { klammVersion, supportedFeatures } from '../records/features.ts'
+import {
+  consumerGroupsEnabled,
+  groupVersion,
+  klammVersion,
+  supportedFeatures,
+  transactionsEnabled,
+  transactionsV2Enabled,
+  transactionVersion,
+} from '../records/features.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 import type { FeatureUpdate } from './types.ts'
 
@@ -43,7 +51,7 @@ test('what this release does not know cannot be used, nor anything with it', () 
   expect(update(c, 99)).toContain(
     `The controller supports levels 0 to ${supportedFeatures[0]?.maxLevel}`,
   )
-  expect(update(c, 1, { name: 'group.version' })).toContain('Unknown feature')
+  expect(update(c, 1, { name: 'share.version' })).toContain('Unknown feature')
   const known = { name: klammVersion, level: 1, direction: 'up' } as const
   const outcome = c.controller.updateFeatures([known, { ...known, name: 'x' }], false)
   expect(outcome).toMatchObject({ records: [], reply: { error: 'INVALID_UPDATE_VERSION' } })
@@ -60,4 +68,22 @@ test('before a level is reached, what it brings is refused', () => {
   expect(alter()).toBe('UNSUPPORTED_VERSION')
   expect(update(c, 1)).toBe('NONE')
   expect(alter()).toBe('NONE')
+})
+
+test('transactions and consumer groups stay off until every broker supports them', () => {
+  const c = new TestCluster()
+  const enabled = () =>
+    [transactionsEnabled, transactionsV2Enabled, consumerGroupsEnabled].map(is => is(c.image))
+  c.register(1, { features: [...supportedFeatures] })
+  c.register(2, { incarnation: 7, ...knowing(2) })
+  expect(update(c, 1, { name: transactionVersion })).toContain('Broker 2 does not support')
+  expect(enabled()).toEqual([false, false, false])
+  c.register(2, { incarnation: 7, features: [...supportedFeatures] })
+  expect(update(c, 1, { name: transactionVersion })).toBe('NONE')
+  expect(enabled()).toEqual([true, false, false])
+  expect(update(c, 1, { name: groupVersion })).toBe('NONE')
+  for (const { name, maxLevel } of supportedFeatures)
+    expect(update(c, maxLevel, { name })).toBe('NONE')
+  expect(enabled()).toEqual([true, true, true])
+  expect(c.register(3, knowing(2)).error).toBe('UNSUPPORTED_VERSION')
 })

@@ -3,10 +3,13 @@
 /** The audit log topic, used when ACLs are enforced. */
 export const auditTopic = '__audit_log'
 
+/** The log of the transaction coordinator. */
+export const transactionsTopic = '__transaction_state'
+
 /** Internal topics, which clients can only read. */
 const internalTopics = new Set([
   '__consumer_offsets',
-  '__transaction_state',
+  transactionsTopic,
   '__share_group_state',
   auditTopic,
 ])

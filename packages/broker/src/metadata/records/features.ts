@@ -14,7 +14,42 @@ export const clientQuotasLevel = 1
 export const aclsLevel = 2
 export const usersLevel = 2
 
+/**
+ * 1 enables transactions, and 2 their second protocol (KIP-890), which clients use when they see
+ * it. Unlike in Kafka, 0 disables transactions: brokers that lack the feature know no markers.
+ */
+export const transactionVersion = 'transaction.version'
+
+/** 1 enables consumer groups (KIP-848). */
+export const groupVersion = 'group.version'
+
+/**
+ * Only for consoles and admin tools, which show it as the cluster's Kafka version. 25 is 4.0-IV3,
+ * the first with the levels above. It enables nothing.
+ */
+const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
+
 /** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
   { name: klammVersion, minLevel: 0, maxLevel: 2 },
+  { name: transactionVersion, minLevel: 0, maxLevel: 2 },
+  { name: groupVersion, minLevel: 0, maxLevel: 1 },
+  metadataVersion,
 ]
+
+/** The finalized levels, as a metadata image has them. */
+interface Levels {
+  featureLevel(name: string): number
+}
+
+export function transactionsEnabled(image: Levels): boolean {
+  return image.featureLevel(transactionVersion) >= 1
+}
+
+export function transactionsV2Enabled(image: Levels): boolean {
+  return image.featureLevel(transactionVersion) >= 2
+}
+
+export function consumerGroupsEnabled(image: Levels): boolean {
+  return image.featureLevel(groupVersion) >= 1
+}

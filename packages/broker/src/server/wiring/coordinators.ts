@@ -2,37 +2,35 @@
 // controller: internal topics and producer ids.
 
 import { staticLayers } from '../../config/effective.ts'
-import {
-  groupConfig,
-  internalTopicSpecs,
-  offsetsTopic,
-} from '../../coordinator/group/group-config.ts'
+import { groupConfig, internalTopicSpecs } from '../../coordinator/group/group-config.ts'
 import { GroupPublisher } from '../../coordinator/group/group-publisher.ts'
 import { GroupService } from '../../coordinator/group/group-service.ts'
 import { ProducerIds } from '../../coordinator/producer-ids.ts'
+import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
+import { LoadPacer } from '../../coordinator/runtime/load-pacer.ts'
 import { TopicCreator } from '../../coordinator/topic-creator.ts'
 import { brokerLayers } from '../../metadata/index.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { WiringContext } from './context.ts'
 
-export function createGroups({ env, options, image, onFailure }: WiringContext): GroupService {
+export function coordinatorContext({ env, image, onFailure }: WiringContext): CoordinatorContext {
+  return { env, image, pacer: new LoadPacer(env.clock), onBug: onFailure }
+}
+
+export function createGroups({ options }: WiringContext, shared: CoordinatorContext): GroupService {
   return new GroupService({
-    env,
+    ...shared,
     config: groupConfig(staticLayers(options.config)),
-    partitionCount: () => image().topics.byName(offsetsTopic)?.partitions.length ?? 0,
-    topicIdOf: topic => image().topics.byName(topic)?.id,
     runId: options.runId,
-    onBug: onFailure,
   })
 }
 
 export function createGroupPublisher(
-  { env, options }: WiringContext,
+  { options }: WiringContext,
   groups: GroupService,
 ): GroupPublisher {
   return new GroupPublisher({
     groups,
-    wallMs: () => env.clock.wallMs(),
     configOf: image => groupConfig(brokerLayers(image, options.brokerId, options.config)),
   })
 }

@@ -45,11 +45,25 @@ export interface TimerChange<Operation> {
   readonly operation: Operation | undefined
 }
 
+/** The producer of a transactional batch. */
+export interface Producer {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
+/** A COMMIT or ABORT marker, which ends the producer's transaction in the shard's partition. */
+export interface Marker extends Producer {
+  readonly coordinatorEpoch: number
+  readonly isCommit: boolean
+  /** From WriteTxnMarkers, for the log's epoch check (KIP-1228). It is not stored. */
+  readonly transactionVersion?: number
+}
+
 /**
  * The result of one operation, not yet applied. If `records` cannot be appended, none of it is
  * applied and the request fails with the append error.
  */
-export interface Outcome<Operation, Entry, Change> {
+export interface Outcome<Operation, Entry, Change, Request = never> {
   /** Appended together, in this order. Usually zero or one record. */
   readonly records: readonly Entry[]
   /** In-memory changes, applied once the records are appended. */
@@ -59,4 +73,10 @@ export interface Outcome<Operation, Entry, Change> {
   readonly timers: readonly TimerChange<Operation>[]
   /** Whether the responses may reflect uncommitted records and must wait until all commit. */
   readonly waitsForAppended: boolean
+  /** If set, `records` are appended as a transactional batch of this producer. */
+  readonly producer?: Producer | undefined
+  /** Outgoing requests. Released like `answers`, but never time out. */
+  readonly requests?: readonly Request[]
+  /** Operations to run as soon as the outcome of `decide` is applied, such as held requests. */
+  readonly followUps?: readonly Operation[]
 }

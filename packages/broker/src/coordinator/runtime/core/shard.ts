@@ -3,21 +3,47 @@
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import { type Answer, type Instant, type Outcome, refusal, type Ticket } from './outcome.ts'
+import type { MetadataChanges } from '../../../metadata/index.ts'
+import {
+  type Answer,
+  answer,
+  type Instant,
+  type Marker,
+  type Outcome,
+  type Producer,
+  refusal,
+  type Ticket,
+} from './outcome.ts'
 import { type DueTimer, Timers } from './timers.ts'
 
 /** A coordinator's state machine. `decide` never changes its state. */
-export interface Machine<Operation, Entry, Change> {
+export interface Machine<Operation, Entry, Change, Request = never> {
   /** Computes the outcome of an operation, without side effects. */
-  decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change>
-  /** Applies an appended record, both while loading and while serving. */
-  replay(record: Entry): void
+  decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change, Request>
+  /**
+   * Applies an appended record, both while loading and while serving. `producer` is set for the
+   * records of a transactional batch.
+   */
+  replay(record: Entry, producer?: Producer): void
   /** Called when a replayed record is committed. The outcome must have no records. */
-  committed(record: Entry, at: Instant): Outcome<Operation, Entry, Change>
+  committed(
+    record: Entry,
+    at: Instant,
+    producer?: Producer,
+  ): Outcome<Operation, Entry, Change, Request>
+  /** Like `replay`, for a marker. It may be a repeat, or end a transaction without records here. */
+  replayMarker?(marker: Marker): void
+  /** Like `committed`, for a marker. */
+  committedMarker?(marker: Marker, at: Instant): Outcome<Operation, Entry, Change, Request>
+  /** Called after a metadata change, once loaded. The outcome must have no records. */
+  metadataChanged?(
+    changes: MetadataChanges,
+    at: Instant,
+  ): Outcome<Operation, Entry, Change, Request>
   /** Applies an in-memory change. */
   apply(change: Change): void
   /** Called when the whole log is replayed and committed, before the shard serves requests. */
-  loaded(at: Instant): Outcome<Operation, Entry, Change>
+  loaded(at: Instant): Outcome<Operation, Entry, Change, Request>
 }
 
 export interface ShardOptions {
@@ -28,16 +54,19 @@ export interface ShardOptions {
 }
 
 /** An uncommitted append and the responses that wait for it. */
-interface Pending<Entry> {
+interface Pending<Entry, Request> {
   /** Exclusive. */
   readonly endOffset: number
   readonly records: readonly Entry[]
+  readonly producer?: Producer | undefined
+  readonly marker?: Marker
+  readonly requests?: readonly Request[] | undefined
   answers: readonly Answer[]
   readonly deadlineMs: number
 }
 
 /** An operation from a request (with a ticket) or from a timer (without). */
-interface AnyOperation {
+export interface AnyOperation {
   readonly ticket?: Ticket<unknown> | undefined
 }
 
@@ -45,23 +74,24 @@ interface AnyOperation {
  * One shard, from loading on, for as long as this broker leads its partition.
  *
  * To run an operation, the driver synchronously calls `decide`, appends the outcome's records,
- * calls `appended` (or `refused` if the append failed), then `takeAnswers`. When the high watermark
- * advances, it calls `committed`, then `takeAnswers`.
+ * calls `appended` (or `refused` if the append failed), then `takeAnswers` and
+ * `takeRequests`. When the high watermark advances, it calls `committed`, then takes both again.
  *
  * Invariants: a response is released only after all state that it reflects is committed; a failed
  * append changes nothing.
  */
-export class Shard<Operation extends AnyOperation, Entry, Change> {
-  readonly #machine: Machine<Operation, Entry, Change>
+export class Shard<Operation extends AnyOperation, Entry, Change, Request = never> {
+  readonly #machine: Machine<Operation, Entry, Change, Request>
   readonly #options: ShardOptions
   readonly #timers = new Timers<Operation>()
-  #pending: Pending<Entry>[] = []
+  #pending: Pending<Entry, Request>[] = []
   #answers: Answer[] = []
+  #requests: Request[] = []
   #appendedOffset = 0
   #committedOffset = 0
   #isLoaded = false
 
-  constructor(machine: Machine<Operation, Entry, Change>, options: ShardOptions) {
+  constructor(machine: Machine<Operation, Entry, Change, Request>, options: ShardOptions) {
     this.#machine = machine
     this.#options = options
   }
@@ -82,10 +112,17 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
   }
 
   /** Replays the next record of the log while loading. */
-  load(record: Entry, at: Instant): void {
+  load(record: Entry, at: Instant, producer?: Producer): void {
     assert(!this.#isLoaded, 'records must be loaded before the shard serves')
-    this.#machine.replay(record)
-    this.#committedOne(record, at)
+    this.#machine.replay(record, producer)
+    this.#applyNow(this.#machine.committed(record, at, producer))
+  }
+
+  /** Replays the next marker of the log while loading. */
+  loadMarker(marker: Marker, at: Instant): void {
+    assert(!this.#isLoaded, 'markers must be loaded before the shard serves')
+    this.#machine.replayMarker?.(marker)
+    this.#applyNow(this.#machine.committedMarker?.(marker, at))
   }
 
   /**
@@ -98,19 +135,26 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     this.#isLoaded = true
     this.#appendedOffset = endOffset
     this.#committedOffset = endOffset
-    const outcome = this.#machine.loaded(at)
-    this.#carryOut(outcome)
-    this.#release(outcome.answers)
+    this.#applyNow(this.#machine.loaded(at))
   }
 
-  decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change> {
+  metadataChanged(changes: MetadataChanges, at: Instant): void {
+    assert(this.#isLoaded, 'a shard must be loaded before it sees metadata changes')
+    this.#applyNow(this.#machine.metadataChanged?.(changes, at))
+  }
+
+  decide(operation: Operation, at: Instant): Outcome<Operation, Entry, Change, Request> {
     assert(this.#isLoaded, 'a shard must be loaded before it serves')
     return this.#machine.decide(operation, at)
   }
 
   /** Applies `outcome` after its records, if any, were appended. `endOffset` is the new log end. */
-  appended(outcome: Outcome<Operation, Entry, Change>, endOffset: number, at: Instant): void {
-    const { records, answers, waitsForAppended } = outcome
+  appended(
+    outcome: Outcome<Operation, Entry, Change, Request>,
+    endOffset: number,
+    at: Instant,
+  ): void {
+    const { records, producer, answers, requests, waitsForAppended } = outcome
     assert(endOffset >= this.#appendedOffset, 'the log end offset must not decrease on a leader')
     const isAppend = records.length > 0
     assert(
@@ -118,15 +162,25 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
       'the log must grow exactly when records are appended',
     )
     this.#appendedOffset = endOffset
-    for (const record of records) this.#machine.replay(record)
+    for (const record of records) this.#machine.replay(record, producer)
     const isParked = isAppend || (waitsForAppended && this.#committedOffset < endOffset)
     if (isParked) {
       const deadlineMs = at.nowMs + this.#options.commitTimeoutMs
-      this.#pending.push({ endOffset, records, answers, deadlineMs })
+      this.#pending.push({ endOffset, records, producer, answers, requests, deadlineMs })
     } else {
-      this.#release(answers)
+      this.#release(outcome)
     }
     this.#carryOut(outcome)
+  }
+
+  /** Applies an appended marker. `ticket` gets its response after `committedMarker` has run. */
+  markerAppended(marker: Marker, ticket: Ticket<void>, endOffset: number, at: Instant): void {
+    assert(endOffset > this.#appendedOffset, 'a marker must grow the log')
+    this.#appendedOffset = endOffset
+    this.#machine.replayMarker?.(marker)
+    const deadlineMs = at.nowMs + this.#options.commitTimeoutMs
+    const answers = [answer(ticket, undefined)]
+    this.#pending.push({ endOffset, records: [], marker, answers, deadlineMs })
   }
 
   /**
@@ -152,8 +206,10 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
     let count = 0
     for (const pending of this.#pending) {
       if (pending.endOffset > offset) break
-      for (const record of pending.records) this.#committedOne(record, at)
-      this.#release(pending.answers)
+      const { records, producer, marker } = pending
+      for (const record of records) this.#applyNow(this.#machine.committed(record, at, producer))
+      if (marker !== undefined) this.#applyNow(this.#machine.committedMarker?.(marker, at))
+      this.#release(pending)
       count += 1
     }
     if (count > 0) this.#pending = this.#pending.slice(count)
@@ -186,24 +242,37 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
 
   /** Removes and returns the responses that are ready to send, in order. */
   takeAnswers(): readonly Answer[] {
-    if (this.#answers.length === 0) return noAnswers
+    if (this.#answers.length === 0) return none
     const answers = this.#answers
     this.#answers = []
     return answers
   }
 
-  #committedOne(record: Entry, at: Instant): void {
-    const outcome = this.#machine.committed(record, at)
-    this.#carryOut(outcome)
-    this.#release(outcome.answers)
+  /** Removes and returns the outgoing requests that are ready to send, in order. */
+  takeRequests(): readonly Request[] {
+    if (this.#requests.length === 0) return none
+    const requests = this.#requests
+    this.#requests = []
+    return requests
   }
 
-  #release(answers: readonly Answer[]): void {
+  /** Applies an outcome that needs no append. */
+  #applyNow(outcome: Outcome<Operation, Entry, Change, Request> | undefined): void {
+    if (outcome === undefined) return
+    assert(outcome.records.length === 0, 'only an operation may append records')
+    this.#carryOut(outcome)
+    this.#release(outcome)
+  }
+
+  #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
+    // The requests of old records were sent by an earlier coordinator; `loaded` resumes the rest.
+    if (requests === undefined || !this.#isLoaded) return
+    for (const request of requests) this.#requests.push(request)
   }
 
   /** Applies the in-memory changes and the timer changes of an outcome. */
-  #carryOut({ changes, timers }: Outcome<Operation, Entry, Change>): void {
+  #carryOut({ changes, timers }: Outcome<Operation, Entry, Change, Request>): void {
     for (const change of changes) this.#machine.apply(change)
     for (const { key, deadlineMs, operation } of timers) {
       if (deadlineMs === undefined || operation === undefined) this.#timers.cancel(key)
@@ -212,4 +281,4 @@ export class Shard<Operation extends AnyOperation, Entry, Change> {
   }
 }
 
-const noAnswers: readonly Answer[] = []
+const none: readonly never[] = []

@@ -1,10 +1,15 @@
 // The log of a shard in memory. What is appended is committed when the test says so.
 
-import { KafkaError } from '@klamm/protocol'
+import { KafkaError, markerBatch } from '@klamm/protocol'
+import type { Marker, Producer } from '../core/outcome.ts'
 import type { ShardLog, ShardLogChunk, ShardLogRecord } from '../shard-log.ts'
 
 /** Makes the stored bytes of a batch. */
-export type BatchWriter = (records: readonly ShardLogRecord[], baseOffset: number) => Uint8Array
+export type BatchWriter = (
+  records: readonly ShardLogRecord[],
+  baseOffset: number,
+  producer?: Producer,
+) => Uint8Array
 
 interface Waiter {
   readonly offset: number
@@ -13,6 +18,7 @@ interface Waiter {
 }
 
 export class MemoryShardLog implements ShardLog {
+  leaderEpoch = 0
   readonly logStartOffset = 0
   logEndOffset = 0
   highWatermark = 0
@@ -37,14 +43,22 @@ export class MemoryShardLog implements ShardLog {
     for (const batch of this.#batches) if (batch.endOffset <= endOffset) log.#batches.push(batch)
     log.logEndOffset = log.#batches.at(-1)?.endOffset ?? 0
     log.highWatermark = highWatermark
+    log.leaderEpoch = this.leaderEpoch + 1
     return log
   }
 
-  append(records: readonly ShardLogRecord[]): number {
+  append(records: readonly ShardLogRecord[], producer?: Producer): number {
+    return this.#append(this.#writeBatch(records, this.logEndOffset, producer), records.length)
+  }
+
+  appendMarker(marker: Marker): number {
+    return this.#append(markerBatch({ ...marker, baseOffset: this.logEndOffset, timestamp: 1 }), 1)
+  }
+
+  #append(bytes: Uint8Array, recordCount: number): number {
     if (this.#isLost) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
     if (this.refusal !== undefined) throw this.refusal
-    const bytes = this.#writeBatch(records, this.logEndOffset)
-    this.logEndOffset += records.length
+    this.logEndOffset += recordCount
     this.#batches.push({ bytes, endOffset: this.logEndOffset })
     if (this.commitsAtOnce) this.commit()
     return this.logEndOffset

@@ -1,0 +1,189 @@
+// Runs a state machine on each partition of an internal topic that this broker leads: starts and
+// resigns the shards, and routes each operation to the shard that owns its key.
+
+import type { Env } from '@klamm/base/env'
+import { KafkaError } from '@klamm/protocol'
+import type { MetadataChanges, MetadataImage } from '../../metadata/index.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { loadInProgress, markerError, notCoordinator } from './coordinator-errors.ts'
+import type { Marker, Ticket } from './core/outcome.ts'
+import { shardPartition } from './core/placement.ts'
+import type { AnyOperation, Machine } from './core/shard.ts'
+import type { LoadPacer } from './load-pacer.ts'
+import { PartitionShardLog } from './partition-shard-log.ts'
+import { type ShardCodec, ShardDriver, type ShardState } from './shard-driver.ts'
+import type { ShardLog } from './shard-log.ts'
+
+/** What all coordinators of one broker share. */
+export interface CoordinatorContext {
+  readonly env: Pick<Env, 'clock' | 'log' | 'random'>
+  readonly image: () => MetadataImage
+  readonly pacer: LoadPacer
+  /** Called on an unexpected error in a shard, after which the broker must shut down. */
+  readonly onBug: (error: unknown) => void
+}
+
+export interface CoordinatorRuntimeOptions<M, Operation, Entry, Request>
+  extends CoordinatorContext {
+  readonly topic: string
+  readonly codec: ShardCodec<Entry>
+  /** Creates the empty machine of a shard. Its epoch is the leader epoch of its partition. */
+  readonly createMachine: (coordinatorEpoch: number) => M
+  /** See `ShardDriverOptions`. Read when a shard starts. */
+  readonly commitTimeoutMs: () => number
+  /** See `ShardDriverOptions`. */
+  readonly send?: (request: Request, signal: AbortSignal) => Promise<Operation | undefined>
+  /** Called when a shard has loaded, before its first request. */
+  readonly onLoaded?: (machine: M, schedule: (key: string, operation: Operation) => void) => void
+}
+
+export class CoordinatorRuntime<
+  M extends Machine<Operation, Entry, Change, Request>,
+  Operation extends AnyOperation,
+  Entry,
+  Change,
+  Request = never,
+> implements AsyncDisposable
+{
+  readonly #options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>
+  readonly #shards = new Map<number, ShardDriver<Operation, Entry, Change, Request>>()
+  readonly #machines = new Map<number, M>()
+  /** Shards that have resigned and are still closing. */
+  readonly #closing = new Set<Promise<void>>()
+
+  constructor(options: CoordinatorRuntimeOptions<M, Operation, Entry, Request>) {
+    this.#options = options
+  }
+
+  /** Call for every leadership change on this broker; other topics are ignored. */
+  leadershipChanged(partition: Partition, leads: boolean): void {
+    const { topic, env } = this.#options
+    if (partition.topicName !== topic) return
+    const { leader, partitionIndex } = partition
+    if (!leads || leader === undefined) {
+      this.resigned(partitionIndex)
+      return
+    }
+    this.elected(partitionIndex, new PartitionShardLog(partition, leader, () => env.clock.wallMs()))
+  }
+
+  /** Starts the shard of a partition that this broker now leads: loads it, then serves it. */
+  elected(partition: number, log: ShardLog): void {
+    this.resigned(partition)
+    const { topic, env, pacer, codec, send, onLoaded, onBug } = this.#options
+    const machine = this.#options.createMachine(log.leaderEpoch)
+    const shard: ShardDriver<Operation, Entry, Change, Request> = ShardDriver.start({
+      machine,
+      codec,
+      log,
+      clock: env.clock,
+      logger: env.log.child({ topic, partition }),
+      commitTimeoutMs: this.#options.commitTimeoutMs(),
+      nextTurn: () => pacer.nextTurn(),
+      send,
+      onLoaded: () => onLoaded?.(machine, (key, operation) => shard.schedule(key, operation)),
+      onBug,
+    })
+    this.#shards.set(partition, shard)
+    this.#machines.set(partition, machine)
+  }
+
+  /** Stops the shard of a partition. Its parked requests fail with NOT_COORDINATOR. */
+  resigned(partition: number): void {
+    const shard = this.#shards.get(partition)
+    if (shard === undefined) return
+    this.#shards.delete(partition)
+    this.#machines.delete(partition)
+    shard.resign()
+    const closing = shard[Symbol.asyncDispose]().finally(() => this.#closing.delete(closing))
+    this.#closing.add(closing)
+  }
+
+  /** Passes a metadata change to the machines of all active shards. */
+  metadataChanged(changes: MetadataChanges): void {
+    for (const shard of this.#shards.values()) shard.metadataChanged(changes)
+  }
+
+  /** The machines of all shards, loading ones included. Only their shards may change them. */
+  machines(): Iterable<M> {
+    return this.#machines.values()
+  }
+
+  /** The partition that owns `key`. Throws COORDINATOR_NOT_AVAILABLE without the topic. */
+  partitionFor(key: string): number {
+    const count = this.#partitionCount
+    if (count > 0) return shardPartition(key, count)
+    throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${this.#options.topic} does not exist yet`)
+  }
+
+  /** Undefined if this broker is not the coordinator of `key`. */
+  stateOf(key: string): ShardState | undefined {
+    return this.#shardOf(key)?.state
+  }
+
+  /** Runs an operation on the shard that owns `key`; see `ShardDriver.run`. */
+  run<Reply>(
+    key: string,
+    make: (ticket: Ticket<Reply>) => Operation,
+    signal: AbortSignal,
+  ): Promise<Reply> {
+    const shard = this.#shardOf(key)
+    return shard === undefined ? Promise.reject(notCoordinator()) : shard.run(make, signal)
+  }
+
+  /** Runs a listing on every shard and joins the results. Rejects while any shard is loading. */
+  async runOnAll<Item>(
+    make: (ticket: Ticket<readonly Item[]>) => Operation,
+    signal: AbortSignal,
+  ): Promise<readonly Item[]> {
+    const shards = [...this.#shards.values()]
+    if (shards.some(({ state }) => state === 'loading')) throw loadInProgress()
+    const lists = await Promise.all(
+      shards.map(shard =>
+        shard.run(make, signal).catch((error: unknown): readonly Item[] => {
+          // If the shard moved meanwhile, its new coordinator lists its items.
+          if (error instanceof KafkaError && error.errorName === 'NOT_COORDINATOR') return []
+          throw error
+        }),
+      ),
+    )
+    return lists.flat()
+  }
+
+  /** Schedules a background operation on every shard; see `ShardDriver.schedule`. */
+  scheduleOnAll(timerKey: string, operation: Operation): void {
+    for (const shard of this.#shards.values()) shard.schedule(timerKey, operation)
+  }
+
+  /**
+   * Appends a transaction marker to a partition of the topic, and resolves when the marker is
+   * committed and the machine has applied it (TXN-7). Rejects with the KafkaError that
+   * WriteTxnMarkers returns for the partition.
+   */
+  async appendMarker(partition: number, marker: Marker, signal: AbortSignal): Promise<void> {
+    try {
+      const shard = this.#shards.get(partition)
+      if (shard === undefined) throw notCoordinator()
+      await shard.appendMarker(marker, signal)
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      throw new KafkaError(markerError(error.errorName), error.message)
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const partition of [...this.#shards.keys()]) this.resigned(partition)
+    await Promise.all(this.#closing)
+  }
+
+  /** 0 while the topic does not exist. */
+  get #partitionCount(): number {
+    const { image, topic } = this.#options
+    return image().topics.byName(topic)?.partitions.length ?? 0
+  }
+
+  #shardOf(key: string): ShardDriver<Operation, Entry, Change, Request> | undefined {
+    const count = this.#partitionCount
+    return count === 0 ? undefined : this.#shards.get(shardPartition(key, count))
+  }
+}
