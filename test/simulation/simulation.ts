@@ -223,6 +223,13 @@ class Run {
         lines.push(`  ${topicName}-${partitionIndex}: ${role} ${offsets}`)
       }
     }
+    for (const { name, partitions } of this.#cluster.running[0]?.quorum.image.topics.values() ??
+      []) {
+      for (const [index, partition] of partitions.entries()) {
+        if (partition.leader < 0)
+          lines.push(`offline ${name}-${index}: ${JSON.stringify(partition)}`)
+      }
+    }
     return lines.join('\n')
   }
 }

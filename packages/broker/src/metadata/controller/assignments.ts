@@ -2,10 +2,11 @@
 
 import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
+import { electionConfig } from '../image/effective-config.ts'
 import { type ExistingReplicas, placeReplicas } from '../placement/placement.ts'
 import type { PartitionRecord, TopicId } from '../records/records.ts'
 import { hasDiskSpace } from './cordon.ts'
-import { type ControllerState, refused } from './state.ts'
+import { type ControllerState, layersOf, refused } from './state.ts'
 import type { ItemResult } from './types.ts'
 
 /** The replicas of each new partition, or an error. */
@@ -62,22 +63,28 @@ export function checked(
   return { kind: 'assigned', replicas }
 }
 
-/** The initial ISR consists of the active replicas; the first of them is the leader. */
+/**
+ * The initial ISR consists of the active replicas; the first of them is the leader. If that ISR is
+ * too small to commit, the other replicas lack no committed record and can take over if the leader
+ * loses its disk (decision 21).
+ */
 export function newPartition(
   state: ControllerState,
-  topicId: TopicId,
+  topic: { readonly id: TopicId; readonly configs: ReadonlyMap<string, string> },
   partitionIndex: number,
   replicas: readonly number[],
 ): PartitionRecord {
   const isr = replicas.filter(id => state.image.cluster.isActive(id))
+  const { minInsyncReplicas } = electionConfig(topic.configs, layersOf(state))
+  const mayCommit = isr.length >= minInsyncReplicas
   return {
     kind: 'partition',
-    topicId,
+    topicId: topic.id,
     partitionIndex,
     replicas,
     isr,
     elr: [],
-    lastKnownElr: [],
+    lastKnownElr: mayCommit ? [] : replicas.filter(id => !isr.includes(id)),
     addingReplicas: [],
     removingReplicas: [],
     leader: isr[0] ?? -1,

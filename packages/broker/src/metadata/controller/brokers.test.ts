@@ -286,3 +286,22 @@ test('a broker may stop under a new controller although the metadata go on chang
   c.heartbeat(2, { offset: known })
   expect(c.heartbeat(1, { shutDown: true }).shouldShutDown).toBe(true)
 })
+
+test.each([
+  { minIsr: 2, leader: 2 },
+  { minIsr: 1, leader: -1 },
+])(
+  'a partition created on one broker that then loses its disk: min ISR $minIsr, leader $leader',
+  ({ minIsr, leader }) => {
+    const c = new TestCluster()
+    c.start([1, 2, 3])
+    c.kill([2, 3])
+    c.createPartition('t', [1, 2, 3], [['min.insync.replicas', `${minIsr}`]])
+    c.kill([1])
+    c.start([2, 3])
+    expect(c.partition('t').leader).toBe(-1)
+    c.register(1, { logDirs: ['new-disk'] })
+    c.heartbeat(1)
+    expect(c.partition('t').leader).toBe(leader)
+  },
+)

@@ -96,7 +96,7 @@ function addRecords(
     records.push({ kind: 'config', resourceType: 'topic', resourceName: name, name: key, value })
   }
   replicas.forEach((ids, index) => {
-    records.push(newPartition(state, topicId, index, ids))
+    records.push(newPartition(state, { id: topicId, configs }, index, ids))
   })
 }
 

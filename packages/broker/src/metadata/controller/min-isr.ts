@@ -11,8 +11,8 @@ export function recordsAfterMinIsrChange(
   state: ControllerState,
   records: readonly ConfigRecord[],
 ): PartitionChangeRecord[] {
-  const isConcerned = records.some(record => record.name === 'min.insync.replicas')
-  if (!isConcerned) return []
+  const isAffected = records.some(record => record.name === 'min.insync.replicas')
+  if (!isAffected) return []
   const image = imageAfter(state.image, records, state.image.position)
   const configs = new ElectionConfigs({ ...state, image })
   const changes: PartitionChangeRecord[] = []

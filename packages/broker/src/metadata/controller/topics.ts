@@ -112,8 +112,9 @@ function addPartitions(
   const overfull = replicaBudget.take(assignment.replicas)
   if (overfull !== undefined) return overfull
   if (!admit(added)) return tooManyChanges
+  const configs = state.image.configs.of('topic', topic.name)
   assignment.replicas.forEach((ids, index) => {
-    records.push(newPartition(state, topic.id, first + index, ids))
+    records.push(newPartition(state, { id: topic.id, configs }, first + index, ids))
   })
   return noError
 }
