@@ -3,13 +3,13 @@
 
 import { seededRandom } from '@klamm/base'
 import {
-  type FaultAction,
-  randomFaultAction,
+  type FaultSchedule,
+  randomFaultSchedule,
 } from '../../packages/cluster/src/simulation/faults.ts'
 import { stalledLinks } from './stalled-links.ts'
 import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
 
-export interface Scenario extends FaultAction {
+export interface Scenario extends FaultSchedule {
   /** Of everything that is drawn while it runs. */
   readonly seed: number
   /** Simulated time with faults. */
@@ -23,7 +23,7 @@ export function scenarioOf(seed: number, durationMs: number): Scenario {
   const random = seededRandom(`${seed}`)
   const swarm = swarmOptions(random.fork('swarm'), brokerIds.length)
   const clients = programsOf(swarm).map(({ name }) => name)
-  const harm = randomFaultAction(random.fork('harm'), {
+  const schedule = randomFaultSchedule(random.fork('harm'), {
     settings: swarm,
     brokerIds,
     clients,
@@ -33,5 +33,11 @@ export function scenarioOf(seed: number, durationMs: number): Scenario {
     .filter(({ kind }) => kind === 'producer' && swarm.hasStalledLinks)
     .map(({ name }) => name)
   const stalls = stalledLinks(random.fork('stalls'), stalled, brokerIds, durationMs)
-  return { seed, durationMs, swarm, ...harm, clientFaults: [...harm.clientFaults, ...stalls] }
+  return {
+    seed,
+    durationMs,
+    swarm,
+    ...schedule,
+    clientFaults: [...schedule.clientFaults, ...stalls],
+  }
 }

@@ -79,7 +79,7 @@ export interface ClientFault {
   readonly durationMs: number
 }
 
-export interface FaultAction {
+export interface FaultSchedule {
   readonly faults: readonly Fault[]
   readonly cuts: readonly Cut[]
   readonly clientFaults: readonly ClientFault[]
@@ -132,7 +132,7 @@ const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 
 /** Shorter than the leader's session timeout, or a new leader would be elected. */
 const maxLeaderAwayMs = 2_500
 
-export interface FaultActionOptions {
+export interface FaultScheduleOptions {
   readonly settings: FaultSettings
   readonly brokerIds: readonly number[]
   readonly clients: readonly string[]
@@ -141,7 +141,7 @@ export interface FaultActionOptions {
 
 const moments: readonly Moment[] = ['ack', 'deletion', 'election', 'join']
 
-export function randomFaultAction(random: Random, options: FaultActionOptions): FaultAction {
+export function randomFaultSchedule(random: Random, options: FaultScheduleOptions): FaultSchedule {
   return {
     faults: faultsOf(random.fork('faults'), options),
     cuts: moments.flatMap(after => cutsOf(after, random.fork(`cuts after ${after}`), options)),
@@ -151,7 +151,7 @@ export function randomFaultAction(random: Random, options: FaultActionOptions): 
 
 function faultsOf(
   random: Random,
-  { settings, brokerIds, durationMs }: FaultActionOptions,
+  { settings, brokerIds, durationMs }: FaultScheduleOptions,
 ): Fault[] {
   const { meanFaultMs, maxFaultMs, weights } = settings
   return timesOf(random, meanFaultMs, durationMs).flatMap(atMs => {
@@ -168,7 +168,11 @@ function faultsOf(
   })
 }
 
-function cutsOf(after: Moment, random: Random, { settings, brokerIds }: FaultActionOptions): Cut[] {
+function cutsOf(
+  after: Moment,
+  random: Random,
+  { settings, brokerIds }: FaultScheduleOptions,
+): Cut[] {
   const probability = settings.cutProbabilities[after]
   if (probability === 0) return []
   const cuts: Cut[] = []
@@ -193,7 +197,7 @@ function cutsOf(after: Moment, random: Random, { settings, brokerIds }: FaultAct
   return cuts
 }
 
-function clientFaultsOf(random: Random, options: FaultActionOptions): ClientFault[] {
+function clientFaultsOf(random: Random, options: FaultScheduleOptions): ClientFault[] {
   const { settings, brokerIds, clients, durationMs } = options
   const kinds = settings.clientFaults ?? clientFaultKinds
   if (clients.length === 0 || kinds.length === 0) return []

@@ -1,6 +1,6 @@
 // Injects the planned faults into brokers until `heal`, which undoes them all.
 
-import type { Conditions, Cut, Fault, FaultAction, Moment } from './faults.ts'
+import type { Conditions, Cut, Fault, FaultSchedule, Moment } from './faults.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** The maximum wall clock skew, in ms. */
@@ -21,16 +21,16 @@ const replacedAfterMs = 4_000
 export class Nemesis {
   readonly #cluster: SimCluster
   readonly #conditions: Conditions
-  readonly #apply: FaultAction
+  readonly #schedule: FaultSchedule
   readonly #counts: Record<Moment, number> = { ack: 0, deletion: 0, election: 0, join: 0 }
   #isStopped = true
   /** The only broker whose disk gets bit flips. */
   #bitFlipBroker: number | undefined
 
-  constructor(cluster: SimCluster, conditions: Conditions, harm: FaultAction) {
+  constructor(cluster: SimCluster, conditions: Conditions, schedule: FaultSchedule) {
     this.#cluster = cluster
     this.#conditions = conditions
-    this.#apply = harm
+    this.#schedule = schedule
   }
 
   start(): void {
@@ -41,7 +41,7 @@ export class Nemesis {
     brokerIds.forEach((id, i) => {
       this.#cluster.node(id).disk.set({ meanExtraFlushMs: meanExtraFlushMs[i] ?? 0.5 })
     })
-    for (const fault of this.#apply.faults) this.#later(fault.atMs, () => this.#inject(fault))
+    for (const fault of this.#schedule.faults) this.#later(fault.atMs, () => this.#inject(fault))
   }
 
   /** Stops injecting faults, restores network, disks and clocks, and starts all stopped brokers. */
@@ -67,7 +67,7 @@ export class Nemesis {
   reached(moment: Moment, broker?: number, leader?: number): void {
     if (this.#isStopped) return
     this.#counts[moment] += 1
-    for (const cut of this.#apply.cuts) {
+    for (const cut of this.#schedule.cuts) {
       if (cut.after !== moment || cut.count !== this.#counts[moment]) continue
       if (leader !== undefined) this.#holdUp(leader, cut.leaderAwayMs ?? 0)
       if (cut.isSpared === true) continue

@@ -12,7 +12,7 @@ import {
   type FaultKind,
   type FaultSettings,
   faultKinds,
-  randomFaultAction,
+  randomFaultSchedule,
   withFlips,
 } from './faults.ts'
 import { Nemesis } from './nemesis.ts'
@@ -100,14 +100,14 @@ export class Simulation {
     this.#env = world.node(observer).start()
     const random = world.random('harm')
     this.#settings = settingsOf(random.fork('settings'), faults)
-    const harm = randomFaultAction(random, {
+    const schedule = randomFaultSchedule(random, {
       settings: this.#settings,
       brokerIds,
       clients: [],
       durationMs: limitMs,
     })
     const conditions = { lossProbability: 0, meanExtraFlushMs: brokerIds.map(() => 0.5) }
-    this.#nemesis = new Nemesis(this.#cluster, conditions, harm)
+    this.#nemesis = new Nemesis(this.#cluster, conditions, schedule)
   }
 
   /** The virtual clock of a machine that gets no faults. */
@@ -149,7 +149,7 @@ export class Simulation {
     this.#programs.push(program)
     if (this.#isHealed) return
     const { brokerIds } = this.#cluster
-    const { clientFaults } = randomFaultAction(world.random(`harm/${name}`), {
+    const { clientFaults } = randomFaultSchedule(world.random(`harm/${name}`), {
       settings: this.#settings,
       brokerIds,
       clients: [name],

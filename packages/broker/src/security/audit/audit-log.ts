@@ -3,10 +3,17 @@
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, NetworkError, TaskScope } from '@klamm/base/env'
-import { BatchBuilder, errorCodes, KafkaError, Produce } from '@klamm/protocol'
+import {
+  type ApiSchema,
+  BatchBuilder,
+  errorCodes,
+  KafkaError,
+  Produce,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
 import { auditTopic, type MetadataImage } from '../../metadata/index.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
-import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { AuditEvent } from './audit-events.ts'
 
 export interface AuditLogOptions {
@@ -15,7 +22,14 @@ export interface AuditLogOptions {
   readonly random: Random
   readonly image: () => MetadataImage
   readonly topicsOnDemand: TopicsOnDemand
-  readonly send: SendToBroker
+  /** Sends an inter-broker request to a broker, possibly this one. */
+  readonly send: <S extends ApiSchema>(
+    brokerId: number,
+    schema: S,
+    version: number,
+    request: RequestOf<S>,
+    signal: AbortSignal,
+  ) => Promise<ResponseOf<S>>
   readonly onFailure: (error: unknown) => void
 }
 
