@@ -1,11 +1,32 @@
 // Test projects: `unit` beside the code, `integration` (real clients and processes), `simulation`
 // (the whole cluster by seed, a disk after power cuts). Tests run on Node's own loader, as in
-// production.
+// production. Decision 43 explains the settings that keep the run short.
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { LongestFirst } from './scripts/test-order.ts'
+
+/**
+ * For tests that only compute. They keep no state at module level, so files can share a worker and
+ * the code that V8 has optimized in it. Their garbage is short-lived, and the other cores are busy.
+ */
+const sharedWorkers = {
+  isolate: false,
+  execArgv: ['--min-semi-space-size=128', '--max-semi-space-size=128', '--single-threaded-gc'],
+}
 
 export default defineConfig({
   test: {
-    experimental: { viteModuleRunner: false },
+    // `nodeLoader` would parse every test file a second time to support `vi.mock`.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    // Inherited by every process and thread that a test starts.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/compile-cache') },
+    // Integration tests spend much of their time waiting.
+    maxWorkers: availableParallelism() + 2,
+    sequence: { sequencer: LongestFirst },
+    // Timeouts only end tests that hang: how long a test takes on a busy machine says nothing.
+    expect: { poll: { timeout: 60_000 } },
+    hookTimeout: 120_000,
     reporters: ['default', './scripts/summary-reporter.ts'],
     passWithNoTests: false,
     projects: [
@@ -18,11 +39,8 @@ export default defineConfig({
             'scripts/*.test.ts',
             'test/{chaos,history}/*.test.ts',
           ],
-          // Half of the time would go into loading the same modules again for every file. Unit
-          // tests keep no state between files: there is none at module level.
-          isolate: false,
-          // How long a test takes on a busy machine says nothing about it.
-          testTimeout: 60_000,
+          ...sharedWorkers,
+          testTimeout: 180_000,
         },
       },
       {
@@ -30,6 +48,7 @@ export default defineConfig({
         test: {
           name: 'simulation',
           include: ['test/{simulation,power-cuts,fuzz,authorization}/**/*.test.ts'],
+          ...sharedWorkers,
           testTimeout: 300_000,
         },
       },
@@ -38,9 +57,7 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: ['test/{integration,compatibility}/**/*.test.ts'],
-          testTimeout: 180_000,
-          hookTimeout: 120_000,
-          fileParallelism: false,
+          testTimeout: 300_000,
           maxConcurrency: 15,
         },
       },

@@ -119,6 +119,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', 'examples/**'],
     why: 'programs and tools',
   },
+  { files: ['vitest.config.ts'], why: 'the number of cores and the directory of the cache' },
 ]
 
 /** Node modules without I/O. Any file may import them, except pure code. */

@@ -1,15 +1,18 @@
-// Prints `N passed, N failed[, N skipped]` as the last line of every test run. A file that fails to
-// load and an error outside any test each count as one failure.
+// Prints the slowest files and the total time, and `N passed, N failed[, N skipped]` as the last
+// line of every test run. A file that fails to load and an error outside any test each count as one
+// failure.
 import { writeSync } from 'node:fs'
 import type { SerializedError } from 'vitest'
 import type { Reporter, TestModule } from 'vitest/node'
 
+const slowestCount = 10
+
 export default class SummaryReporter implements Reporter {
-  #line: string | undefined
+  #summary: string | undefined
 
   onInit(): void {
     process.once('exit', code => {
-      if (this.#line !== undefined) writeSync(1, `${this.#line}\n`)
+      if (this.#summary !== undefined) writeSync(1, `${this.#summary}\n`)
       else if (code !== 0) writeSync(1, '0 passed, 1 failed\n')
     })
   }
@@ -26,6 +29,25 @@ export default class SummaryReporter implements Reporter {
       if (failedTests === 0 && module.state() === 'failed') counts.failed += 1
     }
     const skipped = counts.skipped > 0 ? `, ${counts.skipped} skipped` : ''
-    this.#line = `${counts.passed} passed, ${counts.failed} failed${skipped}`
+    const result = `${counts.passed} passed, ${counts.failed} failed${skipped}`
+    this.#summary = [...timeReport(modules), result].join('\n')
   }
+}
+
+/** Empty for a run of a few files, whose durations are already on the screen. */
+function timeReport(modules: readonly TestModule[]): string[] {
+  if (modules.length <= slowestCount) return []
+  const line = (ms: number, what: string): string => {
+    return `${(ms / 1_000).toFixed(1).padStart(7)} s  ${what}`
+  }
+  const files = modules.map(module => {
+    const { collectDuration, duration } = module.diagnostic()
+    return { path: module.relativeModuleId, ms: collectDuration + duration }
+  })
+  const slowest = files.sort((a, b) => b.ms - a.ms).slice(0, slowestCount)
+  return [
+    'Slowest files (wall-clock time; files run in parallel):',
+    ...slowest.map(({ path, ms }) => line(ms, path)),
+    line(performance.now(), `total for ${modules.length} files`),
+  ]
 }

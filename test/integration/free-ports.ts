@@ -1,17 +1,27 @@
-// Ports for programs that are told theirs. Most likely still free a moment later.
+// Ports for programs that cannot be given port 0.
 
 import { createServer, type Server } from 'node:net'
 
-/** The first of as many ports in a row. */
+// Each test worker has a range of its own, so no parallel test takes a port between the check and
+// its use. All ranges lie below 32768, where Linux starts to allocate ephemeral ports.
+const rangeSize = 1_000
+const rangeStart = 11_000 + (Number(process.env.VITEST_POOL_ID ?? 0) % 20) * rangeSize
+
+let offset = Math.floor(Math.random() * rangeSize)
+
+/** Returns the first of `count` consecutive free ports. */
 export async function freePorts(count: number): Promise<number> {
-  for (;;) {
-    const first = 20_000 + Math.floor(Math.random() * 30_000)
+  for (let attempt = 0; attempt < rangeSize; attempt++) {
+    if (offset + count > rangeSize) offset = 0
+    const first = rangeStart + offset
+    offset += count
     const ports = Array.from({ length: count }, (_, i) => first + i)
     const servers = await Promise.allSettled(ports.map(listen))
     const open = servers.flatMap(each => (each.status === 'fulfilled' ? [each.value] : []))
     await Promise.all(open.map(server => new Promise(done => server.close(done))))
     if (open.length === count) return first
   }
+  throw new Error(`no ${count} consecutive ports are free among ${rangeSize} from ${rangeStart} on`)
 }
 
 export function listen(port: number): Promise<Server> {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { LogRotation } from './log-rotation.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'klamm-log-'))
@@ -17,11 +17,11 @@ test('a long log is put aside, and writers go on in an empty one', async () => {
   const keeper = new LogRotation({ path, maxBytes: 10, clock, log: silentLogger })
   appendFileSync(path, 'short\n')
   clock.advance(60_000)
-  await vi.waitUntil(() => clock.pendingTimers === 1)
+  await expect.poll(() => clock.pendingTimers).toBe(1)
   expect(existsSync(`${path}.1`)).toBe(false)
   appendFileSync(path, 'and longer\n')
   clock.advance(60_000)
-  await vi.waitUntil(() => statSync(path).size === 0)
+  await expect.poll(() => statSync(path).size).toBe(0)
   appendFileSync(path, 'later\n')
   expect([readFileSync(`${path}.1`, 'utf8'), readFileSync(path, 'utf8')]).toEqual([
     'short\nand longer\n',
