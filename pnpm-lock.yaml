@@ -379,6 +379,10 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
+    devDependencies:
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
 
 packages:
 

@@ -102,7 +102,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'addresses, file URLs, keys and certificates',
   },
   {
-    files: ['packages/cluster/src/{launch/*,node/open-node,hosts/*}.ts'],
+    files: ['packages/cluster/src/{launch/*,node/open-node,hosts/*,service/host-launch}.ts'],
     why: 'brokers in threads and processes',
   },
   { files: ['packages/cluster/src/{members,directory/*}.ts'], why: 'data directories' },

@@ -15,6 +15,7 @@ import {
   defaultConfig,
   replicationDefaults,
 } from '../packages/cluster/src/config/config-defaults.ts'
+import { variableOf } from '../packages/cluster/src/hosts/broker-environment.ts'
 import { brokerFileSchema } from '../packages/cluster/src/hosts/broker-file.ts'
 
 type Command = Awaited<ReturnType<typeof newProgram>>
@@ -192,15 +193,22 @@ function keyRows({ properties = {}, required = [], items }: Schema, prefix: stri
   return Object.entries(properties).flatMap(([key, schema]) => {
     const hasDefault = schema.default !== undefined && typeof schema.default !== 'object'
     const absent = required.includes(key) ? 'required' : hasDefault ? code(schema.default) : ''
-    const row = [code(prefix + key), keyType(schema), absent, schema.description ?? '']
+    const hasVariable = schema.properties === undefined && !prefix.includes('[]')
+    const name = variableOf((prefix + key).split('.')) + (key === 'config' ? '_*' : '')
+    const variable = hasVariable ? code(name) : ''
+    const row = [code(prefix + key), variable, keyType(schema), absent, schema.description ?? '']
     return [row, ...keyRows(schema, `${prefix}${key}.`)]
   })
 }
 
 test('the reference of the broker file is current', async () => {
   await expectPage('broker-file', 'Keys of the broker file', [
-    'The file of `klamm broker --config`; [Several hosts](../hosts.md) has an example. A nested key is required only if its\n' +
+    'The file of `klamm broker --config`, its [environment variables](../hosts.md#environment-variables), and the options of\n' +
+      '[`startBroker`](../service.md). [Several hosts](../hosts.md) has an example. A nested key is required only if its\n' +
       'parent is present. The keys under `config` are [broker configs](configs.md#broker-configs).',
-    table(['key', 'type', 'default', 'description'], keyRows(brokerFileSchema() as Schema, '')),
+    table(
+      ['key', 'variable', 'type', 'default', 'description'],
+      keyRows(brokerFileSchema() as Schema, ''),
+    ),
   ])
 })

@@ -165,8 +165,11 @@ test('a cluster of three brokers logs one warning about configs without effect',
     const config = { 'num.io.threads': 3, 'num.partitions': 2 }
     await (await startCluster({ mode: 'inline', config })).close()`
   const args = ['--input-type=module', '-e', program]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname })
-  const warnings = stdout.split('\n').filter(line => line.includes('no effect'))
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
+    cwd: import.meta.dirname,
+  })
+  expect(stdout).toBe('')
+  const warnings = stderr.split('\n').filter(line => line.includes('no effect'))
   expect(warnings.map(line => JSON.parse(line))).toMatchObject([
     { level: 'warn', configs: ['num.io.threads'] },
   ])

@@ -1,13 +1,15 @@
 // The default `ClientEnv`: Node's sockets, TLS and real clock. No other file of the client imports
 // them.
 
-import { type Network, silentLogger } from '@klamm/base/env'
+import { type Logger, type Network, silentLogger } from '@klamm/base/env'
 import {
+  type ApplicationLogger,
   createLogger,
-  type LogLevel,
+  linesTo,
   nodeClock,
   type OpenSocket,
   SocketNetwork,
+  standardError,
   systemRandom,
   systemSecrets,
   type TrackedTask,
@@ -26,12 +28,20 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
     random: env.random ?? systemRandom(),
     secrets: env.secrets ?? systemSecrets(),
     network: env.network ?? sockets(options, connectionTimeoutMs),
-    log: env.log ?? (typeof logger === 'string' ? loggerAt(logger) : logger),
+    log: env.log ?? loggerOf(logger),
   }
 }
 
-function loggerAt(level: LogLevel) {
-  return level === 'silent' ? silentLogger : createLogger({ level })
+function loggerOf(given: NonNullable<KafkaOptions['logger']>): Logger {
+  if (given === 'silent') return silentLogger
+  if (typeof given === 'string') return createLogger({ level: given, destination: standardError })
+  if (!isPino(given)) return given
+  return createLogger({ level: 'debug', destination: linesTo(given) })
+}
+
+/** Pino and bunyan take the fields first; other loggers, such as winston, the message. */
+function isPino(logger: Logger | ApplicationLogger): logger is ApplicationLogger {
+  return 'fatal' in logger && 'level' in logger
 }
 
 function sockets({ ssl = false }: KafkaOptions, connectTimeoutMs: number): Network {

@@ -2,7 +2,7 @@
 
 import type { BackoffOptions } from '@klamm/base'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
-import type { LogLevel, TlsConnectOptions } from '@klamm/base/node'
+import type { ApplicationLogger, LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
 import { KafkaError } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
@@ -31,8 +31,11 @@ export interface KafkaOptions {
   readonly retry?: { readonly initialMs?: number; readonly maxMs?: number }
   /** How long cached metadata is used before it is refreshed, in ms. Default: 5 min. */
   readonly metadataMaxAgeMs?: number
-  /** A logger, or the minimum level to log to standard output. Default: no logging. */
-  readonly logger?: Logger | LogLevel
+  /**
+   * A pino logger, a logger that takes the message first, or the minimum level to log to standard
+   * error. Default: no logging.
+   */
+  readonly logger?: Logger | ApplicationLogger | LogLevel
   /**
    * Overrides parts of the environment, for in-process networks or virtual time. `env.network`
    * cannot be combined with `ssl`.

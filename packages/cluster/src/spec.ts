@@ -2,8 +2,10 @@
 // validates input from both code and the command line.
 
 import { ConfigError } from '@klamm/base/env'
+import type { ApplicationLogger } from '@klamm/base/node'
 import type { ListenerPlan } from '@klamm/broker/config'
 import { z } from 'zod'
+import { levelOf } from './config/application-logger.ts'
 import { defaultConfig } from './config/config-defaults.ts'
 import { checkedConfig } from './config/config-names.ts'
 import { checkedListeners, shifted } from './config/listeners.ts'
@@ -47,7 +49,10 @@ const specSchema = z.strictObject({
   durability: z.enum(['fsync', 'os', 'memory']).optional(),
   /** Broker configs by Kafka's names; a few have other defaults here, see `defaultConfig`. */
   config: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
-  logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('warn'),
+  /** Default: the level of `logger`, or `warn`. */
+  logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).optional(),
+  /** A pino-compatible logger. Default: lines of JSON on standard error. */
+  logger: z.custom<ApplicationLogger>().optional(),
   /** The loopback port for metrics and health over HTTP; 0 picks a free port. Default: disabled. */
   metricsPort: z.number().int().min(0).max(65_535).optional(),
   /** Client requests that take longer are logged with the time of each stage. Default: disabled. */
@@ -111,7 +116,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
     dataDirectory: data.dataDirectory,
     durability: durabilityOf(data.durability, data.dataDirectory),
     config: new Map([...defaultConfig(brokers), ...said]),
-    logLevel: data.logLevel,
+    logLevel: data.logLevel ?? levelOf(data.logger) ?? 'warn',
     metricsPort: data.metricsPort,
     slowRequestMs: data.slowRequestMs,
     heapMiB: data.heapMiB,

@@ -1,7 +1,9 @@
 // Builds a cluster from its spec: the launcher for its mode, its members, and its supervisor.
 
+import type { Logger } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import { Cluster } from './cluster.ts'
+import { logWriter } from './config/application-logger.ts'
 import { warnOfIgnoredConfigs } from './config/ignored-configs.ts'
 import { sweepTemporaryDirectories } from './directory/temporary-directory.ts'
 import type { Launcher } from './launch/launcher.ts'
@@ -18,36 +20,38 @@ const sweepWaitMs = 1_000
  */
 export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
   const checked = checkSpec(spec)
-  warnOfIgnoredConfigs(checked.config, checked.listeners, () =>
-    createLogger({ level: checked.logLevel }),
-  )
-  return await start(newLauncher, checked)
+  const onLog = logWriter(spec.logger)
+  const openLog = () => createLogger({ level: checked.logLevel, destination: { write: onLog } })
+  warnOfIgnoredConfigs(checked.config, checked.listeners, openLog)
+  return await start(async mode => loggingTo(onLog, await newLauncher(mode)), checked, openLog)
 }
 
 /**
  * The same with the caller's launcher, which is closed with the cluster. The caller warns of
- * configs without effect, because it knows which of them the user wrote.
+ * configs without effect, because it knows which of them the user wrote. Logs go to stdout.
  */
 export async function startWith(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,
   spec: ClusterSpec,
 ): Promise<Cluster> {
-  return await start(openLauncher, checkSpec(spec))
+  const checked = checkSpec(spec)
+  return await start(openLauncher, checked, () => createLogger({ level: checked.logLevel }))
 }
 
 async function start(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,
   checked: CheckedSpec,
+  openLog: () => Logger,
 ): Promise<Cluster> {
   await using stack = new AsyncDisposableStack()
   await sweep(stack)
   const launcher = stack.use(await openLauncher(checked.mode))
-  const { supervise, logLevel } = checked
+  const { supervise } = checked
   const supervision = { clock: nodeClock, random: systemRandom() }
   const cluster = new Cluster(
     launcher,
     await Members.open(checked, stack),
-    supervise ? { ...supervision, log: createLogger({ level: logLevel }) } : undefined,
+    supervise ? { ...supervision, log: openLog() } : undefined,
   )
   cluster.own(stack.move())
   await using unlessStarted = new AsyncDisposableStack()
@@ -56,6 +60,17 @@ async function start(
   await cluster.start()
   unlessStarted.move()
   return cluster
+}
+
+function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher {
+  const { clients, clock } = launcher
+  return {
+    clients,
+    ...(clock && { clock }),
+    launch: (options, events) =>
+      launcher.launch({ ...options, forwardsLog: true }, { ...events, onLog }),
+    [Symbol.asyncDispose]: () => launcher[Symbol.asyncDispose](),
+  }
 }
 
 /** A sweep that takes long continues in the background, and ends before `stack` is disposed. */

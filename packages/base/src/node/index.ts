@@ -4,7 +4,14 @@ export { nodeClock } from './clock.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { launchOptions } from './launch-options.ts'
 export { loadModule } from './load-module.ts'
-export { createLogger, type LoggerOptions, type LogLevel } from './logger.ts'
+export {
+  type ApplicationLogger,
+  createLogger,
+  type LoggerOptions,
+  type LogLevel,
+  linesTo,
+  standardError,
+} from './logger.ts'
 export { nodeModule } from './node-module.ts'
 export { PortHub } from './port-hub.ts'
 export { PortNetwork } from './port-network.ts'

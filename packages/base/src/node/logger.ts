@@ -1,6 +1,7 @@
-// The logger of real brokers: one line of JSON per entry, using pino.
+// The logger of real brokers: one line of JSON per entry, using pino. The lines can be passed on to
+// an application's own logger, also from another thread.
 
-import { type DestinationStream, type Logger as Pino, pino, stdSerializers } from 'pino'
+import { type Logger as Pino, pino, stdSerializers } from 'pino'
 import type { LogFields, Logger } from '../env/index.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
@@ -11,7 +12,41 @@ export interface LoggerOptions {
   /** Fields added to every line, such as the broker id and cluster id. */
   readonly fields?: LogFields
   /** Default: standard output. */
-  readonly destination?: DestinationStream
+  readonly destination?: LogDestination
+}
+
+export interface LogDestination {
+  readonly write: (line: string) => void
+}
+
+/** The part of a pino logger that Klamm uses: the fields come first, then the message. */
+export interface ApplicationLogger {
+  readonly level?: unknown
+  debug(fields: object, message: string): void
+  info(fields: object, message: string): void
+  warn(fields: object, message: string): void
+  error(fields: object, message: string): void
+}
+
+/** For libraries: standard output belongs to the application. */
+export const standardError: LogDestination = {
+  // Unlike the stream, the console ignores a closed pipe.
+  write: line => console.error('%s', line.trimEnd()),
+}
+
+/** Passes the lines of `createLogger` to `logger`, which adds its own time and bindings. */
+export function linesTo(logger: ApplicationLogger): LogDestination {
+  return {
+    write(line) {
+      const { level, time: _time, message, ...fields } = JSON.parse(line)
+      try {
+        logger[level as Exclude<LogLevel, 'silent'>](fields, message)
+      } catch {
+        // A logger that throws must not take the broker down.
+        standardError.write(line)
+      }
+    },
+  }
 }
 
 export function createLogger(options: LoggerOptions = {}): Logger {

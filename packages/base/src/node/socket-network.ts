@@ -50,6 +50,8 @@ export interface SocketNetworkOptions {
    * writable.
    */
   readonly openSocket?: OpenSocket
+  /** Resolves host names, anew for each connection. Default: the system's resolver. */
+  readonly lookup?: LookupFunction | undefined
 }
 
 export type OpenSocket = (address: Address, onConnect: () => void) => Socket
@@ -59,13 +61,14 @@ export type { TlsConnectOptions, TlsListenOptions, TlsSource }
 export class SocketNetwork implements Network {
   readonly #connectTimeoutMs: number
   readonly #backlog: number
-  readonly #lookup = rotatingLookup()
+  readonly #lookup: LookupFunction
   readonly #openSocket: OpenSocket | undefined
   readonly #tlsListen: TlsListenOptions | TlsSource | undefined
 
   constructor(options: SocketNetworkOptions = {}) {
     this.#connectTimeoutMs = options.connectTimeoutMs ?? 10_000
     this.#backlog = options.backlog ?? 511
+    this.#lookup = options.lookup ?? rotatingLookup()
     this.#openSocket = options.openSocket ?? tlsOpener(options.tlsConnect, this.#lookup)
     this.#tlsListen = options.tlsListen
   }

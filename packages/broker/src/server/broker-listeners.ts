@@ -25,6 +25,8 @@ export interface BrokerListenersOptions {
   readonly listeners: readonly ListenerOptions[]
   /** The network for in-process clients, if any. */
   readonly inProcessNetwork: Network | undefined
+  /** The endpoints that in-process clients receive. Undefined: each broker's first. */
+  readonly inProcessListenerName: string | undefined
   readonly authenticator: Authenticator
   /** Returns the current broker configs. */
   readonly layers: () => BrokerLayers
@@ -141,7 +143,8 @@ export class BrokerListeners implements AsyncDisposable {
     if (inProcessNetwork === undefined) return specs
     const address = { kind: 'peer', brokerId } as const
     const identify = () => ({ principal: owner })
-    return [...specs, { name: undefined, network: inProcessNetwork, address, identify }]
+    const name = this.#options.inProcessListenerName
+    return [...specs, { name, network: inProcessNetwork, address, identify }]
   }
 
   report(): Pick<BrokerReport, 'requests' | 'connections'> {

@@ -22,12 +22,16 @@ const handOverMs = 30_000
 export function brokerCommand(): Command {
   return new Command('broker')
     .description('run one broker of a multi-host cluster; list, drain and remove brokers')
-    .option('--config <file>', 'run a broker with this config file; see docs/hosts.md')
+    .option(
+      '--config <file>',
+      'run a broker with this config file, which KLAMM_BROKER_* variables override or replace; see docs/hosts.md',
+    )
     .addCommand(list())
     .addCommand(drain())
     .addCommand(remove())
     .action(async ({ config }: { readonly config?: string }, command: Command) => {
-      if (config === undefined) command.help({ error: true })
+      const hasVariables = Object.keys(process.env).some(name => name.startsWith('KLAMM_BROKER_'))
+      if (config === undefined && !hasVariables) command.help({ error: true })
       await runBroker(config)
     })
 }
@@ -111,17 +115,23 @@ async function emptied(admin: Admin, brokerId: number, options: ThrottleOption):
   await emptyBroker(admin, brokerId, { ...options, onMoved: progress.moved })
 }
 
-async function runBroker(path: string): Promise<void> {
+async function runBroker(path: string | undefined): Promise<void> {
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
   // Imported lazily: this loads the whole broker, which no other command needs.
-  const { readBrokerFile, startHostBroker } = await import('@klamm/cluster/hosts')
+  const { brokerSettings, readBrokerFile, readEnvironment, startHostBroker } = await import(
+    '@klamm/cluster/hosts'
+  )
   // Node writes the cache only on a clean exit, so a crash would mean compiling everything again.
   flushCompileCache()
   // Needed for metrics and `listen`. V8 recompiles modules that are loaded after its flags change.
   nodeModule('http')
   nodeModule('cluster')
   collectAfterStart()
-  const settings = parseConfigFile(path, readBrokerFile)
+  const environment = readEnvironment(process.env)
+  const settings =
+    path === undefined
+      ? brokerSettings({ environment })
+      : parseConfigFile(path, text => readBrokerFile(text, environment))
   const stopped = new AbortController()
   const failure = Promise.withResolvers<never>()
   failure.promise.catch(() => undefined)
@@ -146,7 +156,8 @@ async function runBroker(path: string): Promise<void> {
 }
 
 /** The advertised addresses of the listeners. */
-function placesOf({ listeners }: BrokerSettings): string {
+function placesOf({ listeners, peers }: BrokerSettings): string {
+  if (listeners.length === 0) return addressText(peers.advertised)
   return listeners
     .map(({ host, port, advertised = { host, port } }) =>
       addressText({ kind: 'tcp', ...advertised }),

@@ -81,6 +81,19 @@ export function upCommand(): Command {
     .action(up)
 }
 
+/** The library logs to standard error, and the command to standard output. */
+const outputLogger = {
+  debug: logTo('debug'),
+  info: logTo('info'),
+  warn: logTo('warn'),
+  error: logTo('error'),
+}
+
+function logTo(level: string): (fields: object, message: string) => void {
+  return (fields, message) =>
+    write(JSON.stringify({ level, time: nodeClock.wallMs(), ...fields, message }))
+}
+
 async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
   const config = { ...superUserConfig(users, options.config), ...options.config }
@@ -94,6 +107,7 @@ async function up(options: UpOptions): Promise<void> {
     durability,
     ...(durability === 'memory' ? {} : { dataDirectory: data }),
     logLevel: options.logLevel,
+    logger: outputLogger,
     slowRequestMs: options.slowRequestMs,
     supervise: true,
     config,

@@ -12,6 +12,14 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
   ]
 }
 
+/** The session timeout of consumers inside a service, in ms. Kafka's minimum is 6 s. */
+export const serviceSessionMs = 4_000
+
+/** For the instances of a service, where a crash takes a broker and its clients together. */
+export function serviceDefaults(voters: number): readonly (readonly [string, string])[] {
+  return [...defaultConfig(voters), ['group.min.session.timeout.ms', '1000']]
+}
+
 /**
  * Up to three replicas instead of Kafka's one, as in managed services. With three brokers or more,
  * an acknowledged record is on two disks and one broker may be down.

@@ -35,6 +35,8 @@ export function nextStep(
 export interface BootstrapOptions {
   /** The ids of the other voters. */
   readonly others: readonly number[]
+  /** False: an empty voter only joins an existing cluster. Default: true. */
+  readonly mayBootstrap?: boolean
   /** Must be listening already. Its greetings carry this voter's standing. */
   readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
   /** Persists that this voter is waiting. */
@@ -56,7 +58,10 @@ export async function bootstrapWithVoters(
   const seen = new Map<number, BootstrapState | undefined>(others.map(id => [id, undefined]))
   const news = new Notifier(clock)
   let own = first
-  const step = (): Step => nextStep(own, [...seen.values()])
+  const step = (): Step => {
+    const next = nextStep(own, [...seen.values()])
+    return next === 'note' && meeting.mayBootstrap === false ? 'ask' : next
+  }
   network.onCall = ({ brokerId, standing }) => {
     if (seen.has(brokerId)) seen.set(brokerId, standing)
     if (step() !== 'ask') news.notify()

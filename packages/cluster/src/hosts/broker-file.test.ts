@@ -19,6 +19,7 @@ test('a broker is told who it is, and where it and the voters are', () => {
   expect(readBrokerFile(whole)).toEqual({
     brokerId: 2,
     clusterId: '4kq2Jt0hQ3GmDq0mVvY0dw',
+    mayBootstrap: true,
     zone: 'zone-b',
     dataDirectory: './data',
     listeners: [
@@ -56,7 +57,7 @@ function tcp(host: string, port: number) {
 test.each([
   ['zone: zone-b', 'zoen: zone-b', "there is no 'zoen'; did you mean 'zone'?"],
   ['{ listen: 127', '{ lisen: 127', "clients: there is no 'lisen'; did you mean 'listen'?"],
-  ['zone: zone-b', '', 'zone is required'],
+  ['data: ./data', '', 'dataDirectory is required'],
   ['metrics: 127.0.0.1:9500', 'metrics: {}', 'metrics must be a string'],
   ['log.retention.hours', 'log.retention.hors', "did you mean 'log.retention.hours'?"],
   ['hours: 24', 'hours: soon', 'log.retention.hours'],

@@ -9,6 +9,9 @@ import { z } from 'zod'
 
 const formatVersion = 1
 
+/** Instead of the version in a client's greeting, so that a broker that predates it rejects it. */
+const clientFormat = 'client-1'
+
 /** A small limit, because the peer is not yet identified. */
 export const maxGreetingBytes = 4 * 1024
 
@@ -19,7 +22,7 @@ export const maxGreetingBytes = 4 * 1024
 export type BootstrapState = 'empty' | 'waiting' | 'started'
 
 const greetingSchema = z.object({
-  klamm: z.literal(formatVersion),
+  klamm: z.literal([formatVersion, clientFormat]),
   clusterId: z.string().max(100),
   brokerId: z.number().int().min(0),
   host: z.string().min(1).max(255),
@@ -33,12 +36,19 @@ export interface Greeting {
   /** The advertised peer address. */
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: BootstrapState
+  /** The caller is a client in that broker's process, and Kafka's client protocol follows. */
+  readonly isClient?: boolean
 }
 
 /** Encodes a greeting with a length prefix, like all inter-broker frames. */
-export function greetingFrame({ address, ...who }: Greeting): Uint8Array {
+export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Array {
   const { host, port } = address
-  const text = JSON.stringify({ klamm: formatVersion, ...who, host, port })
+  const text = JSON.stringify({
+    klamm: isClient ? clientFormat : formatVersion,
+    ...who,
+    host,
+    port,
+  })
   const frame = Buffer.allocUnsafe(4 + Buffer.byteLength(text))
   frame.writeUInt32BE(frame.length - 4)
   frame.write(text, 4)
@@ -51,8 +61,9 @@ export function readGreeting(frame: Uint8Array): Greeting {
     jitless: true,
   })
   if (!parsed.success) throw new DecodeError('invalid inter-broker handshake')
-  const { clusterId, brokerId, host, port, standing } = parsed.data
-  return { clusterId, brokerId, address: { kind: 'tcp', host, port }, standing }
+  const { klamm, clusterId, brokerId, host, port, standing } = parsed.data
+  const address = { kind: 'tcp', host, port } as const
+  return { clusterId, brokerId, address, standing, isClient: klamm === clientFormat }
 }
 
 function parse(text: string): unknown {

@@ -1,103 +1,216 @@
-// Runs one broker of a multi-host cluster in this process, for `klamm broker`. It first determines
-// whether the cluster is new.
+// Runs one broker of a multi-host cluster in this thread, for `klamm broker` and `startBroker`. It
+// first determines whether the cluster is new.
 
 import { createHash } from 'node:crypto'
+import { access, constants, mkdir } from 'node:fs/promises'
 import type { Uuid } from '@klamm/base'
-import type { Address, Logger } from '@klamm/base/env'
-import { createLogger, nodeClock, SocketNetwork, systemSecrets } from '@klamm/base/node'
+import { type Address, ConfigError, type Listener, type Logger, type Timer } from '@klamm/base/env'
+import { nodeClock, systemSecrets } from '@klamm/base/node'
 import { type Broker, newUsers, peerListener } from '@klamm/broker'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isFirstStart, isUnused, markFirstStart } from '../directory/first-start.ts'
-import { defaultPort, ObserveServer } from '../metrics/http.ts'
+import type { NodeState } from '../metrics/health.ts'
 import { nodeReport } from '../metrics/node-report.ts'
-import type { RequestStates } from '../metrics/routes.ts'
 import { listenError } from '../node/listen-error.ts'
 import type { NodeOptions } from '../node/node-options.ts'
 import { openNode } from '../node/open-node.ts'
 import { bootstrapWithVoters } from './bootstrap.ts'
-import type { BrokerSettings } from './broker-file.ts'
+import type { BrokerSettings } from './broker-settings.ts'
 import type { BootstrapState } from './handshake.ts'
-import { PeerHosts } from './peer-hosts.ts'
+import type { PeerHosts } from './peer-hosts.ts'
+import { type PeerNetworkOptions, peerNetwork } from './peer-network.ts'
 
-/** A broker and its metrics and health endpoint. */
+export interface HostBrokerOptions extends Pick<PeerNetworkOptions, 'log' | 'lookup'> {
+  /** Ends the wait for the other voters of a new cluster; `opened` rejects with its reason. */
+  readonly signal?: AbortSignal
+}
+
+/** When a broker that is not ready logs whom it waits for, in ms: first, and from then on. */
+const waitingLogMs = { first: 3_000, next: 30_000 }
+
+/** In a new cluster, how long `ready` waits for the other voters to serve, and its poll, in ms. */
+const firstVotersMs = { most: 10_000, poll: 10 }
+
 export class HostBroker {
-  readonly #broker: Broker
-  readonly #server: AsyncDisposable
+  readonly #settings: BrokerSettings
+  readonly #network: PeerHosts
+  readonly #log: Logger
+  readonly #stopped = new AbortController()
+  readonly #failure = Promise.withResolvers<Error>()
+  #opened: Promise<void> = Promise.resolve()
+  #broker: Broker | undefined
+  #isNewCluster = false
+  #waitingLog: Timer | undefined
+  #stopping: Promise<void> | undefined
 
-  constructor(broker: Broker, server: AsyncDisposable) {
-    this.#broker = broker
-    this.#server = server
+  private constructor(settings: BrokerSettings, network: PeerHosts, log: Logger) {
+    this.#settings = settings
+    this.#network = network
+    this.#log = log
   }
 
-  /** Resolves when the controller has unfenced the broker. */
-  ready(): Promise<void> {
-    return this.#broker.ready()
+  /**
+   * Resolves when the broker listens, without waiting for other brokers. Rejects with ConfigError
+   * for problems that the operator can fix.
+   */
+  static async start(settings: BrokerSettings, options: HostBrokerOptions): Promise<HostBroker> {
+    const { log } = options
+    warnOfIgnoredConfigs(settings.config, settings.listeners, () => log)
+    if (settings.voters.size === 2) {
+      log.warn('two voters tolerate no failure, because a majority needs both: use three')
+    }
+    const registered = (id: number) => self.#broker && registeredAddress(self.#broker, id)
+    const self: HostBroker = new HostBroker(
+      settings,
+      await peerNetwork(settings, { ...options, registered }),
+      log,
+    )
+    await self.#start(options.signal)
+    return self
+  }
+
+  /** Settles when the voters of a new cluster have met and the storage is open. */
+  get opened(): Promise<void> {
+    return this.#opened
+  }
+
+  /** Resolves on a fatal error. The caller must then stop the broker. */
+  get failure(): Promise<Error> {
+    return this.#failure.promise
+  }
+
+  /** Resolves when the controller has unfenced the broker. Rejects if it fails or stops first. */
+  async ready(): Promise<void> {
+    await Promise.race([this.#whenServing(), this.failure.then(error => Promise.reject(error))])
+  }
+
+  state(): NodeState {
+    const report = this.#broker && nodeReport(this.#broker)
+    return { brokerId: this.#settings.brokerId, report, trouble: this.#waitingFor() }
   }
 
   /** Shuts down gracefully, see Broker. */
-  async stop(handOverMs: number): Promise<void> {
-    try {
-      await this.#broker.stop(handOverMs)
-    } finally {
-      await this.#server[Symbol.asyncDispose]()
+  stop(handOverMs: number): Promise<void> {
+    this.#waitingLog?.cancel()
+    this.#stopped.abort(new Error('the broker stopped before it was ready'))
+    this.#stopping ??= this.#opened.then(
+      () => this.#broker?.stop(handOverMs),
+      () => undefined,
+    )
+    return this.#stopping
+  }
+
+  async #start(signal: AbortSignal | undefined): Promise<void> {
+    const { brokerId, dataDirectory, voters, mayBootstrap = true } = this.#settings
+    await checkWritable(dataDirectory)
+    const own = voters.has(brokerId) ? bootstrapStateOf(dataDirectory) : 'started'
+    if (own === 'empty' && voters.size === 1 && !mayBootstrap) {
+      throw new ConfigError(
+        `${dataDirectory} is empty, broker ${brokerId} is the only voter, and bootstrap is false: ` +
+          "mount the cluster's volume, or set bootstrap to true to create a new, empty cluster",
+      )
     }
+    if (own === 'started') await this.#open()
+    else {
+      this.#network.standing = own
+      // The broker is not running yet, so connections are closed after the greeting.
+      const listener = await this.#network
+        .listen({ kind: 'peer', brokerId }, stream => stream.end())
+        .catch((error: unknown) => Promise.reject(listenError(error)))
+      const ended = signal ? AbortSignal.any([signal, this.#stopped.signal]) : this.#stopped.signal
+      this.#opened = this.#bootstrap(own, listener, ended).then(() => this.#open())
+      this.#opened.catch((error: unknown) => {
+        this.#waitingLog?.cancel()
+        if (!ended.aborted) this.#fail(error)
+      })
+      if (voters.size === 1) await this.#opened
+    }
+    this.#logWaiting(waitingLogMs.first)
+  }
+
+  async #bootstrap(
+    own: Exclude<BootstrapState, 'started'>,
+    listener: Listener,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { brokerId, clusterId, dataDirectory, voters, mayBootstrap = true } = this.#settings
+    const [network, log] = [this.#network, this.#log]
+    const others = [...voters.keys()].filter(id => id !== brokerId)
+    const note = (): Promise<void> => markFirstStart(dataDirectory)
+    const options = { others, mayBootstrap, network, note, clock: nodeClock, log, signal }
+    const end = await bootstrapWithVoters(own, options).finally(() => listener.close())
+    if (end === 'join') {
+      log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')
+      return
+    }
+    this.#isNewCluster = true
+    network.expectOthers()
+    log.warn('creating a new cluster, because the data directories of all voters are empty', {
+      clusterId,
+    })
+  }
+
+  async #open(): Promise<void> {
+    const settings = this.#settings
+    const [peers, log] = [this.#network, this.#log]
+    peers.standing = 'started'
+    const firstUsers = await newUsers(settings.users, systemSecrets())
+    const options = { ...nodeOptions(settings), firstUsers }
+    const env = { peers, clients: peers.clients, log }
+    this.#broker = await openNode(options, env, error => this.#fail(error))
+    log.info('listening', { listeners: settings.listeners, peers: settings.peers.advertised })
+  }
+
+  async #whenServing(): Promise<void> {
+    await this.#opened
+    await this.#broker?.ready()
+    // A topic that is created now needs all its replicas, and should have leaders on all brokers.
+    const endMs = nodeClock.monotonicMs() + firstVotersMs.most
+    const isServing = (id: number) => this.#broker?.quorum.image.cluster.isUnfenced(id)
+    const voters = [...this.#settings.voters.keys()]
+    while (this.#isNewCluster && !voters.every(isServing) && nodeClock.monotonicMs() < endMs) {
+      await nodeClock.sleep(firstVotersMs.poll, this.#stopped.signal)
+    }
+    this.#isNewCluster = false
+  }
+
+  /** Why the broker does not serve, if other brokers are the reason. */
+  #waitingFor(): string | undefined {
+    if (this.#broker?.isServing) return undefined
+    const problems = [...this.#network.problems].map(([id, text]) => `broker ${id} (${text})`)
+    const missing = problems.length === 0 ? '' : `; cannot reach ${problems.sort().join(', ')}`
+    if (this.#broker !== undefined)
+      return missing === '' ? undefined : `waiting for a majority of the voters${missing}`
+    return this.#settings.mayBootstrap !== false
+      ? `the data directory is empty: waiting for all voters of a new cluster, or one of the existing cluster${missing}`
+      : `the data directory is empty and bootstrap is false: waiting for a voter that has data${missing}`
+  }
+
+  #logWaiting(delayMs: number): void {
+    this.#waitingLog = nodeClock.setTimer(delayMs, () => {
+      if (this.#broker?.isServing) return
+      const reason = this.#waitingFor()
+      if (reason !== undefined) this.#log.warn('the broker is not ready', { reason })
+      this.#logWaiting(waitingLogMs.next)
+    })
+  }
+
+  #fail(error: unknown): void {
+    this.#failure.resolve(error instanceof Error ? error : new Error(String(error)))
   }
 }
 
-/**
- * Starts the broker; await `ready()` for it to serve clients. In a new cluster, waits for all
- * voters first. Rejects with ConfigError for problems that the operator can fix.
- */
-export async function startHostBroker(
-  settings: BrokerSettings,
-  { signal, onFailure }: { signal: AbortSignal; onFailure: (error: unknown) => void },
-): Promise<HostBroker> {
-  const { brokerId, clusterId, listeners, peers, voters } = settings
-  const log = createLogger({ level: settings.logLevel, fields: { broker: brokerId } })
-  warnOfIgnoredConfigs(settings.config, listeners, () => log)
-  let broker: Broker | undefined
-  await using stack = new AsyncDisposableStack()
-  const report = () => (broker === undefined ? undefined : nodeReport(broker))
-  stack.use(await openServer(settings, async () => [{ brokerId, report: report() }], log))
-  const network = new PeerHosts({
-    clusterId,
-    brokerId,
-    listen: peers.listen,
-    advertised: peers.advertised,
-    contacts: voters,
-    registered: id => (broker === undefined ? undefined : registeredAddress(broker, id)),
-    sockets: await peerSockets(peers, log),
-    certificateName: peers.tls?.name,
-    clock: nodeClock,
-    log,
-  })
-  if (voters.has(brokerId)) await firstRound(settings, network, log, signal)
-  network.standing = 'started'
-  const firstUsers = await newUsers(settings.users, systemSecrets())
-  const options = { ...nodeOptions(settings), firstUsers }
-  broker = await openNode(options, { peers: network }, onFailure)
-  log.info('listening', { listeners, peers: peers.advertised })
-  return new HostBroker(broker, stack.move())
-}
-
-async function peerSockets({ tls }: BrokerSettings['peers'], log: Logger): Promise<SocketNetwork> {
-  if (tls === undefined) return new SocketNetwork()
-  const { peerTlsNetwork } = await import('./peer-tls.ts')
-  return peerTlsNetwork(tls, log)
-}
-
-/** If several brokers share a host, the first one gets the default port. */
-async function openServer(
-  { metrics, metricsToken: token }: BrokerSettings,
-  states: RequestStates,
-  log: Logger,
-): Promise<ObserveServer | undefined> {
-  if (metrics !== undefined) return ObserveServer.open({ ...metrics, token }, states)
-  const usual = { host: '127.0.0.1', port: defaultPort, token }
-  const server = await ObserveServer.openIfFree(usual, states)
-  if (server === undefined)
-    log.warn('metrics are disabled: the default port is in use', { defaultPort })
-  return server
+/** Checked first, because a new broker opens its storage only after it has met the other voters. */
+async function checkWritable(directory: string): Promise<void> {
+  try {
+    await mkdir(directory, { recursive: true, mode: 0o700 })
+    await access(directory, constants.R_OK | constants.W_OK)
+  } catch (error) {
+    const { message } = error as Error
+    throw new ConfigError(`the data directory ${directory} cannot be used: ${message}`, {
+      cause: error,
+    })
+  }
 }
 
 function registeredAddress(broker: Broker, brokerId: number): Address | undefined {
@@ -105,40 +218,6 @@ function registeredAddress(broker: Broker, brokerId: number): Address | undefine
   const endpoint = endpoints.find(({ listener }) => listener === peerListener)
   if (endpoint === undefined) return undefined
   return { kind: 'tcp', host: endpoint.host, port: endpoint.port }
-}
-
-/** Runs the bootstrap handshake of `first-round.ts`, unless this voter has started before. */
-async function firstRound(
-  { brokerId, dataDirectory, voters }: BrokerSettings,
-  network: PeerHosts,
-  log: Logger,
-  signal: AbortSignal,
-): Promise<void> {
-  const others = [...voters.keys()].filter(id => id !== brokerId)
-  const own = bootstrapStateOf(dataDirectory)
-  if (own === 'started') return
-  network.standing = own
-  // The broker is not running yet, so connections are closed after the greeting.
-  const listener = await network
-    .listen({ kind: 'peer', brokerId }, stream => stream.end())
-    .catch((error: unknown) => {
-      throw listenError(error)
-    })
-  try {
-    const note = (): Promise<void> => markFirstStart(dataDirectory)
-    const end = await bootstrapWithVoters(own, {
-      others,
-      network,
-      note,
-      clock: nodeClock,
-      log,
-      signal,
-    })
-    if (end === 'start') network.expectOthers()
-    else log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')
-  } finally {
-    await listener.close()
-  }
 }
 
 function bootstrapStateOf(dataDirectory: string): BootstrapState {

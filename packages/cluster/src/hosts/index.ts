@@ -1,4 +1,6 @@
 // @klamm/cluster/hosts: one broker of a cluster on several hosts.
 
-export { type BrokerSettings, readBrokerFile } from './broker-file.ts'
-export { startHostBroker } from './host-broker.ts'
+export { readEnvironment } from './broker-environment.ts'
+export { readBrokerFile } from './broker-file.ts'
+export { type BrokerSettings, brokerSettings } from './broker-settings.ts'
+export { startHostBroker } from './standalone-broker.ts'

@@ -1,11 +1,12 @@
 // The inter-broker network of a multi-host cluster: `peer` addresses over TCP. Every connection
 // starts with a greeting, from which brokers learn addresses that are not configured and detect
-// brokers of another cluster.
+// brokers of another cluster. The clients of `startBroker` connect here too.
 
 import {
   type Address,
   addressText,
   type ByteStream,
+  beginsWithTls,
   type Clock,
   type Listener,
   type Logger,
@@ -51,11 +52,16 @@ const maxLearned = 10_000
 /** After bootstrap: how long connections to other voters are retried, and the pause, in ms. */
 const starting = { forMs: 200, pauseMs: 5 }
 
+const usesTls = 'that broker uses peers.secret or peers.tls, and this one uses neither'
+
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
   /** Addresses from greetings. An entry is dropped when a connection to it fails. */
   readonly #learned = new Map<number, Address>()
   readonly #refusals: LogThrottle
+  readonly #failedCalls: LogThrottle
+  readonly #problems = new Map<number, string>()
+  #onClient: ((stream: ByteStream) => void) | undefined
   /** Deadline for those retries. Undefined: the period starts with the next connection attempt. */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
@@ -65,6 +71,27 @@ export class PeerHosts implements Network {
   constructor(options: PeerHostsOptions) {
     this.#options = options
     this.#refusals = new LogThrottle(options.clock, refusalPauseMs)
+    this.#failedCalls = new LogThrottle(options.clock, refusalPauseMs)
+  }
+
+  /** Why the last connection attempt failed, for each of `contacts` where it did. */
+  get problems(): ReadonlyMap<number, string> {
+    return this.#problems
+  }
+
+  /**
+   * The connections of clients that have a broker's credentials, and so all permissions. They go to
+   * peer addresses, and arrive only while this network listens.
+   */
+  readonly clients: Network = {
+    listen: async (address, onStream) => {
+      this.#onClient = onStream
+      const close = async (): Promise<void> => {
+        this.#onClient = undefined
+      }
+      return { address, close }
+    },
+    connect: async (address, signal) => (await this.#greet(address, true, signal)).stream,
   }
 
   async listen(_self: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
@@ -74,6 +101,11 @@ export class PeerHosts implements Network {
         greeting => {
           stream.write([this.#ownGreeting()])
           const foreign = this.#foreign(greeting, stream)
+          if (foreign === undefined && greeting.isClient) {
+            if (this.#onClient === undefined) stream.end()
+            else this.#onClient(stream)
+            return
+          }
           if (foreign === undefined) {
             this.#learn(greeting)
             this.onCall?.(greeting)
@@ -144,22 +176,47 @@ export class PeerHosts implements Network {
       throw new NetworkError('unreachable', `no address is known for ${addressText(address)}`)
     }
     try {
-      const stream = await this.#options.sockets.connect(found, signal)
-      const greeted = this.#greeting(stream, signal)
-      stream.write([this.#ownGreeting()])
-      const greeting = await greeted.catch((error: unknown) => {
-        stream.destroy()
-        throw error
-      })
-      const foreign = this.#foreign(greeting, stream)
-      if (foreign === undefined && greeting.brokerId === brokerId) return { stream, greeting }
+      const { stream, greeting } = await this.#greet(found, false, signal)
+      if (greeting.brokerId === brokerId) {
+        this.#problems.delete(brokerId)
+        return { stream, greeting }
+      }
       stream.destroy()
       const who = `broker ${greeting.brokerId} is at ${addressText(found)}, not ${brokerId}`
-      throw foreign ?? new NetworkError('unreachable', who)
+      throw new NetworkError('unreachable', who)
     } catch (error) {
       this.#learned.delete(brokerId)
+      if (this.#options.contacts.has(brokerId) && error instanceof Error)
+        this.#problems.set(brokerId, error.message)
       throw error
     }
+  }
+
+  async #greet(
+    address: Address,
+    isClient: boolean,
+    signal: AbortSignal | undefined,
+  ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting }> {
+    const stream = await this.#options.sockets.connect(address, signal).catch((error: unknown) => {
+      if (error instanceof NetworkError && error.code === 'tls') this.#warnOfCall(error)
+      throw error
+    })
+    const greeted = this.#greeting(stream, signal)
+    stream.write([this.#ownGreeting(isClient)])
+    const greeting = await greeted.catch((error: unknown) => {
+      stream.destroy()
+      throw error
+    })
+    const foreign = this.#foreign(greeting, stream)
+    if (foreign === undefined) return { stream, greeting }
+    stream.destroy()
+    this.#warnOfCall(foreign)
+    throw foreign
+  }
+
+  #warnOfCall(error: NetworkError): void {
+    const { log } = this.#options
+    this.#failedCalls.log(others => log.warn('cannot connect to a broker', { error, others }))
   }
 
   #find(brokerId: number): Address | undefined {
@@ -187,9 +244,9 @@ export class PeerHosts implements Network {
     if (this.#learned.size < maxLearned) this.#learned.set(brokerId, address)
   }
 
-  #ownGreeting(): Uint8Array {
-    const { clusterId, brokerId, advertised } = this.#options
-    return greetingFrame({ clusterId, brokerId, address: advertised, standing: this.standing })
+  #ownGreeting(isClient = false): Uint8Array {
+    const { clusterId, brokerId, advertised: address } = this.#options
+    return greetingFrame({ clusterId, brokerId, address, standing: this.standing, isClient })
   }
 
   /** Reads the peer's first frame. The peer sends nothing more until it gets a response. */
@@ -212,7 +269,8 @@ export class PeerHosts implements Network {
           resolve(readGreeting(frame))
         } catch (error) {
           if (!(error instanceof DecodeError)) throw error
-          reject(new NetworkError('unreachable', `${from}: ${error.message}`, { cause: error }))
+          const problem = beginsWithTls(chunk) ? usesTls : error.message
+          reject(new NetworkError('unreachable', `${from}: ${problem}`, { cause: error }))
         }
       },
       onClose: cause =>

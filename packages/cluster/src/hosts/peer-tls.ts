@@ -5,13 +5,14 @@
 import type { Logger } from '@klamm/base/env'
 import {
   SocketNetwork,
+  type SocketNetworkOptions,
   type TlsConnectOptions,
   type TlsListenOptions,
   type TlsSource,
 } from '@klamm/base/node'
 import { peerListener } from '@klamm/broker'
 import { tlsSourceOf } from '../tls/certificates.ts'
-import type { BrokerSettings } from './broker-file.ts'
+import type { BrokerSettings } from './broker-settings.ts'
 
 type PeerTls = NonNullable<BrokerSettings['peers']['tls']>
 
@@ -25,7 +26,12 @@ const keys: Readonly<Record<string, keyof PeerTls>> = {
 }
 
 /** Throws ConfigError. The files are checked for changes every `checkMs` while it listens. */
-export function peerTlsNetwork(tls: PeerTls, log: Logger, checkMs?: number): SocketNetwork {
+export function peerTlsNetwork(
+  tls: PeerTls,
+  log: Logger,
+  checkMs?: number,
+  options: SocketNetworkOptions = {},
+): SocketNetwork {
   const value = (name: string): string | undefined => {
     const key = keys[name]
     return name === 'ssl.client.auth' ? 'required' : key && tls[key]
@@ -47,5 +53,5 @@ export function peerTlsNetwork(tls: PeerTls, log: Logger, checkMs?: number): Soc
         onChange(options)
       }),
   }
-  return new SocketNetwork({ tlsListen, tlsConnect })
+  return new SocketNetwork({ ...options, tlsListen, tlsConnect })
 }

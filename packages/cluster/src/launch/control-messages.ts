@@ -39,6 +39,7 @@ export type FromNode =
   | { readonly kind: 'started'; readonly ports: readonly number[] }
   | { readonly kind: 'notStarted'; readonly message: string; readonly operator: boolean }
   | { readonly kind: 'ready' }
+  | { readonly kind: 'log'; readonly line: string }
   | { readonly kind: 'report'; readonly report: NodeReport }
   /** Acknowledges a `faults` message. */
   | { readonly kind: 'faulty' }

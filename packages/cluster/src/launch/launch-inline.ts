@@ -7,7 +7,7 @@ import { MovableClock } from '../faults/movable-clock.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
-import { handOverMs, openNode, portsOf } from '../node/open-node.ts'
+import { handOverMs, nodeLogger, openNode, portsOf } from '../node/open-node.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 
 /**
@@ -45,7 +45,8 @@ export class InlineLauncher implements Launcher {
     let broker: Broker | undefined
     const faults = new NodeFaults(this.#peers, this.clock)
     const { peers, intercept, disk } = faults
-    const surroundings = { peers, intercept, disk, clients: this.clients, clock: this.clock }
+    const log = nodeLogger(options, events.onLog)
+    const surroundings = { log, peers, intercept, disk, clients: this.clients, clock: this.clock }
     const storage = options.dataDirectory === undefined ? this.#memory(brokerId) : undefined
     const opened = await openNode(options, surroundings, error => void failed(error), storage)
     broker = opened

@@ -8,6 +8,10 @@ import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { RemoteNode } from './remote-node.ts'
 import { ThreadBody } from './thread-body.ts'
 
+export function threadEntry(): URL {
+  return siblingUrl('./thread-main', import.meta.url)
+}
+
 export class WorkerLauncher implements Launcher {
   readonly #peers = new PortHub()
   readonly #clients = new PortHub()
@@ -18,7 +22,7 @@ export class WorkerLauncher implements Launcher {
     const peers = this.#peers.attach(`broker-${brokerId}`)
     const clients = this.#clients.attach(`broker-${brokerId}`)
     const data: ThreadData = { options, peers, clients }
-    const worker = new Worker(siblingUrl('./thread-main', import.meta.url), {
+    const worker = new Worker(threadEntry(), {
       ...launchOptions('thread'),
       workerData: data,
       transferList: [peers, clients],

@@ -9,6 +9,8 @@ import type { NodeOptions } from '../node/node-options.ts'
 export interface NodeEvents {
   /** Called when the node crashes, because of a disk failure or a bug. */
   readonly onFailure: (brokerId: number, error: Error) => void
+  /** Receives each log entry as a line of JSON, if the node has `forwardsLog`. */
+  readonly onLog?: (line: string) => void
 }
 
 /** `alone`: other brokers keep running and take over. `all`: the whole cluster stops. */

@@ -70,6 +70,9 @@ export class RemoteNode implements NodeHandle {
         case 'ready':
           this.#ready.resolve()
           break
+        case 'log':
+          events.onLog?.(message.line)
+          break
         case 'report':
           this.#report?.resolve(message.report)
           this.#report = undefined

@@ -6,7 +6,13 @@ import { nodeClock } from '@klamm/base/node'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
-import { handOverMs, openNode, type ProcessNetworks, portsOf } from '../node/open-node.ts'
+import {
+  handOverMs,
+  nodeLogger,
+  openNode,
+  type ProcessNetworks,
+  portsOf,
+} from '../node/open-node.ts'
 import type { FromNode, ToNode } from './control-messages.ts'
 import type { StopKind } from './launcher.ts'
 
@@ -33,7 +39,9 @@ export async function runNode(
   const failed = (error: unknown): void => parent.post({ kind: 'failed', message: textOf(error) })
   const faults = new NodeFaults(networks.peers, nodeClock)
   const { peers, intercept, disk } = faults
-  const surroundings = { ...networks, peers, intercept, disk, lockTimeoutMs: leftOverMs }
+  const onLog = (line: string): void => parent.post({ kind: 'log', line })
+  const log = nodeLogger(options, options.forwardsLog ? onLog : undefined)
+  const surroundings = { ...networks, log, peers, intercept, disk, lockTimeoutMs: leftOverMs }
   const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
     const operator = error instanceof ConfigError
     parent.post({ kind: 'notStarted', message: textOf(error), operator })

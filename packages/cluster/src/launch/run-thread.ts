@@ -3,13 +3,12 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { present } from '@klamm/base'
 import { PortNetwork } from '@klamm/base/node'
+import type { HostThreadData } from '../service/host-launch.ts'
 import type { ThreadData, ToNode, ToThread } from './control-messages.ts'
 import { runNode } from './run-node.ts'
 
 const port = present(parentPort, 'a node runs in a worker thread')
-const { options, ...ports } = workerData as ThreadData
-const peers = new PortNetwork(ports.peers)
-const clients = new PortNetwork(ports.clients)
+const data = workerData as ThreadData | HostThreadData
 
 port.on('message', (message: ToThread) => {
   if (message.kind !== 'freeze') return
@@ -24,11 +23,19 @@ const parent = {
       if (message.kind !== 'freeze') onMessage(message)
     })
   },
-  leave: () => {
+}
+
+function runClusterNode({ options, ...ports }: ThreadData): Promise<void> {
+  const peers = new PortNetwork(ports.peers)
+  const clients = new PortNetwork(ports.clients)
+  const leave = (): void => {
     port.close()
     void peers[Symbol.asyncDispose]()
     void clients[Symbol.asyncDispose]()
-  },
+  }
+  return runNode({ ...parent, leave }, options, { peers, clients })
 }
 
-void runNode(parent, options, { peers, clients })
+// Imported lazily: the nodes of `startCluster` do not need it.
+if ('host' in data) void import('../service/run-host.ts').then(m => m.runHost(parent, data.host))
+else void runClusterNode(data)

@@ -31,5 +31,7 @@ export interface NodeOptions {
   readonly slowRequestMs?: number | undefined
   /** The heap limit in process mode; undefined uses Node's default. */
   readonly heapMiB?: number | undefined
+  /** Sends the log to the launcher's `onLog`, instead of standard output. */
+  readonly forwardsLog?: boolean
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
 }

@@ -47,6 +47,8 @@ export interface ProcessNetworks {
 
 /** The parts of a broker's environment that the launcher provides. */
 interface LauncherEnv extends ProcessNetworks {
+  /** Default: standard output. */
+  readonly log?: Logger | undefined
   readonly intercept?: Intercept
   /** Wraps the storage engine, for fault injection. */
   readonly disk?: (engine: StorageEngine) => StorageEngine
@@ -78,13 +80,14 @@ export async function openNode(
 
 async function open(
   options: NodeOptions,
-  { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 }: LauncherEnv,
+  env: LauncherEnv,
   onFailure: (error: unknown) => void,
   storage: StorageEngine | undefined,
 ): Promise<Broker> {
   const { brokerId, clusterId, zone, directoryId, voters, listeners, firstUsers = [] } = options
   const { dataDirectory } = options
-  const log = createLogger({ level: options.logLevel, fields: { broker: brokerId } })
+  const { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
+  const { log = nodeLogger(options) } = env
   const config = new Map([...options.config, ...ownConfig(options)])
   const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
@@ -120,6 +123,15 @@ async function open(
   )
   if (dataDirectory !== undefined) await hasStarted(dataDirectory)
   return broker
+}
+
+/** `onLog` receives each entry as a line of JSON. Default: standard output. */
+export function nodeLogger(
+  { brokerId, logLevel: level }: Pick<NodeOptions, 'brokerId' | 'logLevel'>,
+  onLog?: (line: string) => void,
+): Logger {
+  const fields = { broker: brokerId }
+  return createLogger({ level, fields, ...(onLog && { destination: { write: onLog } }) })
 }
 
 async function listenerOf(

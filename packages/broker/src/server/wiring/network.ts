@@ -1,5 +1,6 @@
 // Constructs the broker's connections: listeners for clients, and channels to the other brokers.
 
+import { peerListener } from '../../metadata/index.ts'
 import { ControllerChannel } from '../../network/controller-channel.ts'
 import { PeerChannels, type SendToBroker } from '../../network/peer-channels.ts'
 import { Authenticator } from '../../security/authentication/authenticator.ts'
@@ -17,6 +18,8 @@ export function createListeners(context: WiringContext): BrokerListeners {
     brokerId,
     listeners,
     inProcessNetwork,
+    // On several hosts, such clients reach the other brokers at their peer addresses.
+    inProcessListenerName: options.peerEndpoint && peerListener,
     authenticator: new Authenticator({
       config,
       clock,

@@ -22,19 +22,27 @@ const typeNames: Readonly<Record<string, string>> = {
 }
 
 /** Settings whose values may be, or contain, a secret. */
-const secretKeys = new Set<PropertyKey>(['users', 'config', 'metricsToken'])
+const secretKeys = new Set<PropertyKey>([
+  'users',
+  'config',
+  'metricsToken',
+  'secret',
+  'previousSecret',
+])
 
 /** With a wrong separator, a secret becomes part of a key or of another setting's value. */
 const secretAssignment = /((?:password|secret|token|jaas\.config|\.key) ?[:=]).+/is
 
-/** One line. `input` is what was validated against `schema`. */
+/** One line. `input` is what was validated against `schema`; `sourceOf` names a value's origin. */
 export function validationError(
   issues: readonly z.core.$ZodIssue[],
   input: unknown,
   schema: JsonSchema,
+  sourceOf: (path: readonly PropertyKey[]) => string | undefined = () => undefined,
 ): ConfigError {
   const problems = issues.flatMap((issue): (() => string)[] => {
-    if (issue.code !== 'unrecognized_keys') return [() => invalidValue(issue, input)]
+    if (issue.code !== 'unrecognized_keys')
+      return [() => invalidValue(issue, input, sourceOf(issue.path))]
     return issue.keys.map(key => () => unknownKey(key, issue.path, schema))
   })
   const shown = problems.slice(0, maxProblems).map(describe => describe())
@@ -48,8 +56,8 @@ function unknownKey(key: string, path: readonly PropertyKey[], schema: JsonSchem
   return path.length === 0 ? problem : `${pathText(path)}: ${problem}`
 }
 
-function invalidValue(issue: z.core.$ZodIssue, input: unknown): string {
-  const at = pathText(issue.path)
+function invalidValue(issue: z.core.$ZodIssue, input: unknown, source: string | undefined): string {
+  const at = pathText(issue.path) + (source === undefined ? '' : ` (${source})`)
   const value = issue.path.reduce<unknown>((part, key) => Object(part)[key], input)
   if (value === undefined) return `${at} is required`
   if (value === null) return `${at} has no value`

@@ -170,7 +170,16 @@ function emptyValue(schema: JsonSchema): unknown {
   return json === '[]' || json === '{}' ? JSON.parse(json) : null
 }
 
-function scalarValue({ value, source }: Scalar.Parsed, { schema, key }: Position): unknown {
+/** Text from outside a document, such as an environment variable, as the type that `schema` has. */
+export function typedText(text: string, schema: JsonSchema): unknown {
+  const isDecimal = schema.type !== 'string' && /^-?\d+(?:\.\d+)?$/.test(text)
+  return scalarValue({ value: isDecimal ? Number(text) : text, source: text }, { schema, key: '' })
+}
+
+function scalarValue(
+  { value, source }: Pick<Scalar.Parsed, 'value' | 'source'>,
+  { schema, key }: Omit<Position, 'depth'>,
+): unknown {
   if (value === null) return null
   const choices = schema.anyOf ?? [schema]
   const types = choices.flatMap(({ type }) => type ?? [])

@@ -1,0 +1,103 @@
+# Three brokers as a StatefulSet; see docs/service.md, also for the Secret `klamm`. To run your own
+# service instead, change `image` and `command`: startBroker() reads the same variables.
+apiVersion: v1
+kind: Service
+metadata:
+  name: klamm
+spec:
+  clusterIP: None
+  # A broker becomes ready only after it has found the others by these names.
+  publishNotReadyAddresses: true
+  selector: { app: klamm }
+  ports:
+    - { name: clients, port: 9092 }
+    - { name: peers, port: 9192 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: klamm
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: klamm }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: klamm
+spec:
+  serviceName: klamm
+  replicas: 3
+  # With OrderedReady, the first pod would wait forever for the others. Updates still replace one
+  # pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: klamm }
+  template:
+    metadata:
+      labels: { app: klamm }
+    spec:
+      terminationGracePeriodSeconds: 60
+      securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000 }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: { app: klamm }
+      containers:
+        - name: broker
+          image: your-registry/klamm:0.1.0
+          command: [klamm, broker]
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - { name: KLAMM_BROKER_ID, value: hostname }
+            - name: KLAMM_BROKER_VOTERS
+              value: 0@klamm-0.klamm:9192,1@klamm-1.klamm:9192,2@klamm-2.klamm:9192
+            # Pods beyond the first three are not in the list of voters.
+            - { name: KLAMM_BROKER_PEERS_ADVERTISE, value: "$(POD_NAME).klamm:9192" }
+            - { name: KLAMM_BROKER_DATA_DIRECTORY, value: /var/lib/klamm/data }
+            - { name: KLAMM_BROKER_CLUSTER_FILE, value: /etc/klamm/cluster }
+            - { name: KLAMM_BROKER_PEERS_SECRET_FILE, value: /etc/klamm/peers-secret }
+            - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }
+            - { name: KLAMM_BROKER_ALLOW_UNAUTHENTICATED, value: metrics }
+            # The next four are only for clients other than broker.client().
+            - { name: KLAMM_BROKER_CLIENTS_LISTEN, value: "0.0.0.0:9092" }
+            - name: KLAMM_BROKER_CLIENTS_ADVERTISE
+              value: $(POD_NAME).klamm.$(POD_NAMESPACE).svc:9092
+            - { name: KLAMM_BROKER_USERS_FILE, value: /etc/klamm/users.yaml }
+            - { name: KLAMM_BROKER_CONFIG_SUPER_USERS, value: "User:admin" }
+          ports:
+            - { name: clients, containerPort: 9092 }
+            - { name: peers, containerPort: 9192 }
+            - { name: metrics, containerPort: 9404 }
+          # Ready means that all replicas are in sync, so the next pod may be replaced.
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 2
+            timeoutSeconds: 3
+          # Does not depend on the other brokers.
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            requests: { cpu: 250m, memory: 512Mi }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/klamm }
+            - { name: secrets, mountPath: /etc/klamm, readOnly: true }
+      volumes:
+        - name: secrets
+          secret: { secretName: klamm }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

@@ -1,0 +1,31 @@
+// The `logger` option of `startCluster` and `startBroker`. Brokers log lines of JSON, in whichever
+// thread or process they run; this passes those on to the application.
+
+import { ConfigError } from '@klamm/base/env'
+import { type ApplicationLogger, type LogLevel, linesTo, standardError } from '@klamm/base/node'
+
+const methods = ['debug', 'info', 'warn', 'error'] as const
+
+/** By pino's levels. */
+const levels = new Map<unknown, LogLevel>([
+  ...methods.map(level => [level, level] as const),
+  ['trace', 'debug'],
+  ['fatal', 'silent'],
+  ['silent', 'silent'],
+])
+
+/** Without a logger, lines go to standard error. Throws ConfigError if it is not a logger. */
+export function logWriter(logger: ApplicationLogger | undefined): (line: string) => void {
+  if (logger === undefined) return standardError.write
+  const missing = methods.filter(method => typeof logger?.[method] !== 'function')
+  if (missing.length === 0) return linesTo(logger).write
+  throw new ConfigError(
+    `logger must be pino-compatible, got a value of type ${typeof logger} without the methods ` +
+      `${missing.join(', ')}; to set only the level, use logLevel`,
+  )
+}
+
+/** The level that brokers must log at for this logger, if it has one. */
+export function levelOf(logger: ApplicationLogger | undefined): LogLevel | undefined {
+  return levels.get(logger?.level)
+}

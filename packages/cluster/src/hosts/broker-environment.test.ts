@@ -1,0 +1,131 @@
+// A broker's settings from environment variables, and how they combine with a file and options.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { readEnvironment, type Variables } from './broker-environment.ts'
+import { readBrokerFile } from './broker-file.ts'
+import { brokerSettings } from './broker-settings.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'klamm-environment-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const secret = '0123456789abcdef0123456789abcdef'
+const pod = {
+  HOSTNAME: 'orders-1',
+  KLAMM_BROKER_ID: 'hostname',
+  KLAMM_BROKER_CLUSTER: '4kq2Jt0hQ3GmDq0mVvY0dw',
+  KLAMM_BROKER_VOTERS: '0@orders-0.orders:9192, 1@orders-1.orders:9192,2@orders-2.orders:9192',
+  KLAMM_BROKER_DATA_DIRECTORY: '/data',
+  KLAMM_BROKER_PEERS_SECRET: secret,
+}
+
+function settingsOf(variables: Variables, options?: object) {
+  const environment = readEnvironment({ ...pod, ...variables })
+  return brokerSettings({ environment, ...(options && { options }) })
+}
+
+function fileWith(content: string | Buffer): string {
+  const path = join(mkdtempSync(join(directory, 'file-')), 'value')
+  writeFileSync(path, content)
+  return path
+}
+
+test('a pod takes its id from its name, and its peer address from the voters', () => {
+  expect(settingsOf({})).toMatchObject({
+    brokerId: 1,
+    zone: 'broker-1',
+    dataDirectory: '/data',
+    listeners: [],
+    peers: {
+      listen: { host: '0.0.0.0', port: 9192 },
+      advertised: { host: 'orders-1.orders', port: 9192 },
+      secrets: [secret],
+    },
+  })
+  expect(settingsOf({ HOSTNAME: 'web2-node02.eu-1.example.org' }).brokerId).toBe(2)
+})
+
+test('each variable gets the type of its key', () => {
+  const settings = settingsOf({
+    KLAMM_BROKER_ID: '2',
+    KLAMM_BROKER_ZONE: '007',
+    KLAMM_BROKER_BOOTSTRAP: 'False',
+    KLAMM_BROKER_SLOW_REQUEST_MS: '2.5',
+    KLAMM_BROKER_LOG_LEVEL: 'WARN',
+    KLAMM_BROKER_DURABILITY: '',
+    KLAMM_BROKER_CLIENTS_LISTEN: '127.0.0.1:9092',
+    KLAMM_BROKER_USERS: '[{ name: alice, password: 007 }]',
+    KLAMM_BROKER_CONFIG_LOG_RETENTION_HOURS: '24',
+    KLAMM_BROKER_CONFIG_LISTENER_NAME_SASL__PLAINTEXT_SASL_ENABLED_MECHANISMS: 'PLAIN',
+  })
+  expect(settings).toMatchObject({
+    brokerId: 2,
+    zone: '007',
+    mayBootstrap: false,
+    slowRequestMs: 2.5,
+    logLevel: 'warn',
+    durability: 'fsync',
+    listeners: [{ protocol: 'SASL_PLAINTEXT', port: 9092 }],
+    users: [{ name: 'alice', password: '007' }],
+  })
+  expect(settings.config.get('log.retention.hours')).toBe('24')
+  expect(settings.config.get('listener.name.sasl_plaintext.sasl.enabled.mechanisms')).toBe('PLAIN')
+})
+
+test('a value can come from a file, however it was saved', () => {
+  for (const content of [`${secret}\n`, Buffer.from(`\ufeff${secret}\r\n`, 'utf16le')]) {
+    const variables = { KLAMM_BROKER_PEERS_SECRET_FILE: fileWith(content) }
+    const { peers } = settingsOf({ ...variables, KLAMM_BROKER_PEERS_SECRET: undefined })
+    expect(peers.secrets).toEqual([secret])
+  }
+})
+
+test('options override variables, and variables override the file, key by key', () => {
+  const options = { zone: 'a', id: undefined, peers: { listen: '0.0.0.0:1' }, voters: '1@x:2' }
+  const settings = settingsOf({ KLAMM_BROKER_ZONE: 'b' }, options)
+  expect(settings).toMatchObject({ zone: 'a', brokerId: 1, peers: { secrets: [secret] } })
+  expect([...settings.voters.keys()]).toEqual([1])
+  const file = 'id: 7\nzone: c\ndata: ./old\nconfig: { num.partitions: 2, log.retention.hours: 1 }'
+  const environment = readEnvironment({ ...pod, KLAMM_BROKER_CONFIG_NUM_PARTITIONS: '3' })
+  const { config, ...others } = readBrokerFile(file, environment)
+  expect(others).toMatchObject({ brokerId: 1, zone: 'c', dataDirectory: '/data' })
+  expect([config.get('num.partitions'), config.get('log.retention.hours')]).toEqual(['3', '1'])
+})
+
+test("the variables that Kubernetes injects, and Klamm's other ones, are ignored", () => {
+  const links = ['KLAMM', 'KLAMM_BROKER', 'KLAMM_BROKER_PEERS'].flatMap(service => [
+    [`${service}_PORT`, 'tcp://10.0.0.1:9092'],
+    [`${service}_PORT_9092_TCP_ADDR`, '10.0.0.1'],
+    [`${service}_SERVICE_HOST`, '10.0.0.1'],
+    [`${service}_SERVICE_PORT_CLIENTS`, '9092'],
+  ])
+  const others = { ...Object.fromEntries(links), KLAMM_BROKERS: 'a:1', KLAMM_HOME: '/x' }
+  expect(settingsOf(others)).toEqual(settingsOf({}))
+})
+
+test.each<[Variables, string]>([
+  [{ KLAMM_BROKER_ZOEN: 'a' }, "did you mean 'KLAMM_BROKER_ZONE'?"],
+  [{ KLAMM_BROKER_PORT: '9092' }, "there is no 'KLAMM_BROKER_PORT'"],
+  [{ KLAMM_BROKER_CONFIG_LOG_RETENTION_HORS: '1' }, "did you mean 'log.retention.hours'?"],
+  [{ KLAMM_BROKER_CONFIG_NUM_PARTITIONS: 'x' }, 'KLAMM_BROKER_CONFIG_NUM_PARTITIONS: config: num'],
+  [{ KLAMM_BROKER_ID: 'one' }, "id (KLAMM_BROKER_ID) must be a number, got 'one'"],
+  [{ KLAMM_BROKER_CLUSTER: undefined }, 'cluster (KLAMM_BROKER_CLUSTER) is required'],
+  [{ HOSTNAME: 'orders.zone-1' }, 'the host name must end in a number, such as orders-2, got'],
+  [{ HOSTNAME: 'orders-3' }, 'peers.advertise is required, because broker 3 is not in voters'],
+  [{ KLAMM_BROKER_VOTERS: 'a:1,b:1' }, '(KLAMM_BROKER_VOTERS) must have entries of the form id@'],
+  [{ KLAMM_BROKER_VOTERS: '1@a:1,1@b:1' }, 'lists broker 1 more than once'],
+  [{ KLAMM_BROKER_VOTERS: '1@a' }, 'voters.1 (KLAMM_BROKER_VOTERS) must be host:port'],
+  [{ KLAMM_BROKER_PEERS_SECRET: undefined }, 'Set peers.secret or peers.tls'],
+  [{ KLAMM_BROKER_PEERS_SECRET_FILE: '/x' }, 'KLAMM_BROKER_PEERS_SECRET must not be set as well'],
+  [{ KLAMM_BROKER_ZONE_FILE: '/no/such' }, 'KLAMM_BROKER_ZONE_FILE: cannot read /no/such'],
+])('%j is rejected', (variables, message) => {
+  expect(() => settingsOf(variables)).toThrow(message)
+})
+
+test('a secret that is too short is rejected without being shown', () => {
+  expect(() => settingsOf({ KLAMM_BROKER_PEERS_SECRET: 'hunter2' })).toThrow(
+    /^peers\.secret \(KLAMM_BROKER_PEERS_SECRET\) must have at least 32 .* -hex 32'$/,
+  )
+})

@@ -1,0 +1,112 @@
+// Reads a broker's settings from environment variables: `peers.previousSecret` is
+// KLAMM_BROKER_PEERS_PREVIOUS_SECRET, and the config `log.retention.hours` is
+// KLAMM_BROKER_CONFIG_LOG_RETENTION_HOURS. With the suffix _FILE, a variable names a file that has
+// the value.
+
+import { ConfigError } from '@klamm/base/env'
+import { readTextFile } from '@klamm/base/node'
+import { excerpt, generalName, staticConfigNames } from '@klamm/broker/config'
+import { checkedConfig, unknownName } from '../config/config-names.ts'
+import { parseYamlDocument } from '../config/yaml/document.ts'
+import { type JsonSchema, memberSchema, typedText, valuesOf } from '../config/yaml/values.ts'
+import { brokerFileSchema } from './broker-schema.ts'
+
+export type Variables = Readonly<Record<string, string | undefined>>
+
+export interface BrokerEnvironment {
+  /** In the shape of the broker file; not yet validated. */
+  readonly values: object
+  /** `HOSTNAME`, which is the pod's name in Kubernetes. */
+  readonly hostname: string | undefined
+}
+
+const prefix = 'KLAMM_BROKER_'
+const configPrefix = `${prefix}CONFIG_`
+
+/** Kubernetes injects such variables for a Service whose name starts with `klamm-broker`. */
+const serviceLink = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/
+
+interface Setting {
+  readonly path: readonly string[]
+  readonly schema: JsonSchema
+}
+
+export function variableOf(path: readonly string[]): string {
+  const words = path.map(key => key.replaceAll(/[A-Z]/g, '_$&').replaceAll('.', '_'))
+  return prefix + words.join('_').toUpperCase()
+}
+
+/** Empty variables count as not set. Throws ConfigError that names the variable. */
+export function readEnvironment(variables: Variables): BrokerEnvironment {
+  const own = Object.entries(variables).flatMap(([name, text = '']) => {
+    return text !== '' && isOwn(name, text) ? [{ name, text }] : []
+  })
+  const settings = new Map(own.length === 0 ? [] : settingsIn(brokerFileSchema(), []))
+  const values: Record<string, unknown> = {}
+  for (const { name, text } of own) {
+    try {
+      const direct = settingOf(name, settings)
+      const plainName = name.replace(/_FILE$/, '')
+      const setting = direct ?? settingOf(plainName, settings) ?? unknown(plainName, settings)
+      if (direct === undefined && own.some(other => other.name === plainName))
+        throw new ConfigError(`${plainName} must not be set as well`)
+      setAt(values, setting.path, parsed(direct === undefined ? contentOf(text) : text, setting))
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
+    }
+  }
+  return { values, hostname: variables.HOSTNAME || undefined }
+}
+
+function isOwn(name: string, text: string): boolean {
+  const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
+  return name.startsWith(prefix) && !isLink
+}
+
+function settingsIn(schema: JsonSchema, path: readonly string[]): [string, Setting][] {
+  if (path[0] === 'config') return []
+  if (schema.properties === undefined) return [[variableOf(path), { path, schema }]]
+  return Object.keys(schema.properties).flatMap(key =>
+    settingsIn(memberSchema(schema, key), [...path, key]),
+  )
+}
+
+function settingOf(name: string, settings: ReadonlyMap<string, Setting>): Setting | undefined {
+  if (!name.startsWith(configPrefix)) return settings.get(name)
+  const config = configOf(name)
+  const isKnown = staticConfigNames().includes(generalName(config))
+  return isKnown ? { path: ['config', config], schema: { type: 'string' } } : undefined
+}
+
+/** As in Apache Kafka's container image: `_` is a dot, `__` an underscore and `___` a hyphen. */
+function configOf(name: string): string {
+  const words = name.slice(configPrefix.length).toLowerCase()
+  return words.replaceAll(/_{1,3}/g, run => '._-'.charAt(run.length - 1))
+}
+
+function unknown(name: string, settings: ReadonlyMap<string, Setting>): never {
+  // Throws with the nearest config.
+  if (name.startsWith(configPrefix)) checkedConfig({ [configOf(name)]: '' })
+  const problem = unknownName(name, [...settings.keys()], prefix)
+  throw new ConfigError(`${problem} (see docs/reference/broker-file.md)`)
+}
+
+/** Editors and `echo` end a file with a line break, which is not part of the value. */
+function contentOf(path: string): string {
+  const text = readTextFile(path).trim()
+  if (text === '') throw new ConfigError(`${path} is empty`)
+  return text
+}
+
+function parsed(text: string, { path: [first, config], schema }: Setting): unknown {
+  if (first === 'config') checkedConfig({ [`${config}`]: text })
+  if (schema.type === 'array') return valuesOf(parseYamlDocument(text), schema)
+  return typedText(text, schema)
+}
+
+function setAt(values: Record<string, unknown>, path: readonly string[], value: unknown): void {
+  const [key = '', ...rest] = path
+  values[key] ??= rest.length === 0 ? value : {}
+  if (rest.length > 0) setAt(values[key] as Record<string, unknown>, rest, value)
+}

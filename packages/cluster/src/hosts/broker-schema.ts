@@ -1,0 +1,172 @@
+// The settings of one broker of a multi-host cluster: the keys of its file, the options of
+// `startBroker` and, by the same names, its environment variables.
+
+import { type Address, hostProblem } from '@klamm/base/env'
+import { securityProtocols } from '@klamm/broker/config'
+import { z } from 'zod'
+import { configs } from '../config/yaml/configs.ts'
+
+export type TcpAddress = Address & { readonly kind: 'tcp' }
+
+const address = z.string().transform((text, context): TcpAddress => {
+  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d+)$/.exec(text)
+  const host = match?.[1] ?? match?.[2]
+  const port = Number(match?.[3])
+  const isValid = host !== undefined && hostProblem(host) === undefined
+  if (isValid && port > 0 && port <= 65_535) return { kind: 'tcp', host, port }
+  const example = /^:?(\d{1,5})$/.exec(text)?.[1] ?? '9092'
+  context.addIssue({ code: 'custom', message: `must be host:port, such as 127.0.0.1:${example}` })
+  return z.NEVER
+})
+
+const listener = z.strictObject({
+  listen: address.describe('The address to bind, as `host:port`.'),
+  advertise: address.optional().describe('The address that others connect to. Default: `listen`.'),
+})
+
+const nonEmpty = z.string().min(1)
+
+const peerTls = z.strictObject({
+  keystore: nonEmpty.describe(
+    'A file with the private key and the certificate of this broker: PEM, PKCS12 or JKS.',
+  ),
+  keystorePassword: nonEmpty.optional().describe('The password of the key store.'),
+  keyPassword: nonEmpty
+    .optional()
+    .describe('The password of the private key, if it is not that of the key store.'),
+  truststore: nonEmpty.describe(
+    'A file with the CA, which must sign certificates only for the brokers of this cluster.',
+  ),
+  truststorePassword: nonEmpty.optional().describe('The password of the trust store.'),
+  name: z
+    .string()
+    .includes('{id}', { error: 'must contain {id}' })
+    .optional()
+    .describe(
+      "The full subject of each broker's certificate, such as `CN=broker-{id},O=Example`. " +
+        'If omitted, any certificate signed by the CA may claim any broker id.',
+    ),
+})
+
+const clientListener = listener.extend({
+  protocol: z
+    .enum(securityProtocols)
+    .optional()
+    .describe('Default: `SASL_PLAINTEXT` if there are `users`, otherwise `PLAINTEXT`.'),
+})
+
+/** A recorded handshake allows guessing offline, so a password is not enough. */
+const secret = z
+  .string()
+  .min(32, "must have at least 32 random characters, for example from 'openssl rand -hex 32'")
+
+const peerListener = z.strictObject({
+  listen: address
+    .optional()
+    .describe(
+      "The address to bind, as `host:port`. Default: `advertise` or this broker's entry in " +
+        '`voters`, with 0.0.0.0 in place of a DNS name.',
+    ),
+  advertise: address
+    .optional()
+    .describe(
+      'The address that others connect to. Default: `listen`; if that is missing or a wildcard, ' +
+        "this broker's entry in `voters`.",
+    ),
+  secret: secret
+    .optional()
+    .describe(
+      'A shared secret of at least 32 random characters, which authenticates the brokers and ' +
+        'encrypts their traffic. An alternative to `tls`.',
+    ),
+  previousSecret: secret.optional().describe('Also accepted while `secret` is being rotated.'),
+  tls: peerTls.optional().describe('Mutual TLS between brokers.'),
+})
+
+const user = z.strictObject({
+  name: nonEmpty.describe('The SASL user name.'),
+  password: nonEmpty.describe('The password; only its SCRAM credentials are stored.'),
+})
+
+export const brokerSchema = z.strictObject({
+  id: z
+    .number()
+    .int()
+    .min(0)
+    .max(2_147_483_647)
+    .describe(
+      'The broker id, unique in the cluster. The word `hostname` takes the number at the end of ' +
+        'the host name: 2 for `orders-2`.',
+    ),
+  cluster: z
+    .string()
+    .regex(/^[A-Za-z0-9_-]{22}$/, "must be an id of 22 characters from 'klamm cluster new-id'")
+    .describe('The cluster id from `klamm cluster new-id`, the same for all brokers.'),
+  bootstrap: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Whether the voters create a new cluster when all their data directories are empty. Set it ' +
+        'to `false` once the cluster exists.',
+    ),
+  zone: nonEmpty
+    .optional()
+    .describe(
+      'The failure domain: a rack, a host or a data centre. Replicas are spread over zones. ' +
+        'Default: a zone of its own.',
+    ),
+  dataDirectory: nonEmpty.describe('The data directory.'),
+  data: nonEmpty.optional().describe('Another name for `dataDirectory`.'),
+  clients: clientListener
+    .optional()
+    .describe('A single client listener. For several, set `listeners` in `config` instead.'),
+  peers: peerListener.optional().describe('The inter-broker listener.'),
+  voters: z
+    .record(z.string().regex(/^\d+$/, 'must be a broker id'), address)
+    .describe(
+      'The initial voters of the metadata quorum: their peer addresses by broker id, or a string ' +
+        'such as `1@a:9192,2@b:9192,3@c:9192`.',
+    ),
+  durability: z
+    .enum(['fsync', 'os'])
+    .default('fsync')
+    .describe('Whether records are acknowledged after the flush or from the page cache.'),
+  logLevel: z
+    .enum(['debug', 'info', 'warn', 'error', 'silent'])
+    .default('info')
+    .describe('The lowest level that is logged.'),
+  metrics: address
+    .optional()
+    .describe(
+      'The address of the metrics and health endpoints. Default: 127.0.0.1:9404, if free, for ' +
+        '`klamm broker`; none for `startBroker`.',
+    ),
+  metricsToken: z
+    .string()
+    .min(16)
+    .optional()
+    .describe('The bearer token that requests to those endpoints need; at least 16 characters.'),
+  slowRequestMs: z
+    .number()
+    .positive()
+    .default(1_000)
+    .describe('Client requests that take longer are logged.'),
+  users: z
+    .array(user)
+    .default([])
+    .describe('The initial users of a new cluster. Must be the same on all voters.'),
+  allowUnauthenticated: z
+    .union([z.boolean(), z.literal('metrics')])
+    .default(false)
+    .describe(
+      'Allows non-loopback listeners without authentication, so that any host that reaches them ' +
+        'can read and write all data. `metrics` allows this for the metrics endpoint only.',
+    ),
+  config: configs.describe('Broker configs, by their Kafka names.'),
+})
+
+export type BrokerValues = z.infer<typeof brokerSchema>
+
+export function brokerFileSchema(): z.core.JSONSchema.BaseSchema {
+  return z.toJSONSchema(brokerSchema, { io: 'input' })
+}

@@ -1,0 +1,89 @@
+// Merges the sources of a broker's settings key by key, and expands the short forms of `id`,
+// `voters` and `data`. The result is not yet validated.
+
+import { hostname } from 'node:os'
+import { ConfigError } from '@klamm/base/env'
+import { excerpt } from '@klamm/broker/config'
+import { variableOf } from './broker-environment.ts'
+import type { BrokerSources } from './broker-settings.ts'
+
+type Values = Readonly<Record<string, unknown>>
+
+/** Throws ConfigError. */
+export function combined(sources: BrokerSources): Values {
+  const { file = {}, environment, options = {} } = sources
+  const layers = [file, environment?.values ?? {}, options].map(withoutAlias)
+  const values = layers.reduce(merged, {})
+  const { id, voters } = values
+  return {
+    ...values,
+    id: id === 'hostname' ? ordinalOf(environment?.hostname ?? hostname()) : id,
+    voters: typeof voters === 'string' ? votersOf(voters, labelOf(['voters'], sources)) : voters,
+  }
+}
+
+/** The key for an error message, with the variable that set it or, if it is missing, can set it. */
+export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): string | undefined {
+  const { file, environment, options } = sources
+  if (environment === undefined || valueAt(options, path) !== undefined) return undefined
+  const keys = path.map(String)
+  const isFromFile = file !== undefined && valueAt(environment.values, path) === undefined
+  if (isFromFile || keys.length === 0) return undefined
+  // One variable has the whole list.
+  const [first = ''] = keys
+  return variableOf(first === 'voters' || first === 'users' ? [first] : keys)
+}
+
+function valueAt(values: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>((part, key) => Object(part)[key], values)
+}
+
+function withoutAlias(layer: object): Values {
+  const { data, ...others } = layer as Values
+  if (data === undefined) return others
+  if (others.dataDirectory !== undefined)
+    throw new ConfigError('data and dataDirectory are the same setting and must not both be set')
+  return { ...others, dataDirectory: data }
+}
+
+/** Undefined counts as not set. `voters` is replaced as a whole, like a list. */
+function merged(below: Values, above: Values): Values {
+  const entries = Object.entries(above).flatMap(([key, value]): [string, unknown][] => {
+    if (value === undefined) return []
+    if (key === 'voters' || !isMapping(value)) return [[key, value]]
+    const other = Object.hasOwn(below, key) ? below[key] : undefined
+    return [[key, merged(isMapping(other) ? other : {}, value)]]
+  })
+  return { ...below, ...Object.fromEntries(entries) }
+}
+
+/** By its tag, which also holds for objects of another realm, as under Jest. */
+function isMapping(value: unknown): value is Values {
+  return Object.prototype.toString.call(value) === '[object Object]'
+}
+
+/** The number at the end of the first label: the ordinal of a StatefulSet's pod. */
+function ordinalOf(name: string): number {
+  const digits = /^[^.]*?(\d+)(?:\.|$)/.exec(name)?.[1]
+  if (digits !== undefined) return Number(digits)
+  throw new ConfigError(
+    `id is 'hostname', so the host name must end in a number, such as orders-2, got '${excerpt(name)}'`,
+  )
+}
+
+/** Kafka's form of `controller.quorum.voters`. */
+function votersOf(text: string, variable: string | undefined): Values {
+  const name = variable === undefined ? 'voters' : `voters (${variable})`
+  const voters = new Map<number, string>()
+  for (const entry of text.split(/[,\s]+/).filter(each => each !== '')) {
+    const [, id, address = ''] = /^(\d+)[@=](.+)$/.exec(entry) ?? []
+    if (id === undefined) {
+      throw new ConfigError(
+        `${name} must have entries of the form id@host:port, such as 0@orders-0:9192, got '${excerpt(entry)}'`,
+      )
+    }
+    if (voters.has(Number(id))) throw new ConfigError(`${name} lists broker ${id} more than once`)
+    voters.set(Number(id), address)
+  }
+  return Object.fromEntries(voters)
+}

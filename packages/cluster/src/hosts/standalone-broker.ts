@@ -1,0 +1,51 @@
+// The broker of `klamm broker`: it logs to standard output and serves metrics by default.
+
+import type { Logger } from '@klamm/base/env'
+import { createLogger } from '@klamm/base/node'
+import { defaultPort, ObserveServer } from '../metrics/http.ts'
+import type { RequestStates } from '../metrics/routes.ts'
+import type { BrokerSettings } from './broker-settings.ts'
+import { HostBroker } from './host-broker.ts'
+
+export type StandaloneBroker = Pick<HostBroker, 'ready' | 'stop'>
+
+/**
+ * Starts the broker; await `ready()` for it to serve clients. In a new cluster, waits for all
+ * voters first. Rejects with ConfigError for problems that the operator can fix.
+ */
+export async function startHostBroker(
+  settings: BrokerSettings,
+  { signal, onFailure }: { signal: AbortSignal; onFailure: (error: unknown) => void },
+): Promise<StandaloneBroker> {
+  const { brokerId, listeners } = settings
+  const log = createLogger({ level: settings.logLevel, fields: { broker: brokerId } })
+  if (listeners.length === 0)
+    log.warn('there is no client listener: set clients.listen, unless only startBroker connects')
+  let broker: HostBroker | undefined
+  await using stack = new AsyncDisposableStack()
+  const states = async () => [broker?.state() ?? { brokerId, report: undefined }]
+  stack.use(await openServer(settings, states, log))
+  const started = await HostBroker.start(settings, { log, signal })
+  broker = started
+  await started.opened
+  void started.failure.then(onFailure)
+  const server = stack.move()
+  return {
+    ready: () => started.ready(),
+    stop: handOverMs => started.stop(handOverMs).finally(() => server.disposeAsync()),
+  }
+}
+
+/** If several brokers share a host, the first one gets the default port. */
+async function openServer(
+  { metrics, metricsToken: token }: BrokerSettings,
+  states: RequestStates,
+  log: Logger,
+): Promise<ObserveServer | undefined> {
+  if (metrics !== undefined) return ObserveServer.open({ ...metrics, token }, states)
+  const usual = { host: '127.0.0.1', port: defaultPort, token }
+  const server = await ObserveServer.openIfFree(usual, states)
+  if (server === undefined)
+    log.warn('metrics are disabled: the default port is in use', { defaultPort })
+  return server
+}

@@ -1,0 +1,104 @@
+// Runs the broker of a service's instance in a worker thread or on the service's event loop.
+
+import { Worker } from 'node:worker_threads'
+import { createLogger, launchOptions, nodeClock } from '@klamm/base/node'
+import type { BrokerSettings } from '../hosts/broker-settings.ts'
+import { threadEntry } from '../launch/launch-worker.ts'
+import { RemoteNode } from '../launch/remote-node.ts'
+import { ThreadBody } from '../launch/thread-body.ts'
+import type { NodeState } from '../metrics/health.ts'
+
+export type BrokerMode = 'worker' | 'inline'
+
+/** The `workerData` of the thread. */
+export interface HostThreadData {
+  readonly host: BrokerSettings
+}
+
+/** Added to a node's control messages, because a broker that waits for voters has no report. */
+export type ToHost = { readonly kind: 'state' }
+export type FromHost = { readonly kind: 'state'; readonly state: NodeState }
+
+export interface HostEvents {
+  /** Receives each log entry as a line of JSON. */
+  readonly onLog: (line: string) => void
+  /** Called once, after the crashed broker has released its ports and its directory. */
+  readonly onFailure: (error: Error) => void
+}
+
+export interface HostHandle {
+  /** Rejects if the broker crashes or stops first. */
+  ready(): Promise<void>
+  /** Never settles if the thread hangs or exits first. */
+  state(): Promise<NodeState>
+  /** Transfers leaderships, flushes and exits. */
+  stop(): Promise<void>
+}
+
+/** How long a stopping broker on the service's event loop tries to transfer leaderships, in ms. */
+const handOverMs = 10_000
+
+/** Rejects with ConfigError for problems that the operator can fix. */
+export function launchHost(
+  mode: BrokerMode,
+  settings: BrokerSettings,
+  events: HostEvents,
+): Promise<HostHandle> {
+  return mode === 'worker' ? inThread(settings, events) : inline(settings, events)
+}
+
+async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostHandle> {
+  const worker = new Worker(threadEntry(), {
+    ...launchOptions('thread'),
+    workerData: { host } satisfies HostThreadData,
+    name: `klamm broker ${host.brokerId}`,
+  })
+  const node = new RemoteNode(
+    host.brokerId,
+    new ThreadBody(worker, nodeClock),
+    { onLog: events.onLog, onFailure: (_brokerId, error) => events.onFailure(error) },
+    nodeClock,
+  )
+  /** Shared by concurrent callers. */
+  let asked: PromiseWithResolvers<NodeState> | undefined
+  worker.on('message', (message: FromHost) => {
+    if (message.kind !== 'state') return
+    asked?.resolve(message.state)
+    asked = undefined
+  })
+  try {
+    await node.started
+  } catch (error) {
+    await node.kill()
+    throw error
+  }
+  return {
+    ready: () => node.ready(),
+    state() {
+      if (asked === undefined) worker.postMessage({ kind: 'state' } satisfies ToHost)
+      asked ??= Promise.withResolvers()
+      return asked.promise
+    },
+    stop: () => node.stop('alone'),
+  }
+}
+
+async function inline(settings: BrokerSettings, events: HostEvents): Promise<HostHandle> {
+  const { HostBroker } = await import('../hosts/host-broker.ts')
+  const log = createLogger({
+    level: settings.logLevel,
+    fields: { broker: settings.brokerId },
+    destination: { write: events.onLog },
+  })
+  const broker = await HostBroker.start(settings, { log })
+  void broker.failure.then(async error => {
+    // Errors while closing are a consequence, so only the original failure is reported.
+    await broker.stop(0).catch(() => undefined)
+    events.onFailure(error)
+  })
+  return {
+    ready: () => broker.ready(),
+    state: async () => broker.state(),
+    stop: () => broker.stop(handOverMs),
+  }
+}

@@ -1,0 +1,40 @@
+// The broker of a service's instance in its worker thread.
+
+import { ConfigError } from '@klamm/base/env'
+import type { BrokerSettings } from '../hosts/broker-settings.ts'
+import { HostBroker } from '../hosts/host-broker.ts'
+import type { FromNode, ToNode } from '../launch/control-messages.ts'
+import { handOverMs, nodeLogger } from '../node/open-node.ts'
+import type { FromHost, ToHost } from './host-launch.ts'
+
+export interface HostParent {
+  post(message: FromNode | FromHost): void
+  listen(onMessage: (message: ToNode | ToHost) => void): void
+}
+
+/** The parent ends the thread after `notStarted`, `failed` and `stopped`. */
+export async function runHost(parent: HostParent, settings: BrokerSettings): Promise<void> {
+  const log = nodeLogger(settings, line => parent.post({ kind: 'log', line }))
+  const broker = await HostBroker.start(settings, { log }).catch((error: Error) => {
+    const operator = error instanceof ConfigError
+    parent.post({ kind: 'notStarted', message: error.message, operator })
+  })
+  if (broker === undefined) return
+  const failed = ({ message }: Error): void => parent.post({ kind: 'failed', message })
+  parent.listen(message => {
+    if (message.kind === 'state') parent.post({ kind: 'state', state: broker.state() })
+    if (message.kind !== 'stop') return
+    void broker
+      .stop(handOverMs(message.how))
+      .catch(failed)
+      .then(() => parent.post({ kind: 'stopped' }))
+  })
+  parent.post({ kind: 'started', ports: [] })
+  void broker.failure.then(failed)
+  broker.ready().then(
+    () => parent.post({ kind: 'ready' }),
+    () => {
+      // It failed or was stopped; the parent already knows.
+    },
+  )
+}

@@ -1,0 +1,238 @@
+// The broker inside one instance of a service: its clients, health and metrics, its restart after a
+// crash, and its graceful shutdown.
+
+import { ConfigError, Deadline, type Logger, type Network, TimeoutError } from '@klamm/base/env'
+import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
+import type { Kafka } from '@klamm/client'
+import { OpenClients } from '../clients/open-clients.ts'
+import { checkPositive } from '../faults/checks.ts'
+import type { BrokerSettings } from '../hosts/broker-settings.ts'
+import {
+  brokerHealth,
+  type ClusterHealth,
+  clusterHealth,
+  type NodeState,
+} from '../metrics/health.ts'
+import { ObserveServer } from '../metrics/http.ts'
+import { reportTimeoutMs } from '../metrics/node-state.ts'
+import { Supervisor } from '../supervise/supervisor.ts'
+import { type BrokerMode, type HostHandle, launchHost } from './host-launch.ts'
+import { clientNetwork, type ServiceClientOptions, serviceClient } from './service-client.ts'
+
+export interface ServiceHealth {
+  /** For a liveness probe: false only if the broker crashed and cannot be restarted. */
+  readonly isLive: boolean
+  /** For a readiness probe: the broker serves, and all its replicas are in sync. */
+  readonly isReady: boolean
+  /** Why it is not ready. */
+  readonly reasons: readonly string[]
+  /** The whole cluster, as this broker sees it. */
+  readonly cluster: ClusterHealth
+}
+
+export interface ReadyOptions {
+  /** Default: no limit. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** How long `close` waits for open consumers, and then for open producers, in ms. */
+const clientsTimeoutMs = 5_000
+
+export class ServiceBroker implements AsyncDisposable {
+  readonly #mode: BrokerMode
+  readonly #settings: BrokerSettings
+  readonly #onLog: (line: string) => void
+  readonly #log: Logger
+  readonly #network: Network
+  readonly #clients = new OpenClients(nodeClock)
+  readonly #supervisor: Supervisor
+  readonly #loss = Promise.withResolvers<Error>()
+  /** Undefined between a crash and the restart. */
+  #host: HostHandle | undefined
+  #server: ObserveServer | undefined
+  #lastFailure: Error | undefined
+  #hasBeenReady = false
+  #isLost = false
+  #closed: Promise<void> | undefined
+
+  private constructor(mode: BrokerMode, settings: BrokerSettings, onLog: (line: string) => void) {
+    this.#mode = mode
+    this.#settings = settings
+    this.#onLog = onLog
+    const logging = { level: settings.logLevel, destination: { write: onLog } }
+    this.#log = createLogger({ ...logging, fields: { broker: settings.brokerId } })
+    this.#network = clientNetwork(settings, this.#log)
+    this.#supervisor = new Supervisor({
+      clock: nodeClock,
+      random: systemRandom(),
+      log: createLogger(logging),
+      start: () => this.#launch(),
+      onAllLost: error => {
+        this.#isLost = true
+        this.#loss.resolve(error)
+      },
+    })
+  }
+
+  /** Use `startBroker`. */
+  static async start(
+    mode: BrokerMode,
+    settings: BrokerSettings,
+    onLog: (line: string) => void,
+  ): Promise<ServiceBroker> {
+    const broker = new ServiceBroker(mode, settings, onLog)
+    const { metrics, metricsToken: token } = settings
+    const states = async () => [await broker.#state()]
+    try {
+      if (metrics) broker.#server = await ObserveServer.open({ ...metrics, token }, states)
+      await broker.#launch()
+      return broker
+    } catch (error) {
+      await broker.close()
+      throw error
+    }
+  }
+
+  get id(): number {
+    return this.#settings.brokerId
+  }
+
+  get clusterId(): string {
+    return this.#settings.clusterId
+  }
+
+  /** Resolves with the last error if the broker has crashed and cannot be restarted. */
+  get lost(): Promise<Error> {
+    return this.#loss.promise
+  }
+
+  /**
+   * A client of the whole cluster, with all permissions. It may be used before `ready`. `close`
+   * closes the producers, consumers and admins that are still open. Throws ConfigError after that.
+   */
+  client(options: ServiceClientOptions = {}): Kafka {
+    if (this.#clients.isClosed) this.#assertOpen('create a client')
+    const env = { network: this.#network, ...options.env }
+    const logger = options.logger ?? this.#log
+    return serviceClient(this.#settings, { ...options, logger, env }, this.#clients)
+  }
+
+  /**
+   * Resolves when the broker has joined the cluster and serves. Rejects with a TimeoutError that
+   * names the missing brokers, with `signal.reason`, or with its error if it crashes before
+   * it has ever been ready. The broker keeps trying in all three cases, until it is closed.
+   */
+  async ready({ timeoutMs, signal }: ReadyOptions = {}): Promise<void> {
+    if (timeoutMs !== undefined) checkPositive('timeoutMs', timeoutMs)
+    signal?.throwIfAborted()
+    using deadline =
+      timeoutMs === undefined ? undefined : new Deadline(nodeClock, timeoutMs, 'ready', signal)
+    const limit = deadline?.signal ?? signal
+    const late = Promise.withResolvers<boolean>()
+    const onAbort = (): void => late.resolve(false)
+    limit?.addEventListener('abort', onAbort, { once: true })
+    try {
+      if (await Promise.race([this.#untilReady().then(() => true), late.promise])) return
+    } finally {
+      limit?.removeEventListener('abort', onAbort)
+    }
+    signal?.throwIfAborted()
+    const { reasons } = await this.health()
+    const why = reasons.length === 0 ? 'it is still starting' : reasons.join('; ')
+    throw new TimeoutError(`broker ${this.id} is not ready after ${timeoutMs} ms: ${why}`)
+  }
+
+  /** Never rejects, and takes at most 2 s. */
+  async health(): Promise<ServiceHealth> {
+    const state = await this.#state()
+    const own = brokerHealth(state).reasons
+    const reasons = [...new Set(state.trouble === undefined ? own : [...own, state.trouble])]
+    const cluster = clusterHealth([state])
+    return { isLive: !this.#isLost, isReady: reasons.length === 0, reasons, cluster }
+  }
+
+  /** The broker's metrics in Prometheus' text format, to serve from your own HTTP server. */
+  async metrics(): Promise<string> {
+    const { metricsText } = await import('../metrics/exposition.ts')
+    const { report } = await this.#state()
+    return metricsText(report === undefined ? [] : [report])
+  }
+
+  /**
+   * Closes the clients that are still open, transfers the broker's leaderships and stops it.
+   * Consumers get `timeoutMs` to finish their handlers, commit and leave their groups; producers
+   * then get the same to flush. May be called again, also from a handler.
+   */
+  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    const { timeoutMs = clientsTimeoutMs } = options
+    if (timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
+    const clientsClosed = this.#clients.close(timeoutMs)
+    this.#closed ??= this.#shutDown(clientsClosed)
+    await this.#closed
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  async #shutDown(clientsClosed: Promise<void>): Promise<void> {
+    await using _server = this.#server
+    await this.#supervisor.close()
+    await clientsClosed
+    await this.#host?.stop()
+    this.#host = undefined
+  }
+
+  async #launch(): Promise<void> {
+    const onFailure = (error: Error): void => {
+      this.#host = undefined
+      this.#lastFailure = error
+      this.#supervisor.recordCrash(this.id, error)
+    }
+    const host = await launchHost(this.#mode, this.#settings, { onLog: this.#onLog, onFailure })
+    this.#host = host
+    this.#supervisor.started(this.id)
+    host.ready().then(
+      () => {
+        this.#hasBeenReady = true
+      },
+      () => {
+        // It crashed, which `onFailure` handles, or it was closed.
+      },
+    )
+  }
+
+  async #untilReady(): Promise<void> {
+    for (;;) {
+      this.#assertOpen('wait for the broker')
+      try {
+        await (this.#host?.ready() ?? Promise.reject(this.#lastFailure))
+        return
+      } catch (error) {
+        this.#assertOpen('wait for the broker')
+        if (!this.#hasBeenReady) throw error
+      }
+      await this.#supervisor.nextStart(this.id)
+    }
+  }
+
+  async #state(): Promise<NodeState> {
+    const brokerId = this.id
+    const down = { brokerId, report: undefined }
+    if (this.#closed !== undefined) return { ...down, trouble: 'it is shutting down' }
+    if (this.#host === undefined)
+      return { ...down, trouble: this.#supervisor.crashReason(brokerId) }
+    const late = Promise.withResolvers<NodeState>()
+    const timer = nodeClock.setTimer(reportTimeoutMs, () => late.resolve(down))
+    const { report, trouble } = await Promise.race([this.#host.state(), late.promise])
+    timer.cancel()
+    const breaks = this.#supervisor.crashCount(brokerId)
+    return { brokerId, report: report && { ...report, breaks }, trouble }
+  }
+
+  #assertOpen(action: string): void {
+    if (this.#closed === undefined) return
+    throw new ConfigError(`cannot ${action}: broker ${this.id} was closed; start a new one`)
+  }
+}

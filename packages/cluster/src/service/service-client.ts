@@ -1,0 +1,67 @@
+// The client of a service's instance. It reaches every broker at its peer address, with the
+// credentials of the instance's own broker, so a service needs no client listener.
+
+import { addressText, type Logger, type Network, NetworkError } from '@klamm/base/env'
+import { loadModule, nodeClock } from '@klamm/base/node'
+import type { ClientOwner, ConsumerOptions, Kafka, KafkaOptions } from '@klamm/client'
+import { serviceSessionMs } from '../config/config-defaults.ts'
+import { type BrokerSettings, isWildcard } from '../hosts/broker-settings.ts'
+import type { PeerHosts } from '../hosts/peer-hosts.ts'
+import { peerNetwork } from '../hosts/peer-network.ts'
+
+export type ServiceClientOptions = Omit<KafkaOptions, 'brokers' | 'ssl' | 'sasl'>
+
+/** Members learn of a rebalance from a heartbeat, so this bounds the pause of each round, in ms. */
+const heartbeatIntervalMs = 250
+
+/** A new connection reads the key stores again if they were read this long ago, in ms. */
+const reloadMs = 60_000
+
+export function serviceClient(
+  { peers, voters }: BrokerSettings,
+  options: ServiceClientOptions,
+  owner: ClientOwner,
+): Kafka {
+  // Loaded on demand: a static import would slow down every start.
+  const client = loadModule('#client', import.meta.url) as typeof import('@klamm/client')
+  class ServiceKafka extends client.Kafka {
+    override consumer<K, V>(given: ConsumerOptions<K, V>) {
+      return super.consumer(withShortSession(given))
+    }
+  }
+  const brokers = [...new Set([peers.advertised, ...voters.values()].map(addressText))]
+  return new ServiceKafka({ ...options, brokers }, owner)
+}
+
+/** With Kafka's default, the partitions of a killed instance would wait for 45 s. */
+function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
+  if ((given?.sessionTimeoutMs ?? given?.heartbeatIntervalMs) !== undefined) return given
+  return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs }
+}
+
+export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
+  const { listen, advertised, tls } = settings.peers
+  const loopback = listen.host === '::' ? '::1' : '127.0.0.1'
+  // The instance's own DNS name may not resolve yet.
+  const own = isWildcard(listen.host) ? { ...listen, host: loopback } : listen
+  let peers: Promise<PeerHosts> | undefined
+  let loadedMs = 0
+  const current = (): Promise<PeerHosts> => {
+    const nowMs = nodeClock.monotonicMs()
+    if (peers !== undefined && (tls === undefined || nowMs - loadedMs < reloadMs)) return peers
+    const before = peers
+    loadedMs = nowMs
+    // The broker logs stores that cannot be read, and keeps the previous ones too.
+    peers = peerNetwork(settings, { log }).catch(error => before ?? Promise.reject(error))
+    return peers
+  }
+  return {
+    async listen(address) {
+      throw new NetworkError('unreachable', `a client does not listen on ${addressText(address)}`)
+    },
+    async connect(address, signal) {
+      const isOwn = addressText(address) === addressText(advertised)
+      return (await current()).clients.connect(isOwn ? own : address, signal)
+    },
+  }
+}

@@ -1,0 +1,164 @@
+// startBroker: the brokers of a service's instances form one cluster.
+
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Worker } from 'node:worker_threads'
+import { string } from '@klamm/client'
+import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
+import { pino } from 'pino'
+import { expect, onTestFinished, test } from 'vitest'
+import { authority, signed } from './certificates.ts'
+import { eventually } from './eventually.ts'
+import { freePorts, listen } from './free-ports.ts'
+
+const secret = 'the secret of the instances in this test'
+
+/** A service with this many voters, whose instances all log to `entries`. */
+async function service(voterCount: number) {
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-service-'))
+  const firstPort = await freePorts(voterCount + 1)
+  const addressOf = (id: number): string => `127.0.0.1:${firstPort + id}`
+  const entries: { level: number; msg: string; [field: string]: unknown }[] = []
+  const logger = pino({ base: { app: 'shop' } }, { write: line => entries.push(JSON.parse(line)) })
+  const started: ServiceBroker[] = []
+  onTestFinished(async () => {
+    await Promise.all(started.map(broker => broker.close({ timeoutMs: 0 })))
+    rmSync(directory, { recursive: true })
+  })
+  const dataOf = (id: number): string => join(directory, `${id}`)
+  const start = async (id: number, options: BrokerOptions = {}): Promise<ServiceBroker> => {
+    const broker = await startBroker({
+      id,
+      cluster: '4kq2Jt0hQ3GmDq0mVvY0dw',
+      voters: Array.from({ length: voterCount }, (_, i) => `${i}@${addressOf(i)}`).join(),
+      dataDirectory: dataOf(id),
+      peers: { secret, advertise: addressOf(id) },
+      config: { 'offsets.topic.num.partitions': 1 },
+      mode: 'inline',
+      logger,
+      env: {},
+      ...options,
+    })
+    started.push(broker)
+    return broker
+  }
+  const messages = (): string[] => entries.map(({ msg }) => msg)
+  return { start, entries, messages, directory, dataOf, addressOf, firstPort }
+}
+
+function until(broker: ServiceBroker, reason: string): Promise<true> {
+  const has = async () => (await broker.health()).reasons.join().includes(reason) || undefined
+  return eventually(has, reason)
+}
+
+async function send(broker: ServiceBroker, value: string, partitions = [0]): Promise<void> {
+  await using producer = broker.client().producer()
+  const messages = partitions.map(partition => ({ partition, value }))
+  await producer.send({ topic: 'orders', messages })
+}
+
+async function read(broker: ServiceBroker, count: number): Promise<string[]> {
+  const options = { groupId: 'g', topics: ['orders'], fromBeginning: true, value: string() }
+  await using consumer = broker.client().consumer({ ...options, autoCommit: false })
+  const values: string[] = []
+  for await (const { value } of consumer.messages()) if (values.push(`${value}`) === count) break
+  return values.sort()
+}
+
+test('instances form a cluster, reach all brokers, and refill an emptied volume', async () => {
+  const { start, entries, messages, dataOf, addressOf } = await service(3)
+  const first = await start(0)
+  await until(first, 'broker 2')
+  expect(await first.health()).toMatchObject({ isLive: true, isReady: false })
+  await expect(first.ready({ timeoutMs: 1 })).rejects.toThrow(
+    `cannot reach broker 1 (connecting to ${addressOf(1)}`,
+  )
+  await expect(first.ready({ signal: AbortSignal.timeout(1) })).rejects.toThrow('aborted')
+  expect(entries).toContainEqual(expect.objectContaining({ app: 'shop', missing: [1, 2] }))
+
+  const [second, , notVoter] = await Promise.all([start(1), start(2), start(3)])
+  await Promise.all([first.ready(), notVoter.ready()])
+  const admin = first.client().admin()
+  await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 4 }] })
+  const [topic] = await admin.describeTopics(['orders'])
+  expect(topic?.partitions.map(({ leaderId }) => leaderId).sort()).toEqual([0, 1, 2, 3])
+  await send(notVoter, 'a', [0, 1, 2, 3])
+  expect(await first.metrics()).toContain('topic="orders"')
+
+  await second.close()
+  expect(await second.health()).toMatchObject({ isReady: false, reasons: ['it is shutting down'] })
+  expect(() => second.client()).toThrow('broker 1 was closed')
+  await send(first, 'b', [0, 1, 2, 3])
+  rmSync(dataOf(1), { recursive: true })
+  entries.length = 0
+  const again = await start(1, { bootstrap: false })
+  await eventually(async () => (await again.health()).isReady || undefined, 'in sync')
+  expect(messages().join()).toContain('the cluster exists: rejoining as a new replica')
+  expect(messages().join()).not.toContain('creating a new cluster')
+  expect((await read(again, 8)).join('')).toBe('aaaabbbb')
+})
+
+test('a broker thread that crashes is restarted with its data', async () => {
+  const { start, entries } = await service(1)
+  const created = once(process, 'worker')
+  const broker = await start(0, { mode: 'worker' })
+  const [thread] = (await created) as [Worker]
+  await broker.ready()
+  await send(broker, 'a')
+  expect(entries).toContainEqual(
+    expect.objectContaining({ level: 30, msg: 'listening', broker: 0 }),
+  )
+  // The thread's handler throws on this.
+  thread.postMessage(null)
+  await until(broker, 'it crashed and is restarting')
+  await broker.ready()
+  await send(broker, 'b')
+  expect(await read(broker, 2)).toEqual(['a', 'b'])
+  const crash = entries.find(({ msg }) => msg === 'the broker crashed and will be restarted')
+  expect(crash).toMatchObject({ level: 50, error: { type: 'TypeError' } })
+})
+
+test('no cluster forms with another cluster id, or with bootstrap: false', async () => {
+  const { start, messages } = await service(2)
+  const first = await start(0)
+  const stranger = await start(1, { cluster: 'A'.repeat(22) })
+  await until(first, `belongs to cluster ${'A'.repeat(22)}`)
+  await until(stranger, 'belongs to cluster 4kq2')
+  const waiting = stranger.ready()
+  await stranger.close()
+  await expect(waiting).rejects.toThrow('broker 1 was closed')
+  const careful = await start(1, { bootstrap: false })
+  await expect(careful.ready({ timeoutMs: 300 })).rejects.toThrow('bootstrap is false')
+  expect(messages().join()).toContain('two voters tolerate no failure')
+  expect(messages().join()).not.toContain('creating a new cluster')
+})
+
+test('problems that the operator can fix reject the start', async () => {
+  const { start, directory, firstPort } = await service(1)
+  await expect(start(0, { bootstrap: false })).rejects.toThrow("mount the cluster's volume")
+  const file = join(directory, 'file')
+  writeFileSync(file, '')
+  await expect(start(0, { dataDirectory: file })).rejects.toThrow(`${file} cannot be used`)
+  await expect(start(0, { logger: 'warn' as never })).rejects.toThrow('must be pino-compatible')
+  const server = await listen(firstPort)
+  await expect(start(0)).rejects.toThrow(`port ${firstPort} on 127.0.0.1 is in use`)
+  await once(server.close(), 'close')
+  await (await start(0)).close()
+  await expect(start(0, { cluster: 'A'.repeat(22) })).rejects.toThrow('4kq2Jt0hQ3GmDq0mVvY0dw')
+})
+
+test('with mutual TLS the client uses the certificate of its broker', async () => {
+  const { start, directory } = await service(1)
+  const ca = await authority()
+  const { key, cert } = await signed(ca, 'broker-0')
+  const [keystore, truststore] = [join(directory, 'own.pem'), join(directory, 'ca.pem')]
+  writeFileSync(keystore, key + cert)
+  writeFileSync(truststore, ca.cert)
+  const broker = await start(0, {
+    peers: { tls: { keystore, truststore, name: 'CN=broker-{id}' } },
+  })
+  await send(broker, 'a')
+  expect(await read(broker, 1)).toEqual(['a'])
+})
