@@ -37,7 +37,7 @@ export function openCore(given: KafkaOptions, observer?: RequestObserver): Clien
     env.log.error('background task failed', { task, error }),
   )
   const onStaleMetadata = (): void => metadata.invalidate()
-  const onSilent = (): void => metadata.refreshSoon()
+  const onSilent = (): void => metadata.look()
   const brokers = new Brokers({ env, ...options, onStaleMetadata, onSilent, observer })
   const metadata: Metadata = new Metadata({
     env,

@@ -18,7 +18,7 @@ export interface StreamHandlers {
    * Offers a non-empty buffer for the next bytes. A stream that supports it reads directly into the
    * buffer and passes the filled prefix to `onData`. If undefined, the stream allocates its own.
    */
-  readBuffer?(): Uint8Array | undefined
+  room?(): Uint8Array | undefined
   /** The write queue has fallen below the low mark after `write` returned false. */
   onDrain?(): void
   /** The stream has closed, for any reason. Called exactly once, after all other callbacks. */

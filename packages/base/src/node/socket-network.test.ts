@@ -126,7 +126,7 @@ test('an accepted connection is read to where its receiver says, if it says so',
   const chunks: Uint8Array[] = []
   const listener = await network.listen(anyPort, stream => {
     stream.handle({
-      readBuffer: () => (chunks.length === 1 ? room : undefined),
+      room: () => (chunks.length === 1 ? room : undefined),
       onData(chunk) {
         chunks.push(chunk)
         stream.write([Uint8Array.of(1)])
@@ -189,7 +189,7 @@ test('with pauses between reads all comes in order, and before the end', async (
     const memory = new Uint8Array(sent.length + 1)
     let at = 0
     stream.handle({
-      readBuffer: () => (chunks.length % 3 === 0 ? undefined : memory.subarray(at, at + 5_000)),
+      room: () => (chunks.length % 3 === 0 ? undefined : memory.subarray(at, at + 5_000)),
       onData(chunk) {
         chunks.push(chunk)
         at += chunk.length

@@ -81,7 +81,7 @@ export class SocketReads {
 
   #nextBuffer(): Uint8Array {
     // While a chunk is held, the receiver would offer the same memory that the chunk occupies.
-    const place = this.#held === undefined ? this.receiver?.readBuffer?.() : undefined
+    const place = this.#held === undefined ? this.receiver?.room?.() : undefined
     return place ?? (this.#wasDirectRead ? peekBuffer : sharedBuffer)
   }
 

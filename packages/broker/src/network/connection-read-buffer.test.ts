@@ -31,7 +31,7 @@ class Socket implements ByteStream {
       room.set(part)
       at += part.length
       handlers.onData(room.subarray(0, part.length))
-      this.room = handlers.readBuffer?.()
+      this.room = handlers.room?.()
     }
     return this
   }

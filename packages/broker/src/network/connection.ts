@@ -154,7 +154,7 @@ export class Connection {
       finished: times => options.meter.finished(times, this.remoteAddress),
     })
     this.#stream.handle({
-      readBuffer: () => this.#readBuffer(),
+      room: () => this.#readBuffer(),
       onData: chunk => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
       onClose: () => this.#onClose(),

@@ -178,7 +178,7 @@ export class PeerChannel implements AsyncDisposable {
       })
     const frames = new FrameReader({ maxFrameBytes: maxPeerFrameBytes })
     stream.handle({
-      readBuffer: () => frames.room(),
+      room: () => frames.room(),
       onData: chunk => this.#onData(stream, frames, chunk),
       onClose: error => this.#onClose(stream, error),
     })

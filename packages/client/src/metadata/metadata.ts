@@ -165,7 +165,7 @@ export class Metadata implements Disposable {
   }
 
   /** Schedules a background refresh without invalidating anything. */
-  refreshSoon(): void {
+  look(): void {
     this.#refresher.soon()
   }
 
@@ -206,7 +206,7 @@ export class Metadata implements Disposable {
   watch(topics: Iterable<string> | 'all', options: WatchOptions = {}): Watch {
     const events = {
       onUpdate: () => {
-        if (watch.pollsMissing && this.#isAnyOld(watch.topics)) this.#refresher.now()
+        if (watch.looksForMissing && this.#isAnyOld(watch.topics)) this.#refresher.now()
         else this.#refresher.whenOld()
       },
       onDispose: () => {
@@ -324,8 +324,8 @@ export class Metadata implements Disposable {
   }
 
   #isAnyMissing(): boolean {
-    for (const { topics, pollsMissing } of this.#watches) {
-      if (topics === 'all' || !pollsMissing) continue
+    for (const { topics, looksForMissing } of this.#watches) {
+      if (topics === 'all' || !looksForMissing) continue
       for (const name of topics) if (this.#cache.get(name) === undefined) return true
     }
     return false

@@ -22,7 +22,7 @@ export interface WatchOptions {
   /**
    * Whether to poll for topics that do not exist, since they may be created soon. Default: true.
    */
-  readonly pollsMissing?: boolean
+  readonly looksForMissing?: boolean
 }
 
 interface WatchEvents {
@@ -31,15 +31,15 @@ interface WatchEvents {
 }
 
 export class WatchedTopics implements Watch {
-  readonly pollsMissing: boolean
+  readonly looksForMissing: boolean
   readonly #events: WatchEvents
   readonly #listeners: ((change: MetadataChange) => void)[] = []
   #topics: ReadonlySet<string> | 'all' = new Set()
   #isDisposed = false
 
-  constructor(events: WatchEvents, { pollsMissing = true }: WatchOptions) {
+  constructor(events: WatchEvents, { looksForMissing = true }: WatchOptions) {
     this.#events = events
-    this.pollsMissing = pollsMissing
+    this.looksForMissing = looksForMissing
   }
 
   get topics(): ReadonlySet<string> | 'all' {

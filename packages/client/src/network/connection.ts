@@ -85,7 +85,7 @@ export class Connection {
     this.#stream = stream
     stream.handle({
       onData: chunk => this.#onData(chunk),
-      readBuffer: () => this.#frames.room(),
+      room: () => this.#frames.room(),
       onDrain: () => {
         if (!this.#isCongested) return
         this.#isCongested = false

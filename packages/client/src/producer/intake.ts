@@ -45,7 +45,7 @@ export class Intake implements Disposable {
     this.#options = options
     this.#onReady = onReady
     this.#placement = new Placement(options.partitioner)
-    this.#watch = core.metadata.watch([], { pollsMissing: false })
+    this.#watch = core.metadata.watch([], { looksForMissing: false })
     this.#watch.onChange(({ changed }) => {
       for (const info of changed) this.#topics.get(info.name)?.update(info)
       onReady()
