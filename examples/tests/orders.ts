@@ -1,4 +1,4 @@
-// What is tested: a part of a program that knows nothing of its tests.
+// The code under test, which knows nothing of the test cluster.
 
 import { json, type Kafka } from '@klamm/client'
 
@@ -6,13 +6,13 @@ export interface Order {
   readonly item: string
 }
 
-/** Resolves when the order is kept. */
+/** Resolves when the order is acknowledged. */
 export async function placeOrder(kafka: Kafka, order: Order): Promise<void> {
   await using producer = kafka.producer({ value: json<Order>() })
   await producer.send({ topic: 'orders', messages: [{ value: order }] })
 }
 
-/** Every order that there is, the oldest first. */
+/** The number of stored orders. */
 export async function countOrders(kafka: Kafka): Promise<number> {
   await using admin = kafka.admin()
   const partitions = await admin.fetchTopicOffsets('orders')

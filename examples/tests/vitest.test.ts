@@ -1,27 +1,26 @@
 // With vitest: `vitest run vitest.test.ts`.
 
-import { type Cluster, startCluster } from '@klamm/cluster'
+import { json } from '@klamm/client'
+import { useTestCluster } from '@klamm/cluster/testing'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { countOrders, placeOrder } from './orders.ts'
+import { countOrders, type Order, placeOrder } from './orders.ts'
 
-let cluster: Cluster
-beforeAll(async () => {
-  cluster = await startCluster({ mode: 'inline', logLevel: 'error' })
-  await cluster.ready()
-})
-afterEach(() => cluster.faults.heal())
-afterAll(() => cluster.close())
+const cluster = useTestCluster({ beforeAll, afterAll, afterEach }, { topics: { orders: {} } })
 
-test('an order is kept once though nobody heard the first answer', async () => {
+test('an order is stored once although the first response is lost', async () => {
   await cluster.faults.answer({ api: 'Produce', loses: 'answer', times: 1 })
   await placeOrder(cluster.client(), { item: 'a lamp' })
   expect(await countOrders(cluster.client())).toBe(1)
 })
 
-test('an order waits for room on the disks', async () => {
+test('an order waits until the disks have free space', async () => {
   const full = await cluster.faults.fillDisk()
   const placed = placeOrder(cluster.client(), { item: 'a chair' })
   await full.heal()
   await placed
-  expect(await countOrders(cluster.client())).toBe(2)
+  const [order] = await cluster.waitForRecords('orders', {
+    value: json<Order>(),
+    where: ({ value }) => value?.item === 'a chair',
+  })
+  expect(order?.offset).toBe(1)
 })

@@ -1,0 +1,59 @@
+// Ties a test cluster to the hooks of a test runner, without importing the runner.
+
+import { ConfigError } from '@klamm/base/env'
+import { startTestCluster, type TestCluster, type TestClusterSpec } from './test-cluster.ts'
+
+type Hook = (run: () => Promise<void>) => unknown
+
+/** The hooks of vitest or Jest, or those of node:test. */
+export type TestHooks =
+  | { readonly beforeAll: Hook; readonly afterAll: Hook; readonly afterEach: Hook }
+  | { readonly before: Hook; readonly after: Hook; readonly afterEach: Hook }
+
+/**
+ * A cluster for the tests of a file or `describe` block: it starts before the first test, is healed
+ * after each, and closes after the last. The result can be used only inside tests and hooks.
+ */
+export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): TestCluster {
+  const [before, after, afterEach] = checkedHooks(hooks)
+  let starting: Promise<TestCluster> | undefined
+  let cluster: TestCluster | undefined
+  before(async () => {
+    starting = startTestCluster(spec)
+    cluster = await starting
+  })
+  afterEach(async () => await cluster?.heal())
+  after(async () => {
+    // After a hook timeout the start may still succeed, and would keep the process alive.
+    const started = await starting?.catch(() => undefined)
+    cluster = undefined
+    await started?.close()
+  })
+  return new Proxy({} as TestCluster, {
+    get(_, name) {
+      if (cluster === undefined) {
+        // Runners and `await` probe objects for such properties.
+        if (typeof name === 'symbol' || name === 'then') return undefined
+        throw new ConfigError(
+          `cannot use cluster.${name}: the test cluster runs only during tests; use it inside a test or hook`,
+        )
+      }
+      const value: unknown = Reflect.get(cluster, name)
+      return typeof value === 'function' ? value.bind(cluster) : value
+    },
+  })
+}
+
+function checkedHooks(hooks: TestHooks): readonly [Hook, Hook, Hook] {
+  const all: Partial<Record<string, Hook>> = hooks ?? {}
+  const [before, after, { afterEach }] = [
+    all.beforeAll ?? all.before,
+    all.afterAll ?? all.after,
+    all,
+  ]
+  if (before && after && afterEach) return [before, after, afterEach]
+  throw new ConfigError(
+    'useTestCluster needs the hooks { beforeAll, afterAll, afterEach } of vitest or Jest, or ' +
+      `{ before, after, afterEach } of node:test, got { ${Object.keys(all).join(', ')} }`,
+  )
+}

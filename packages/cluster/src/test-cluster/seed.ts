@@ -1,0 +1,49 @@
+// Creates the topics that a test starts with, and writes their records.
+
+import { ConfigError } from '@klamm/base/env'
+import type { Kafka, NewTopic, ProducerMessage } from '@klamm/client'
+import { z } from 'zod'
+
+export interface SeededTopic extends Omit<NewTopic, 'topic'> {
+  /** Produced in this order. A string is a value without a key. */
+  readonly messages?: readonly (string | ProducerMessage)[] | undefined
+}
+
+/** By topic name. */
+export type SeededTopics = Readonly<Record<string, SeededTopic>>
+
+/** The client validates the values; this catches a misspelled option, which it would ignore. */
+const topicsSchema = z.record(
+  z.string(),
+  z.strictObject({
+    numPartitions: z.unknown().optional(),
+    replicationFactor: z.unknown().optional(),
+    replicaAssignment: z.unknown().optional(),
+    configs: z.unknown().optional(),
+    messages: z.array(z.union([z.string(), z.looseObject({})])).optional(),
+  }),
+)
+
+/** Resolves when all records are acknowledged. An existing topic is kept and appended to. */
+export async function seedTopics(kafka: Kafka, topics: SeededTopics): Promise<void> {
+  const [issue] = topicsSchema.safeParse(topics).error?.issues ?? []
+  if (issue !== undefined) {
+    const example = "{ orders: { numPartitions: 3, messages: ['a'] } }"
+    throw new ConfigError(
+      `${['topics', ...issue.path].join('.')}: ${issue.message}; the form is ${example}`,
+    )
+  }
+  const entries = Object.entries(topics)
+  if (entries.length === 0) return
+  await using admin = kafka.admin()
+  await admin.createTopics({
+    topics: entries.map(([topic, { messages: _, ...options }]) => ({ ...options, topic })),
+    ifNotExists: true,
+  })
+  await using producer = kafka.producer()
+  for (const [topic, { messages = [] }] of entries) {
+    if (messages.length === 0) continue
+    const records = messages.map(each => (typeof each === 'string' ? { value: each } : each))
+    await producer.send({ topic, messages: records })
+  }
+}

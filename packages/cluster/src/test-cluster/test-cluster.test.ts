@@ -1,0 +1,102 @@
+import { json } from '@klamm/client'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { startTestCluster, useTestCluster } from './index.ts'
+
+const patient = { timeoutMs: 50_000 }
+
+describe('a shared test cluster', () => {
+  const cluster = useTestCluster(
+    {
+      beforeAll: run => beforeAll(run, 60_000),
+      afterAll,
+      afterEach: run => afterEach(run, 60_000),
+    },
+    {
+      topics: { orders: { numPartitions: 2, messages: [{ key: 'a', value: '1', partition: 1 }] } },
+    },
+  )
+  const tooEarly = (() => {
+    try {
+      return cluster.bootstrapServers
+    } catch (error) {
+      return error
+    }
+  })()
+
+  test('cannot be used outside a test', () => {
+    expect(String(tooEarly)).toContain('cannot use cluster.bootstrapServers')
+  })
+
+  test('starts with its topics and records', async () => {
+    const found = await cluster.waitForRecords('orders', patient)
+    expect(found).toMatchObject([{ partition: 1, key: 'a', value: '1' }])
+  })
+
+  test('waits for matching records of a topic that does not exist yet', async () => {
+    const topic = cluster.uniqueName()
+    const where = ({ value }: { value: number | null }) => value !== 1
+    const found = cluster.waitForRecords(topic, {
+      ...patient,
+      count: 2,
+      value: json<number>(),
+      where,
+    })
+    await cluster.seed({ [topic]: { messages: ['1', '2', '3', '4'] } })
+    expect((await found).map(({ value }) => value)).toEqual([2, 3])
+  })
+
+  test('a timeout says what it waited for', async () => {
+    await expect(cluster.waitForRecords('missing', { timeoutMs: 50 })).rejects.toThrow(
+      "timed out after 50 ms waiting for 1 record(s) in topic 'missing': found 0",
+    )
+    await expect(cluster.waitForZeroLag('idle', 'orders', { timeoutMs: 500 })).rejects.toThrow(
+      /group 'idle' to have no lag: (orders-1 has no committed offset and ends at 1|the offsets)/,
+    )
+  })
+
+  test('zero lag is reached only after the last record is handled', async () => {
+    const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
+    await cluster.seed({ [topic]: { messages: ['a', 'b'] } })
+    const events: string[] = []
+    const noLag = cluster
+      .waitForZeroLag(groupId, [topic], patient)
+      .then(() => events.push('no lag'))
+    await using consumer = cluster
+      .client()
+      .consumer({ groupId, topics: [topic], fromBeginning: true })
+    const running = consumer.run({ eachMessage: ({ value }) => events.push(`${value}`) })
+    await noLag
+    expect(events).toEqual(['a', 'b', 'no lag'])
+    await consumer.stop()
+    await running
+  })
+
+  test('a test may leave faults and stopped brokers behind', async () => {
+    await cluster.faults.answer({ api: 'Produce', error: 'INVALID_RECORD' })
+    await expect(cluster.seed({ orders: { messages: ['x'] } })).rejects.toThrow()
+    await cluster.kill(1)
+    await cluster.kill(2)
+  })
+
+  test('the next test finds the cluster healed', async () => {
+    expect(cluster.brokers).toHaveLength(3)
+    await cluster.seed({ orders: { messages: ['y'] } })
+  })
+
+  test('bad arguments are rejected', async () => {
+    await expect(cluster.seed({ t: { partitions: 3 } } as never)).rejects.toThrow(
+      /topics.t: Unrecognized key: "partitions"/,
+    )
+    await expect(cluster.waitForZeroLag('g', [])).rejects.toThrow('topics must be a string')
+    await expect(cluster.waitForZeroLag('g', 'missing', patient)).rejects.toThrow('missing')
+    await expect(cluster.waitForRecords('orders', { count: 0 })).rejects.toThrow('count must be')
+    expect(() => useTestCluster({ beforeAll } as never)).toThrow('got { beforeAll }')
+  })
+})
+
+test('a wait ends when its cluster closes', async () => {
+  const cluster = await startTestCluster({ zones: 1, topics: { empty: {} } })
+  const waiting = expect(cluster.waitForRecords('empty', patient)).rejects.toThrow('closed')
+  await cluster.close()
+  await waiting
+})
