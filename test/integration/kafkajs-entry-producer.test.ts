@@ -162,9 +162,9 @@ test('wrong calls reject with the same classes', async () => {
   expect(names[1]).toBe('KafkaJSNonRetriableError')
 })
 
-test('options that this entry does not have yet are refused, not passed over', async () => {
+test('a transaction needs a transactional id and a connected producer', async () => {
   const config = { brokers: ['localhost:9092'], logLevel: ours.logLevel.NOTHING }
   const kafka = new ours.Kafka(config)
-  expect(() => kafka.producer({ transactionalId: 't' })).toThrow(/transactionalId/)
-  await expect(kafka.producer().transaction()).rejects.toThrow(/transactions/)
+  await expect(kafka.producer({ transactionalId: 't' }).transaction()).rejects.toThrow(/connected/)
+  await expect(kafka.producer().transaction()).rejects.toThrow(/transactionalId/)
 })

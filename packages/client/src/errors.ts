@@ -29,6 +29,10 @@ export type ClientErrorCode =
   | 'ERR_HANDLER'
   /** There is no committed offset, and `fromBeginning` specifies no start position. */
   | 'ERR_NO_OFFSET'
+  /** A transaction did not commit within `transactionTimeoutMs`, and is aborted. */
+  | 'ERR_TRANSACTION_TIMEOUT'
+  /** A commit was sent but not confirmed: the transaction may or may not have committed. */
+  | 'ERR_COMMIT_UNKNOWN'
 
 export type KafkaErrorCode = ErrorName | ClientErrorCode
 

@@ -57,6 +57,11 @@ export type {
   MemberDescription,
 } from './admin/groups.ts'
 export type {
+  FindHangingOptions,
+  HangingTransaction,
+  TransactionToAbort,
+} from './admin/hanging-transactions.ts'
+export type {
   BrokerLogDirs,
   DescribeLogDirsQuery,
   LogDirDescription,
@@ -95,6 +100,12 @@ export type {
   NewPartitions,
   NewTopic,
 } from './admin/topics.ts'
+export type {
+  FencedProducer,
+  ListTransactionsOptions,
+  TransactionDescription,
+  TransactionOverview,
+} from './admin/transactions.ts'
 export type { QuorumVoter } from './admin/voters.ts'
 export type { ClientOwner, OwnedClient } from './client-owner.ts'
 export type { OffsetToCommit } from './consumer/commit/commit-request.ts'
@@ -162,3 +173,15 @@ export type { ProducerOptions } from './producer/producer-options.ts'
 export { bytes, float64, int32, int64, string } from './serde/formats.ts'
 export { json } from './serde/json.ts'
 export type { Deserializer, Serde, SerdeContext, Serializer } from './serde/serde.ts'
+export type {
+  Pipeline,
+  PipelineHandlers,
+  PipelineInput,
+  PipelineOptions,
+  PipelineOutput,
+} from './transaction/pipeline.ts'
+export type {
+  Transaction,
+  TransactionOptions,
+  TransactionScope,
+} from './transaction/transaction.ts'

@@ -10,6 +10,7 @@ import { type KafkaOptions, resolveOptions } from './options.ts'
 import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
+import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './transaction/pipeline.ts'
 
 export class Kafka {
   readonly #options: KafkaOptions
@@ -30,10 +31,7 @@ export class Kafka {
    * option is invalid.
    */
   producer<K = RawData, V = RawData>(options: ProducerOptions<K, V> = {}): Producer<K, V> {
-    const core = this.#openCore()
-    const producer = new Producer(core, options)
-    this.#owner?.adopt(ownedClient(core, { close: timeoutMs => producer.close({ timeoutMs }) }))
-    return producer
+    return this.#producerOn(this.#openCore(), options)
   }
 
   /**
@@ -48,6 +46,18 @@ export class Kafka {
     return consumer
   }
 
+  /**
+   * Creates an exactly-once consume-transform-produce pipeline, which connects when it runs. Throws
+   * ERR_INVALID_ARGUMENT if an option is invalid.
+   */
+  pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>(
+    options: PipelineOptions<K, V, OutK, OutV>,
+  ): Pipeline<K, V, OutK, OutV> {
+    const core = this.#openCore()
+    const { consumer, producer } = pipelineOptionsOf(options, core)
+    return new Pipeline(core, this.consumer(consumer), this.#producerOn(core, producer))
+  }
+
   /** Creates an admin client, which connects on the first call. */
   admin(): Admin {
     return new Admin(this.core())
@@ -60,6 +70,12 @@ export class Kafka {
     const core = this.#openCore()
     this.#owner?.adopt(ownedClient(core))
     return core
+  }
+
+  #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {
+    const producer = new Producer(core, options)
+    this.#owner?.adopt(ownedClient(core, { close: timeoutMs => producer.close({ timeoutMs }) }))
+    return producer
   }
 
   #openCore(): ClientCore {

@@ -10,16 +10,16 @@ export class Site implements AsyncDisposable {
   readonly brokers: readonly string[]
   readonly admin: Admin
   readonly producer: Producer
-  readonly #kafka: Kafka
+  readonly kafka: Kafka
   /** Of all topics and groups made here. */
   readonly #prefix = `interop-${crypto.randomUUID().slice(0, 8)}-`
   #count = 0
 
   constructor(brokers: readonly string[]) {
     this.brokers = brokers
-    this.#kafka = new Kafka({ clientId: 'interop', brokers })
-    this.admin = this.#kafka.admin()
-    this.producer = this.#kafka.producer()
+    this.kafka = new Kafka({ clientId: 'interop', brokers })
+    this.admin = this.kafka.admin()
+    this.producer = this.kafka.producer()
   }
 
   /** For a topic or a group. */
@@ -36,7 +36,7 @@ export class Site implements AsyncDisposable {
 
   /** Throws Unsupported when the brokers do not speak it. */
   async demand(api: ApiName): Promise<void> {
-    await using core = this.#kafka.core()
+    await using core = this.kafka.core()
     const software = { clientSoftwareName: 'interop', clientSoftwareVersion: '1' }
     const request = { ...software, clusterId: null, nodeId: -1 }
     const response = await core.brokers.request('any', ApiVersions, request)

@@ -2,9 +2,11 @@
 
 import { behaviours } from './behaviours.ts'
 import type { InteropClient } from './client.ts'
+import { foreignTransactions } from './foreign-transactions.ts'
 import { openKlamm } from './klamm.ts'
 import { openPlatformatic } from './platformatic.ts'
 import type { Site } from './site.ts'
+import { transactionScenarios } from './transaction-scenarios.ts'
 import { whatIsMissing } from './unsupported.ts'
 
 export interface Cell {
@@ -27,4 +29,19 @@ export function cellsOf(site: Site, clients: readonly InteropClient[]): Cell[] {
       return { client: client.name, behaviour: name, run }
     })
   })
+}
+
+/** The transactional programs of these clients. */
+export function transactionCellsOf(site: Site, clients: readonly string[]): Cell[] {
+  return [...transactionScenarios, ...foreignTransactions]
+    .filter(({ client }) => clients.includes(client))
+    .map(({ client, name, check }) => ({
+      client,
+      behaviour: name,
+      run: () =>
+        whatIsMissing(async () => {
+          await site.demand('EndTxn')
+          await check(site)
+        }),
+    }))
 }

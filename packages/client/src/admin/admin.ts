@@ -25,6 +25,7 @@ import {
   listGroups,
   listGroupsByBroker,
 } from './groups.ts'
+import * as hanging from './hanging-transactions.ts'
 import type { TopicPartition } from './leaders.ts'
 import * as logDirs from './log-dirs.ts'
 import { type MemberToRemove, type RemoveMembersRequest, removeMembers } from './members.ts'
@@ -54,6 +55,7 @@ import {
   type DeleteTopicsRequest,
   deleteTopics,
 } from './topics.ts'
+import * as transactions from './transactions.ts'
 import { addVoter, type QuorumVoter, removeVoter } from './voters.ts'
 
 export interface CloseOptions {
@@ -250,6 +252,44 @@ export class Admin implements AsyncDisposable {
     options?: O,
   ): Promise<Results<O, TopicPartition, TopicPartition>> {
     return groupOffsets.deleteOffsets(this.#core, request, options)
+  }
+
+  // Transactions
+
+  listTransactions(
+    options?: transactions.ListTransactionsOptions,
+  ): Promise<transactions.TransactionOverview[]> {
+    return transactions.listTransactions(this.#core, options)
+  }
+
+  describeTransactions<O extends ManyOptions = ManyOptions>(
+    transactionalIds: readonly string[],
+    options?: O,
+  ): Promise<Results<O, string, transactions.TransactionDescription>> {
+    return transactions.describeTransactions(this.#core, transactionalIds, options)
+  }
+
+  /** Fences the current producers of these transactional ids and aborts their open transactions. */
+  fenceProducers<O extends ManyOptions = ManyOptions>(
+    transactionalIds: readonly string[],
+    options?: O,
+  ): Promise<Results<O, string, transactions.FencedProducer>> {
+    return transactions.fenceProducers(this.#core, transactionalIds, options)
+  }
+
+  /** Finds transactions that are open in a partition but unknown to their coordinator. */
+  findHangingTransactions(
+    options?: hanging.FindHangingOptions,
+  ): Promise<hanging.HangingTransaction[]> {
+    return hanging.findHangingTransactions(this.#core, options)
+  }
+
+  /** Aborts a hanging transaction in one partition. For any other, use `fenceProducers`. */
+  abortTransaction(
+    transaction: hanging.TransactionToAbort,
+    options?: AdminCallOptions,
+  ): Promise<hanging.HangingTransaction> {
+    return hanging.abortTransaction(this.#core, transaction, options)
   }
 
   // Configs

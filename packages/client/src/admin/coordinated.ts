@@ -1,39 +1,41 @@
-// Routes group requests to each group's coordinator, and rediscovers it when it has moved.
+// Routes requests to group and transaction coordinators, and rediscovers those that have moved.
 
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import type { CoordinatorType } from '../metadata/coordinators.ts'
 import type { Deadline } from './call.ts'
 import { groupedBy, isOfItem, requestEach } from './results.ts'
 
-/** Sends each coordinator one request for its groups. */
+/** Sends each coordinator one request for its groups or transactional ids. */
 export async function requestCoordinators<T>(
   core: ClientCore,
-  groupIds: readonly string[],
+  keys: readonly string[],
   deadline: Deadline,
   ask: (brokerId: number, share: readonly string[]) => Promise<ReadonlyMap<string, T | KafkaError>>,
+  type: CoordinatorType = 'group',
 ): Promise<Map<string, T | KafkaError>> {
   const failed = new Map<string, KafkaError>()
   const coordinators = new Map<string, number>()
-  const find = async (groupId: string): Promise<void> => {
+  const find = async (key: string): Promise<void> => {
     const options = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     try {
-      coordinators.set(groupId, await core.coordinators.find('group', groupId, options))
+      coordinators.set(key, await core.coordinators.find(type, key, options))
     } catch (error) {
       if (!isOfItem(error)) throw error
-      failed.set(groupId, error)
+      failed.set(key, error)
     }
   }
-  await Promise.all(groupIds.map(find))
-  const shares = groupedBy(coordinators.keys(), groupId => coordinators.get(groupId) ?? -1)
+  await Promise.all(keys.map(find))
+  const shares = groupedBy(coordinators.keys(), key => coordinators.get(key) ?? -1)
   const forget = (share: readonly string[]): void => {
-    for (const groupId of share) core.coordinators.forget('group', groupId)
+    for (const key of share) core.coordinators.forget(type, key)
   }
   const results = await requestEach(shares, ask, forget)
-  for (const [groupId, result] of results) {
-    if (KafkaError.is(result) && isMoved(result)) core.coordinators.forget('group', groupId)
+  for (const [key, result] of results) {
+    if (KafkaError.is(result) && isMoved(result)) core.coordinators.forget(type, key)
   }
-  for (const [groupId, error] of failed) results.set(groupId, error)
+  for (const [key, error] of failed) results.set(key, error)
   return results
 }
 

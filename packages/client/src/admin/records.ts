@@ -70,6 +70,8 @@ export interface ActiveProducer {
   readonly lastSequence: number
   /** In ms since the epoch; -1 if unknown. */
   readonly lastTimestamp: number
+  /** Of the coordinator that wrote the producer's last marker; -1 if there is none. */
+  readonly coordinatorEpoch: number
   /** First offset of the producer's open transaction; -1 if there is none. */
   readonly currentTxnStartOffset: number
 }

@@ -3,6 +3,7 @@
 import { ListOffsets, type ListOffsetsRequest } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { isReadCommitted } from '../isolation-level.ts'
 import {
   type AdminCallOptions,
   type Deadline,
@@ -37,7 +38,12 @@ export interface FoundOffset extends TopicPartition {
 }
 
 export interface OffsetOptions {
-  readonly isolationLevel?: 'readUncommitted' | 'readCommitted' | undefined
+  readonly isolationLevel?:
+    | 'read_uncommitted'
+    | 'read_committed'
+    | 'readUncommitted'
+    | 'readCommitted'
+    | undefined
 }
 
 const timestamps = { earliest: -2, latest: -1, maxTimestamp: -3 } as const
@@ -52,7 +58,7 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
     const message = `offsets of ${topic}-${partition}: the timestamp must be a non-negative integer (ms since the epoch), got ${at}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
-  const isolationLevel = options?.isolationLevel === 'readCommitted' ? 1 : 0
+  const isolationLevel = isReadCommitted(options?.isolationLevel) ? 1 : 0
   const nameOf = ({ topic, partition }: OffsetQuery): string => `offset of ${topic}-${partition}`
   return settleMany(core, queries, options, { name: nameOf }, (pending, deadline) =>
     requestLeaders(core, pending, deadline, async (brokerId, share) => {

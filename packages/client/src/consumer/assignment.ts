@@ -42,6 +42,11 @@ export class Assignment<K, V> {
     return this.get(topic, partition)?.fetch ?? this.#lastPositions.get(`${topic}-${partition}`)
   }
 
+  /** Whether a handler from an earlier assignment of the partition is still running. */
+  hasUnfinishedHandler({ key }: OwnedPartition<K, V>): boolean {
+    return this.#unfinishedHandlers.has(key)
+  }
+
   /** Whether any of these topics has a different id than its assigned partitions. */
   isAnyRecreated(topics: readonly TopicInfo[]): boolean {
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))

@@ -2,6 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { KafkaError } from '../errors.ts'
+import { isReadCommitted } from '../isolation-level.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import {
   isRecordErrorAction,
@@ -169,7 +170,7 @@ export function resolveConsumerOptions<K, V>(
     maxBytesPerPartition: positive(options, 'maxBytesPerPartition', 1024 * 1024),
     minBytes: positive(options, 'minBytes', 1),
     maxWaitMs: positive(options, 'maxWaitMs', 500),
-    isReadCommitted: options.isolationLevel === 'read_committed',
+    isReadCommitted: isReadCommitted(options.isolationLevel),
     rackId: options.rackId,
     key: options.key,
     value: options.value,

@@ -5,6 +5,8 @@ import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
+import { consumerCommitter } from '../transaction/consumer-committer.ts'
+import { type Committer, committerFor } from '../transaction/transaction-offsets.ts'
 import { caughtUp } from './caught-up.ts'
 import type { OffsetToCommit } from './commit/commit-request.ts'
 import {
@@ -206,7 +208,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Waits while the member rejoins, but not during a revocation, so a handler may await it.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
-    const { committer, waiters } = this.#requireEngine('groupMetadata')
+    // Also during `close`, whose handlers still commit their transactions.
+    const { committer, waiters } = this.#engine ?? this.#requireEngine('groupMetadata')
     const { groupId } = this.#options
     if (committer === undefined || groupId === undefined) throw noGroupError()
     const owner = of?.[ownerOf]()
@@ -216,6 +219,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       if (identity !== undefined) return { groupId, ...identity, groupInstanceId }
       await waiters.until(() => committer.identity !== undefined, signal)
     }
+  }
+
+  [committerFor](partitions: readonly TopicPartition[]): Committer {
+    return consumerCommitter(this, this.#engine ?? this.#requireEngine('sendOffsets'), partitions)
   }
 
   /**

@@ -138,8 +138,8 @@ export type {
   ProducerRecord,
   RecordMetadata,
   TopicMessages,
-  Transaction,
 } from './producer/producer.ts'
+export type { Transaction } from './producer/transaction.ts'
 export type { RetryOptions } from './retries.ts'
 export type {
   AuthenticationProviderArgs,

@@ -68,15 +68,6 @@ export interface ClientSettings {
   readonly closing?: Closing
 }
 
-/** Throws KafkaJSNonRetriableError if any of the named, unsupported options is set. */
-export function requireSupported(given: object, names: readonly string[]): void {
-  for (const name of names) {
-    const value = (given as Readonly<Record<string, unknown>>)[name]
-    if (value === undefined || value === null) continue
-    throw new KafkaJSNonRetriableError(`${name} is not supported by @klamm/client/kafkajs yet`)
-  }
-}
-
 /** Resolves the bootstrap servers for one connect. */
 export function brokersOf({ brokers }: KafkaConfig): readonly string[] | Promise<string[]> {
   return typeof brokers === 'function' ? Promise.resolve().then(brokers) : brokers

@@ -71,6 +71,7 @@ export class BatchBytes implements RecordSink {
         compression: settings.compression,
         producerId: identity?.producerId,
         producerEpoch: identity?.producerEpoch,
+        isTransactional: identity?.isTransactional,
         baseSequence: identity === undefined ? undefined : baseSequence,
       })
     } else if (numbering !== this.#numbering && identity !== undefined) {

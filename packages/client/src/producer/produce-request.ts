@@ -2,6 +2,7 @@
 
 import { zeroUuid } from '@klamm/base'
 import { errorNameOf, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
+import { requestVersions, type Session } from '../transaction/coordinator-requests.ts'
 import type { BatchAnswer } from './accumulator/reactions.ts'
 import type { Shipment } from './accumulator/shipping.ts'
 import type { BatchBytes } from './batch-bytes.ts'
@@ -12,7 +13,7 @@ type TopicData = ProduceRequest['topicData'][number]
 
 export interface Outgoing {
   readonly body: ProduceRequest
-  /** 12 when the id of some topic is unknown: version 13 names topics by id alone. */
+  /** At most 12 when the id of some topic is unknown: version 13 names topics by id alone. */
   readonly maxVersion: number | undefined
   /** Finds the batch that a partition response refers to, by topic name or id. */
   find(name: string, topicId: string, partition: number): Item | undefined
@@ -21,12 +22,14 @@ export interface Outgoing {
 export interface RequestDetails {
   /** How long the leader may wait for its replicas. */
   readonly timeoutMs: number
+  /** Undefined for a producer without transactions. */
+  readonly session?: Session | undefined
   topicIdOf(topic: string): string | undefined
 }
 
 export function produceRequest(
   { acks, batches }: Shipment<BatchBytes, SendCall>,
-  { timeoutMs, topicIdOf }: RequestDetails,
+  { timeoutMs, session, topicIdOf }: RequestDetails,
 ): Outgoing {
   const byName = new Map<string, { items: Map<number, Item>; data: TopicData }>()
   const nameOf = new Map<string, string>()
@@ -47,12 +50,12 @@ export function produceRequest(
   }
   return {
     body: {
-      transactionalId: null,
+      transactionalId: session?.transactionalId ?? null,
       acks: acks === 'all' ? -1 : acks,
       timeoutMs,
       topicData: [...byName.values()].map(({ data }) => data),
     },
-    maxVersion: hasIds ? undefined : 12,
+    maxVersion: (session && requestVersions[session.version].produce) ?? (hasIds ? undefined : 12),
     find(name, topicId, partition) {
       const known = name === '' ? nameOf.get(topicId) : name
       return known === undefined ? undefined : byName.get(known)?.items.get(partition)

@@ -55,4 +55,11 @@ export interface ProducerOptions<K, V> {
   readonly partitioner?: PartitionerName | Partitioner | PartitionFunction | undefined
   /** Whether the broker may create a topic that does not exist. Default: true. */
   readonly allowAutoTopicCreation?: boolean | undefined
+  /**
+   * Makes the producer transactional: it then sends only inside `transaction`. A new producer with
+   * the same id fences this one and aborts its open transaction.
+   */
+  readonly transactionalId?: string | undefined
+  /** A transaction must commit within this many ms of its first write. Default: 1 min. */
+  readonly transactionTimeoutMs?: number | undefined
 }

@@ -6,6 +6,14 @@ import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
 import { abortedError, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
+import type {
+  Transaction,
+  TransactionOptions,
+  TransactionScope,
+} from '../transaction/transaction.ts'
+import { TransactionDriver } from '../transaction/transaction-driver.ts'
+import { invalid } from '../transaction/transaction-options.ts'
+import { Transactions } from '../transaction/transactions.ts'
 import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
 import { Flushes } from './flushes.ts'
@@ -45,6 +53,9 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #flushes = new Flushes()
   readonly #intake: Intake
   readonly #sender: Sender
+  /** Both are undefined without a `transactionalId`. */
+  readonly #driver: TransactionDriver | undefined
+  readonly #transactions: Transactions<K, V> | undefined
   #isClosed = false
   #closeTimeoutMs = 30_000
   readonly #close = once(() => this.#shutDown())
@@ -53,19 +64,36 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   constructor(core: ClientCore, given: ProducerOptions<K, V> = {}) {
     const { env, options: coreOptions } = core
     const options = resolveProducerOptions(given, env.random.fork('producer'))
-    const accumulator = new Accumulator<BatchBytes, SendCall>({
+    const onReady = (): void => this.#sender.wake()
+    const driver =
+      options.transactions &&
+      new TransactionDriver({
+        core,
+        settings: options.transactions,
+        onBegin: identity => accumulator.identified(identity),
+        onAdmitted: onReady,
+      })
+    const accumulator: Accumulator<BatchBytes, SendCall> = new Accumulator({
       ...options,
       sinks: batchSinks<SendCall>(),
       random: env.random.fork('retries'),
       maxRequestBytes: Math.max(maxRequestBytes, options.batchBytes),
       retry: coreOptions.retry,
+      admits: driver?.admits,
     })
     this.#core = core
     this.#options = options
     this.#calls = new SendCallFactory(given, options)
-    const onReady = (): void => this.#sender.wake()
     this.#intake = new Intake({ core, accumulator, options, onReady })
-    this.#sender = new Sender({ core, accumulator, flushes: this.#flushes, intake: this.#intake })
+    this.#sender = new Sender({
+      core,
+      accumulator,
+      flushes: this.#flushes,
+      intake: this.#intake,
+      transactions: driver,
+    })
+    this.#driver = driver
+    this.#transactions = driver && this.#openTransactions(driver)
     const { signal } = core.scope
     if (signal.aborted) this.#abandon()
     else signal.addEventListener('abort', () => this.#abandon())
@@ -73,12 +101,15 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   /**
    * Connects now; rejects with ERR_CONNECTION if no broker is reachable. Optional: the first `send`
-   * connects too, and waits for brokers to become available.
+   * connects too, and waits for brokers to become available. A transactional producer fences its
+   * predecessors now, instead of at its first transaction.
    */
   async connect({ signal }: SendOptions = {}): Promise<void> {
     this.#throwIfClosed()
     const { env, metadata, options, scope } = this.#core
     await metadata.refresh(signal)
+    if (this.#driver !== undefined)
+      return await this.#driver.ready(options.requestTimeoutMs, signal)
     if (!this.#options.isIdempotent) return
     const deadlineMs = env.clock.monotonicMs() + options.requestTimeoutMs
     const closed = scope.signal
@@ -94,31 +125,12 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    * ERR_BUFFER_FULL nothing was sent.
    */
   send(record: ProducerRecord<K, V>, options: SendOptions = {}): Promise<RecordMetadata[]> {
-    try {
-      const call = this.#prepare(record.topic, record.messages, record)
-      return this.#start([call], call, options.signal)
-    } catch (error) {
-      return Promise.reject(error)
-    }
+    return this.#driver === undefined ? this.#send(record, options) : outsideTransaction()
   }
 
   /** Like `send`, for several topics. Results are ordered by topic, then by message, as given. */
-  async sendBatch(
-    batch: ProducerBatch<K, V>,
-    options: SendOptions = {},
-  ): Promise<RecordMetadata[]> {
-    const calls = batch.topicMessages.map(({ topic, messages }) => {
-      return this.#prepare(topic, messages, batch)
-    })
-    const results = await Promise.allSettled(
-      calls.map(call => this.#start(calls, call, options.signal)),
-    )
-    const stored: RecordMetadata[] = []
-    for (const result of results) {
-      if (result.status === 'rejected') throw result.reason
-      for (const metadata of result.value) stored.push(metadata)
-    }
-    return stored
+  sendBatch(batch: ProducerBatch<K, V>, options: SendOptions = {}): Promise<RecordMetadata[]> {
+    return this.#driver === undefined ? this.#sendBatch(batch, options) : outsideTransaction()
   }
 
   /**
@@ -130,6 +142,23 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       { ...settingsIn(record), topic: record.topic, messages: [record] },
       options,
     ).then(([metadata]) => metadata as RecordMetadata)
+  }
+
+  /**
+   * Runs `work` in a transaction, commits when it returns, and resolves with its result. Aborts if
+   * it throws or any of its writes fails, and rejects with that error. ERR_COMMIT_UNKNOWN is the
+   * only error after which the transaction may have committed. One transaction runs at a time.
+   */
+  async transaction<T>(
+    work: (transaction: TransactionScope<K, V>) => T | PromiseLike<T>,
+    options: TransactionOptions = {},
+  ): Promise<T> {
+    return await this.#requireTransactions().run(work, options)
+  }
+
+  /** Like `transaction`, but the caller commits or aborts. */
+  async beginTransaction(options: TransactionOptions = {}): Promise<Transaction<K, V>> {
+    return await this.#requireTransactions().begin(options)
   }
 
   /**
@@ -152,6 +181,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   /**
    * Stops accepting records, delivers pending ones until the timeout, and closes the connections.
    * Sends still pending then reject with ERR_CLOSED. Repeated calls wait for the same shutdown.
+   * An open transaction is aborted, unless its commit was requested.
    */
   close({ timeoutMs }: CloseOptions = {}): Promise<void> {
     if (timeoutMs !== undefined && !this.#isClosed) this.#closeTimeoutMs = timeoutMs
@@ -160,6 +190,47 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  #openTransactions(driver: TransactionDriver): Transactions<K, V> {
+    return new Transactions({
+      driver,
+      timeoutMs: this.#options.deliveryTimeoutMs,
+      send: record => this.#send(record, {}),
+      sendBatch: batch => this.#sendBatch(batch, {}),
+      flush: () => void this.flush(),
+      abandon: cause => this.#sender.abandon({ code: cause.code, message: cause.message, cause }),
+    })
+  }
+
+  #requireTransactions(): Transactions<K, V> {
+    this.#throwIfClosed()
+    if (this.#transactions !== undefined) return this.#transactions
+    throw invalid('the producer option transactionalId must be set to use transactions')
+  }
+
+  #send(record: ProducerRecord<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
+    try {
+      const call = this.#prepare(record.topic, record.messages, record)
+      return this.#start([call], call, options.signal)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  async #sendBatch(batch: ProducerBatch<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
+    const calls = batch.topicMessages.map(({ topic, messages }) => {
+      return this.#prepare(topic, messages, batch)
+    })
+    const results = await Promise.allSettled(
+      calls.map(call => this.#start(calls, call, options.signal)),
+    )
+    const stored: RecordMetadata[] = []
+    for (const result of results) {
+      if (result.status === 'rejected') throw result.reason
+      for (const metadata of result.value) stored.push(metadata)
+    }
+    return stored
   }
 
   #prepare(
@@ -234,8 +305,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   #throwIfClosed(): void {
-    if (!this.#isClosed) return
-    throw new KafkaError('ERR_CLOSED', 'the producer was closed', { fatal: true })
+    if (this.#isClosed) throw closedError()
   }
 
   async #shutDown(): Promise<void> {
@@ -243,6 +313,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     const { clock } = this.#core.env
     using deadline = new Deadline(clock, this.#closeTimeoutMs, 'closing the producer')
     try {
+      if (this.#transactions !== undefined)
+        await this.#transactions.close(closedError(), deadline.signal)
       await this.flush({ signal: deadline.signal })
       await this.#sender.confirmReceipt(deadline.signal)
     } catch (error) {
@@ -255,10 +327,20 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   /** Fails all pending sends; records in flight may or may not be stored. */
   #abandon(): void {
     this.#isClosed = true
+    this.#driver?.fail(closedError())
     this.#sender.abandon({ code: 'ERR_CLOSED', message: 'the producer was closed' })
     this.#sender[Symbol.dispose]()
     this.#intake[Symbol.dispose]()
   }
+}
+
+function closedError(): KafkaError {
+  return new KafkaError('ERR_CLOSED', 'the producer was closed', { fatal: true })
+}
+
+function outsideTransaction(): Promise<never> {
+  const problem = 'a producer with a transactionalId sends only in transactions'
+  return Promise.reject(invalid(`${problem}: use producer.transaction(tx => tx.send(...))`))
 }
 
 function settingsIn({ acks, compression }: SendSettings): SendSettings {

@@ -3,6 +3,10 @@
 import type { Random } from '@klamm/base'
 import { type CompressionName, compressionNames } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
+import {
+  type TransactionSettings,
+  transactionSettingsOf,
+} from '../transaction/transaction-options.ts'
 import type { Acks, BatchSettings } from './accumulator/batch.ts'
 import type { SendSettings } from './messages.ts'
 import { partitionerNamed } from './partitioners/named.ts'
@@ -21,6 +25,7 @@ export interface ResolvedProducerOptions {
   readonly maxInFlight: number
   readonly partitioner: Partitioner
   readonly allowAutoTopicCreation: boolean
+  readonly transactions: TransactionSettings | undefined
 }
 
 /** How many batches of a producer a broker remembers per partition (KIP-98). */
@@ -40,6 +45,13 @@ export function resolveProducerOptions<K, V>(
   const isIdempotent = options.idempotent ?? acks === 'all'
   if (isIdempotent && acks !== 'all') {
     throw invalid(`acks must be 'all' with idempotence, got ${acks}`)
+  }
+  const transactions = transactionSettingsOf(options)
+  if (transactions !== undefined && !isIdempotent) {
+    const given = acks === 'all' ? 'idempotent: false' : `acks: ${acks}`
+    throw invalid(
+      `a producer with a transactionalId must be idempotent with acks 'all', got ${given}`,
+    )
   }
   const maxInFlight = integer('maxInFlight', options.maxInFlight ?? 5, 1)
   if (isIdempotent && maxInFlight > maxIdempotentInFlight) {
@@ -64,6 +76,7 @@ export function resolveProducerOptions<K, V>(
     maxInFlight,
     partitioner: partitionerOf(options.partitioner, Math.min(batchBytes, stickyRunBytes), random),
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
+    transactions,
   }
 }
 

@@ -37,6 +37,9 @@ export class SendCallFactory<K, V> {
     if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`, topic)
     const { deliveryTimeoutMs, settings: own } = this.#options
     const settings = settingsOf(given, own)
+    if (this.#options.transactions !== undefined && settings.acks !== 'all') {
+      throw invalid(`acks must be 'all' in a transaction, got ${settings.acks}`, topic)
+    }
     const call = new SendCall(
       {
         topic,

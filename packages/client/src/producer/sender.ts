@@ -7,6 +7,7 @@ import { ApiVersions, Produce, type ProduceRequest, type ProduceResponse } from 
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { introduction } from '../network/channel.ts'
+import type { TransactionDriver } from '../transaction/transaction-driver.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
 import type { Failure } from './accumulator/reactions.ts'
 import type { Settlement } from './accumulator/settlement.ts'
@@ -28,6 +29,7 @@ export interface SenderOptions {
   readonly accumulator: Accumulator<BatchBytes, SendCall>
   readonly flushes: Flushes
   readonly intake: Intake
+  readonly transactions: TransactionDriver | undefined
 }
 
 export class Sender implements Disposable {
@@ -35,6 +37,7 @@ export class Sender implements Disposable {
   readonly #accumulator: Accumulator<BatchBytes, SendCall>
   readonly #flushes: Flushes
   readonly #intake: Intake
+  readonly #transactions: TransactionDriver | undefined
   readonly #leaders: LeaderView
   readonly #identification: Identification
   /** Brokers whose latest Produce request had acks 0. */
@@ -45,7 +48,8 @@ export class Sender implements Disposable {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
 
-  constructor({ core, accumulator, flushes, intake }: SenderOptions) {
+  constructor({ core, accumulator, flushes, intake, transactions }: SenderOptions) {
+    this.#transactions = transactions
     this.#core = core
     this.#accumulator = accumulator
     this.#flushes = flushes
@@ -122,7 +126,8 @@ export class Sender implements Disposable {
     this.#settleCalls()
     this.#intake.admit()
     for (const topic of this.#accumulator.takeLeaderless()) this.#core.metadata.invalidate(topic)
-    if (this.#accumulator.wantsIdentity) this.#identification.start()
+    if (this.#transactions !== undefined) this.#transactions.kick()
+    else if (this.#accumulator.wantsIdentity) this.#identification.start()
     this.#setTimer(Math.min(this.#accumulator.wakeAtMs, this.#intake.wakeAtMs), nowMs)
   }
 
@@ -139,6 +144,7 @@ export class Sender implements Disposable {
     const { brokers, metadata, options } = this.#core
     const { body, maxVersion, find } = produceRequest(shipment, {
       timeoutMs: Math.round(options.requestTimeoutMs * shareForReplicas),
+      session: this.#transactions?.session,
       topicIdOf: topic => metadata.cached(topic)?.topicId,
     })
     const { brokerId, acks } = shipment
@@ -237,6 +243,15 @@ export class Sender implements Disposable {
     for (const settlement of settlements) {
       notifyOwners(settlement)
       this.#publish(settlement)
+    }
+    if (this.#transactions === undefined) return
+    // The transaction will abort, and batches behind the failed one could not be sent anyway.
+    for (const { queue, outcome } of settlements) {
+      if (outcome.kind === 'stored') continue
+      const { code, message = code } = outcome.kind === 'failed' ? outcome.failure : outcome
+      const reason = `the transaction failed in ${queue.topic}-${queue.partition}: ${message}`
+      this.abandon({ code, message: reason })
+      return
     }
   }
 

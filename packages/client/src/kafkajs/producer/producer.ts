@@ -4,8 +4,8 @@ import type { CompressionName } from '@klamm/protocol'
 import type { ClientCore } from '../../core.ts'
 import type { RecordMetadata as OurMetadata } from '../../producer/messages.ts'
 import { Producer as OurProducer } from '../../producer/producer.ts'
+import type { TransactionScope } from '../../transaction/transaction.ts'
 import type { CompressionTypes } from '../constants.ts'
-import type { Offsets } from '../consumer/run-config.ts'
 import { KafkaJSError, KafkaJSNonRetriableError } from '../errors.ts'
 import {
   type InstrumentationEvent,
@@ -17,10 +17,11 @@ import { Link } from '../link.ts'
 import type { Logger } from '../logger.ts'
 import type { Message } from '../messages.ts'
 import { NetworkEvents } from '../network-events.ts'
-import { brokersOf, openClient, requireSupported, type Shared } from '../options.ts'
+import { brokersOf, openClient, type Shared } from '../options.ts'
 import { type RetryOptions, retried, waitsOf } from '../retries.ts'
-import { translated, translatedAfterRetries } from '../translation.ts'
+import { translated } from '../translation.ts'
 import { type ICustomPartitioner, ownPartitioner, placed } from './partitioners.ts'
+import { kafkaJsTransaction, reported, type Transaction } from './transaction.ts'
 
 export interface ProducerConfig {
   /** Default: `Partitioners.DefaultPartitioner`. */
@@ -30,8 +31,8 @@ export interface ProducerConfig {
   metadataMaxAge?: number
   allowAutoTopicCreation?: boolean
   idempotent?: boolean
-  /** Rejected: transactions are not supported yet. */
   transactionalId?: string
+  /** In ms. Default: 60 s. */
   transactionTimeout?: number
   maxInFlightRequests?: number
 }
@@ -68,16 +69,9 @@ export interface RecordMetadata {
   logStartOffset?: string
 }
 
-interface Sender {
+export interface Sender {
   send(record: ProducerRecord): Promise<RecordMetadata[]>
   sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]>
-}
-
-export interface Transaction extends Sender {
-  sendOffsets(offsets: Offsets & { consumerGroupId: string }): Promise<void>
-  commit(): Promise<void>
-  abort(): Promise<void>
-  isActive(): boolean
 }
 
 const compressions: readonly CompressionName[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -102,10 +96,11 @@ export class Producer implements Sender {
   readonly #network: NetworkEvents
   /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
-  readonly #link = new Link(() => this.#open())
+  readonly #link = new Link(() => this.#open(undefined))
+  /** A second native producer, because KafkaJS also sends outside transactions. */
+  readonly #transactional = new Link(() => this.#open(this.#config.transactionalId))
 
   constructor(shared: Shared, config: ProducerConfig) {
-    requireSupported(config, ['transactionalId'])
     const { createPartitioner } = config
     this.#shared = shared
     this.#config = config
@@ -130,8 +125,8 @@ export class Producer implements Sender {
   }
 
   async disconnect(): Promise<void> {
-    const connected = this.#link.disconnect()
-    await translated(async () => connected?.producer.close())
+    const connected = [this.#link.disconnect(), this.#transactional.disconnect()]
+    await translated(() => Promise.all(connected.map(each => each?.producer.close())))
     this.#events.emit('producer.disconnect', null)
   }
 
@@ -144,37 +139,19 @@ export class Producer implements Sender {
     return this.sendBatch({ ...settings, topicMessages: [{ topic, messages }] })
   }
 
-  async sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
-    const { topicMessages = [], acks = -1, compression = 0 } = batch
-    for (const { topic, messages } of topicMessages) requireMessages(topic, messages)
-    if (acks !== -1 && acks !== 0 && acks !== 1)
-      throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
-    if (this.isIdempotent() && acks !== -1) throw invalid('an idempotent producer must use acks -1')
-    const compressionName = compressions[compression]
-    if (compressionName === undefined)
-      throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
-    const connected = this.#link.client
-    if (connected === undefined) throw new KafkaJSError('the producer is not connected')
-    const stored = await translatedAfterRetries(async () => {
-      const partition = this.#partition
-      const inPlace =
-        partition === undefined
-          ? topicMessages
-          : await Promise.all(topicMessages.map(each => this.#place(connected, partition, each)))
-      return connected.producer.sendBatch({
-        acks,
-        compression: compressionName,
-        topicMessages: inPlace.map(({ topic, messages }) => {
-          return { topic, messages: messages.map(ourMessage) }
-        }),
-      })
-    })
-    return acks === 0 ? [] : byPartition(stored)
+  sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
+    return this.#send(batch, undefined)
   }
 
-  /** Transactions are not supported yet: rejects with KafkaJSNonRetriableError. */
+  /** Begins a transaction. The first call fences earlier producers with the same id. */
   async transaction(): Promise<Transaction> {
-    throw invalid('transactions are not supported by @klamm/client/kafkajs yet')
+    if (!this.#config.transactionalId)
+      throw invalid('transactionalId must be set to use transactions')
+    if (this.#link.client !== undefined) await this.#transactional.connect()
+    const connected = this.#transactional.client
+    if (connected === undefined) throw new KafkaJSError('the producer is not connected')
+    const ours = await reported(() => connected.producer.beginTransaction())
+    return kafkaJsTransaction(ours, batch => this.#send(batch, ours))
   }
 
   /** Adds an event listener and returns a function that removes it. */
@@ -189,7 +166,40 @@ export class Producer implements Sender {
     return this.#logger
   }
 
-  async #open(): Promise<Connected> {
+  async #send(
+    batch: ProducerBatch,
+    transaction: TransactionScope | undefined,
+  ): Promise<RecordMetadata[]> {
+    const { topicMessages = [], acks = -1, compression = 0 } = batch
+    for (const { topic, messages } of topicMessages) requireMessages(topic, messages)
+    if (acks !== -1 && acks !== 0 && acks !== 1)
+      throw invalid(`acks must be -1, 0 or 1, got ${acks}`)
+    if ((this.isIdempotent() || transaction !== undefined) && acks !== -1) {
+      throw invalid(`an idempotent or transactional producer must use acks -1, got ${acks}`)
+    }
+    const compressionName = compressions[compression]
+    if (compressionName === undefined)
+      throw invalid(`compression must be one of CompressionTypes, got ${compression}`)
+    const connected = this.#link.client
+    if (connected === undefined) throw new KafkaJSError('the producer is not connected')
+    const stored = await reported(async () => {
+      const partition = this.#partition
+      const inPlace =
+        partition === undefined
+          ? topicMessages
+          : await Promise.all(topicMessages.map(each => this.#place(connected, partition, each)))
+      return (transaction ?? connected.producer).sendBatch({
+        acks,
+        compression: compressionName,
+        topicMessages: inPlace.map(({ topic, messages }) => {
+          return { topic, messages: messages.map(ourMessage) }
+        }),
+      })
+    })
+    return acks === 0 ? [] : byPartition(stored)
+  }
+
+  async #open(transactionalId: string | undefined): Promise<Connected> {
     const { metadataMaxAge, createPartitioner, maxInFlightRequests, idempotent } = this.#config
     const { requestTimeout = 30_000 } = this.#shared.config
     const core = openClient(this.#shared, await brokersOf(this.#shared.config), {
@@ -200,7 +210,9 @@ export class Producer implements Sender {
       closing: { close: timeoutMs => producer.close({ timeoutMs }) },
     })
     const producer: OurProducer = new OurProducer(core, {
-      idempotent,
+      idempotent: transactionalId !== undefined || idempotent,
+      transactionalId,
+      transactionTimeoutMs: this.#config.transactionTimeout,
       partitioner: ownPartitioner(createPartitioner),
       maxInFlight: Math.min(maxInFlightRequests || maxInFlight, maxInFlight),
       allowAutoTopicCreation: this.#mayCreate,

@@ -13,6 +13,7 @@ import {
   type Failure,
   isBeforeAppend,
   reactionTo,
+  transactionBackoff,
 } from './reactions.ts'
 import { renumberingFailure } from './renumbering.ts'
 import type { Settlement } from './settlement.ts'
@@ -27,6 +28,8 @@ export interface AccumulatorOptions<S extends RecordSink, T> extends ShippingLim
   readonly batchBytes: number
   readonly maxBufferedBytes: number
   readonly retry: BackoffOptions
+  /** For a transactional producer: whether the partition's batches may be sent now. */
+  readonly admits?: ((partition: PartitionQueue<S, T>) => boolean) | undefined
 }
 
 /**
@@ -178,8 +181,11 @@ export class Accumulator<S extends RecordSink, T> {
     const failure: Failure = { code: error, message }
     batch.lastFailure = failure
     if (!isBeforeAppend(error)) batch.mayBeStored = true
-    if (reaction === 'newProducerId') this.#forgetIdentity(batch.identity)
-    if (batch.isAbandoned) this.#fail(queue, batch, failure)
+    const isTransactional = batch.identity?.isTransactional === true
+    const needsEpoch =
+      reaction === 'newProducerId' || (reaction === 'outOfSequence' && queue.isFirst(batch))
+    if (reaction === 'newProducerId' && !isTransactional) this.#forgetIdentity(batch.identity)
+    if (batch.isAbandoned || (isTransactional && needsEpoch)) this.#fail(queue, batch, failure)
     else if (reaction === 'outOfSequence' || reaction === 'newProducerId') {
       const fatal = renumberingFailure(batch, failure, queue.wasIdleBefore(batch))
       if (fatal === undefined) queue.outOfSequence(batch, nowMs + this.#backoffMs(batch))
@@ -283,6 +289,7 @@ export class Accumulator<S extends RecordSink, T> {
       this.#wakeAtMs = Math.min(this.#wakeAtMs, nowMs + this.#options.retry.initialMs)
       return false
     }
+    if (this.#options.admits?.(queue) === false) return false
     const mutedUntilMs = this.#shipping.mutedUntilMs(leader.leaderId)
     if (mutedUntilMs > nowMs) {
       this.#wakeAtMs = Math.min(this.#wakeAtMs, mutedUntilMs)
@@ -381,7 +388,9 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   #backoffMs(batch: Batch<S, T>): number {
-    return backoffMs(this.#options.retry, batch.attempts, this.#options.random)
+    const { retry, random } = this.#options
+    const isRoutine = batch.lastFailure?.code === 'CONCURRENT_TRANSACTIONS'
+    return backoffMs(isRoutine ? transactionBackoff(retry) : retry, batch.attempts, random)
   }
 }
 

@@ -27,6 +27,8 @@ export interface RecordSink {
 export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
+  /** Only the transaction coordinator changes this epoch, so batches are never renumbered. */
+  readonly isTransactional?: boolean | undefined
 }
 
 /**

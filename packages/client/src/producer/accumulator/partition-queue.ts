@@ -160,6 +160,11 @@ export class PartitionQueue<S extends RecordSink, T> {
     return batch.createdAtMs - this.#proof.atMs > provenForMs
   }
 
+  /** Whether no earlier batch is unsettled, which could explain a sequence error. */
+  isFirst(batch: Batch<S, T>): boolean {
+    return batch === this.#started[0]
+  }
+
   /** Removes an acknowledged batch. */
   stored(batch: Batch<S, T>, nowMs: number): void {
     this.#removeInFlight(batch)
@@ -279,6 +284,12 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!batch.isIdempotent) return batch
     const { identity } = rules
     if (identity === undefined) return undefined
+    if (identity.isTransactional === true) {
+      // A real gap aborts the transaction, and the next one has another epoch.
+      if (identity !== this.#identity) this.#restart(identity)
+      this.#nextFollowsGap = false
+      return batch
+    }
     const isOther = this.#identity?.producerId !== identity.producerId
     if ((isOther || this.#nextFollowsGap) && !this.#raiseEpoch(identity)) return undefined
     return batch
@@ -297,6 +308,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     const isProven = provenEpoch === leaderEpoch && nowMs - atMs <= provenForMs
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
+    if (identity?.isTransactional === true && identity !== this.#identity) return undefined
     // A batch after a gap may be rejected, along with those behind it. A retried batch must be
     // among the last five that the broker remembers, or it is not recognized as a duplicate.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
@@ -321,7 +333,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   #renumber(current: ProducerIdentity | undefined): boolean {
-    if (current === undefined || !this.#raiseEpoch(current)) return false
+    if (current === undefined || current.isTransactional === true) return false
+    if (!this.#raiseEpoch(current)) return false
     for (const batch of this.#started) {
       batch.followsGap = false
       batch.isOutOfSequence = false
@@ -335,16 +348,17 @@ export class PartitionQueue<S extends RecordSink, T> {
   /** Restarts at sequence 0 with a new epoch or producer id. False if the epochs are exhausted. */
   #raiseEpoch(current: ProducerIdentity): boolean {
     const own = this.#identity
-    if (own === undefined || own.producerId !== current.producerId) this.#identity = current
+    if (own === undefined || own.producerId !== current.producerId) this.#restart(current)
     else if (own.producerEpoch === maxProducerEpoch) return false
-    else {
-      const { producerId, producerEpoch } = own
-      this.#identity = { producerId, producerEpoch: producerEpoch + 1 }
-    }
+    else this.#restart({ producerId: own.producerId, producerEpoch: own.producerEpoch + 1 })
+    return true
+  }
+
+  #restart(identity: ProducerIdentity): void {
+    this.#identity = identity
     this.#nextSequence = 0
     this.#nextFollowsGap = false
     this.#proof = unproven
-    return true
   }
 
   #number(batch: Batch<S, T>): void {

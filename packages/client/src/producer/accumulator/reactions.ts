@@ -1,6 +1,7 @@
 // Maps each Produce error to the producer's reaction, and lists the errors after which the records
 // are certainly not stored.
 
+import type { BackoffOptions } from '@klamm/base'
 import { type ErrorName, isInvalidMetadata, isRetriable } from '@klamm/protocol/errors'
 
 /** A Kafka error name or a client-side error code. */
@@ -55,6 +56,14 @@ export function reactionTo(error: ErrorName): Reaction {
   return special[error] ?? (isRetriable(error) ? 'retry' : 'fail')
 }
 
+/**
+ * The backoff of transactional requests starts at 2 ms. CONCURRENT_TRANSACTIONS is routine while
+ * the markers of the previous transaction are written, which takes about that long.
+ */
+export function transactionBackoff(retry: BackoffOptions): BackoffOptions {
+  return { ...retry, initialMs: Math.min(2, retry.initialMs) }
+}
+
 /** Whether to refresh metadata before the next attempt. */
 export function callsForMetadata(error: ErrorName): boolean {
   return isInvalidMetadata(error)
@@ -85,6 +94,10 @@ const beforeAppend: ReadonlySet<ErrorName> = new Set([
   'INVALID_RECORD',
   'INVALID_PRODUCER_EPOCH',
   'INVALID_PRODUCER_ID_MAPPING',
+  'PRODUCER_FENCED',
+  'CONCURRENT_TRANSACTIONS',
+  'INVALID_TXN_STATE',
+  'TRANSACTION_ABORTABLE',
   'POLICY_VIOLATION',
   'THROTTLING_QUOTA_EXCEEDED',
 ])

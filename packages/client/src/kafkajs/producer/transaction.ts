@@ -1,0 +1,89 @@
+// KafkaJS's transaction object on top of a native transaction.
+
+import { errorCodes } from '@klamm/protocol'
+import { KafkaError } from '../../errors.ts'
+import type { Transaction as OurTransaction } from '../../transaction/transaction.ts'
+import type { Offsets } from '../consumer/run-config.ts'
+import { KafkaJSNonRetriableError, KafkaJSProtocolError } from '../errors.ts'
+import { translatedAfterRetries } from '../translation.ts'
+import type { ProducerBatch, RecordMetadata, Sender } from './producer.ts'
+
+export interface Transaction extends Sender {
+  sendOffsets(offsets: Offsets & { consumerGroupId: string }): Promise<void>
+  commit(): Promise<void>
+  abort(): Promise<void>
+  isActive(): boolean
+}
+
+/** Its methods do not use `this`, because KafkaJS programs may destructure them. */
+export function kafkaJsTransaction(
+  ours: OurTransaction,
+  send: (batch: ProducerBatch) => Promise<RecordMetadata[]>,
+): Transaction {
+  let state: 'active' | 'ended' | 'commitFailed' = 'active'
+  /** A send may fetch metadata for a custom partitioner before the native transaction sees it. */
+  const sending = new Set<Promise<unknown>>()
+  const whileActive = async <T>(use: () => Promise<T>): Promise<T> => {
+    if (state === 'active') return await reported(use)
+    throw new KafkaJSNonRetriableError('the transaction has ended; begin a new one')
+  }
+  const sendBatch = (batch: ProducerBatch): Promise<RecordMetadata[]> =>
+    whileActive(() => {
+      const sent = send(batch).finally(() => sending.delete(sent))
+      sending.add(sent)
+      return sent
+    })
+  return {
+    sendBatch,
+    send: ({ topic, messages, ...settings }) =>
+      sendBatch({ ...settings, topicMessages: [{ topic, messages }] }),
+    sendOffsets: ({ consumerGroupId, topics }) =>
+      whileActive(() => {
+        const offsets = topics.flatMap(({ topic, partitions }) =>
+          // KafkaJS's own `uncommittedOffsets` returns partitions as strings.
+          partitions.map(each => ({
+            ...each,
+            topic,
+            partition: Number(each.partition),
+            offset: Number(each.offset),
+          })),
+        )
+        return ours.sendOffsets(consumerGroupId, offsets)
+      }),
+    commit: () =>
+      whileActive(async () => {
+        state = 'ended'
+        try {
+          await Promise.all(sending)
+          await ours.commit()
+        } catch (error) {
+          state = 'commitFailed'
+          await ours[Symbol.asyncDispose]()
+          throw error
+        }
+      }),
+    async abort() {
+      // The usual `catch` around a commit calls this, and must not lose the commit's error.
+      if (state === 'commitFailed') return
+      await whileActive(() => {
+        state = 'ended'
+        return ours.abort()
+      })
+    },
+    isActive: () => state === 'active',
+  }
+}
+
+/** KafkaJS predates PRODUCER_FENCED, so its programs expect INVALID_PRODUCER_EPOCH. */
+export function reported<T>(use: () => Promise<T>): Promise<T> {
+  return translatedAfterRetries(async () => {
+    try {
+      return await use()
+    } catch (cause) {
+      if (!KafkaError.is(cause) || cause.code !== 'PRODUCER_FENCED') throw cause
+      const type = 'INVALID_PRODUCER_EPOCH'
+      const details = { message: cause.message, type, code: errorCodes[type], retriable: false }
+      throw new KafkaJSProtocolError(details, { retriable: false, cause })
+    }
+  })
+}

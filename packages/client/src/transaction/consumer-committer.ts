@@ -1,0 +1,40 @@
+// Ties transactional offsets to a consumer's ownership of their partitions. A classic coordinator
+// checks only the generation, so a handler that outlived its partition must not use a newer one.
+
+import type { Consumer } from '../consumer/consumer.ts'
+import { type Engine, notAssignedError } from '../consumer/engine.ts'
+import type { TopicPartition } from '../consumer/group/assignors/partitions.ts'
+import type { Committer } from './transaction-offsets.ts'
+import { invalid } from './transaction-options.ts'
+
+/** Throws KafkaError if the consumer may not commit offsets of these partitions. */
+export function consumerCommitter<K, V>(
+  consumer: Pick<Consumer, 'groupMetadata'>,
+  { assignment, options }: Engine<K, V>,
+  partitions: readonly TopicPartition[],
+): Committer {
+  const { groupId, autoCommit } = options
+  if (groupId === undefined || autoCommit) {
+    const why = 'an automatic commit could overwrite the offsets of a transaction'
+    throw invalid(`sendOffsets needs a consumer with a groupId and autoCommit: false; ${why}`)
+  }
+  const owners = partitions.map(({ topic, partition }) => {
+    const owned = assignment.get(topic, partition)
+    // While an old handler runs, the reassigned partition delivers nothing: it is the caller.
+    if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
+    throw notAssignedError({ topic, partition })
+  })
+  return {
+    groupId,
+    isLive: true,
+    async member(wasRejected, signal) {
+      const member = await consumer.groupMetadata({ signal })
+      // A revocation waits for the handler, so retrying during one would delay the whole group.
+      const lost = owners.find(({ state, fetch }) => {
+        return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
+      })
+      if (lost !== undefined) throw notAssignedError(lost)
+      return member
+    },
+  }
+}

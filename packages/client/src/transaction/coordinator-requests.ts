@@ -1,0 +1,166 @@
+// The requests that a transactional producer sends to its transaction coordinator.
+
+import {
+  AddOffsetsToTxn,
+  AddPartitionsToTxn,
+  type ApiSchema,
+  ApiVersions,
+  EndTxn,
+  errorCodes,
+  errorNameOf,
+  InitProducerId,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
+import { groupedBy } from '../admin/results.ts'
+import type { ClientCore } from '../core.ts'
+import { KafkaError } from '../errors.ts'
+import { introduction } from '../network/channel.ts'
+import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
+import type { CoordinatorRequest, TransactionVersion } from './core/transaction-machine.ts'
+import type { TransactionSettings } from './transaction-options.ts'
+
+/** The highest request version under each transaction version; brokers choose the rules by it. */
+export const requestVersions = {
+  1: { produce: 11, txnOffsetCommit: 4, endTxn: 4 },
+  2: { produce: undefined, txnOffsetCommit: 5, endTxn: 5 },
+} as const
+
+/** Later versions of AddPartitionsToTxn are for brokers. */
+const lastClientVersion = 3
+
+/** Before this version (Kafka 2.5), InitProducerId cannot bump an epoch. */
+const firstBumpVersion = 3
+
+export interface Session {
+  readonly transactionalId: string
+  readonly identity: ProducerIdentity
+  readonly version: TransactionVersion
+}
+
+/** `next` is the id and epoch for the next transaction, under version 2. */
+export type Reply =
+  | { readonly error: KafkaError; readonly next?: undefined }
+  | { readonly error?: undefined; readonly next?: ProducerIdentity | undefined }
+
+/**
+ * Obtains a producer id and epoch, which fences earlier producers with this transactional id, or
+ * bumps the epoch of `current` unless it is fenced itself. Rejects with KafkaError.
+ */
+export async function initProducerId(
+  core: ClientCore,
+  brokerId: number,
+  { transactionalId, timeoutMs, maxVersion }: TransactionSettings,
+  current: ProducerIdentity | undefined,
+): Promise<{ readonly identity: ProducerIdentity; readonly version: TransactionVersion }> {
+  const options = { lane: 'coordinator', maxVersion: 3 } as const
+  const { apiKeys, finalizedFeatures } = await core.brokers.request(
+    brokerId,
+    ApiVersions,
+    introduction,
+    options,
+  )
+  const highest = ({ key }: ApiSchema): number =>
+    apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion ?? -1
+  if (highest(EndTxn) < 0 || highest(InitProducerId) < firstBumpVersion) {
+    const problem = `broker ${brokerId} does not support transactions as of Apache Kafka 2.5`
+    throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; upgrade the cluster`)
+  }
+  const feature = finalizedFeatures.find(({ name }) => name === 'transaction.version')
+  const version = Math.min(feature?.maxVersionLevel ?? 0, maxVersion) >= 2 ? 2 : 1
+  const { producerId = -1, producerEpoch = -1 } = current ?? {}
+  const body = { transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }
+  const response = await core.brokers.request(brokerId, InitProducerId, body, {
+    lane: 'coordinator',
+  })
+  const error = rejection(response.errorCode, 'InitProducerId', transactionalId)
+  if (error !== undefined) throw error
+  return { identity: response, version }
+}
+
+/** Calls `onSent` when the request is written. Rejects with KafkaError if there is no response. */
+export async function sendToCoordinator(
+  core: ClientCore,
+  brokerId: number,
+  { transactionalId, identity, version }: Session,
+  request: CoordinatorRequest,
+  onSent: () => void,
+): Promise<Reply> {
+  const send = <S extends ApiSchema>(
+    schema: S,
+    body: RequestOf<S>,
+    maxVersion?: number,
+  ): Promise<ResponseOf<S>> => {
+    const written = (): RequestOf<S> => {
+      onSent()
+      return body
+    }
+    return core.brokers.request(brokerId, schema, written, { lane: 'coordinator', maxVersion })
+  }
+  const { producerId, producerEpoch } = identity
+  const producer = { transactionalId, producerId, producerEpoch }
+  if (request.kind === 'addPartitions') {
+    const body = {
+      transactions: [],
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
+      v3AndBelowTopics: [...groupedBy(request.partitions, ({ topic }) => topic)].map(
+        ([name, all]) => ({ name, partitions: all.map(({ partition }) => partition) }),
+      ),
+    }
+    return partitionsReply(await send(AddPartitionsToTxn, body, lastClientVersion), transactionalId)
+  }
+  if (request.kind === 'addOffsets') {
+    const { errorCode } = await send(AddOffsetsToTxn, { ...producer, groupId: request.groupId })
+    const error = rejection(errorCode, `adding group ${request.groupId}`, transactionalId)
+    return error === undefined ? {} : { error }
+  }
+  const body = { ...producer, committed: request.kind === 'commit' }
+  const response = await send(EndTxn, body, requestVersions[version].endTxn)
+  const error = rejection(response.errorCode, `the ${request.kind}`, transactionalId)
+  if (error !== undefined) return { error }
+  return { next: response.producerId >= 0 ? response : undefined }
+}
+
+/** If one partition cannot be added, the others get OPERATION_NOT_ATTEMPTED. */
+function partitionsReply(
+  response: ResponseOf<typeof AddPartitionsToTxn>,
+  transactionalId: string,
+): Reply {
+  for (const { name: topic, resultsByPartition } of response.resultsByTopicV3AndBelow) {
+    for (const { partitionIndex: partition, partitionErrorCode: code } of resultsByPartition) {
+      if (code === errorCodes.OPERATION_NOT_ATTEMPTED) continue
+      const where = { topic, partition }
+      const error = rejection(code, `adding ${topic}-${partition}`, transactionalId, where)
+      if (error !== undefined) return { error }
+    }
+  }
+  return {}
+}
+
+const advice: Readonly<Record<string, string>> = {
+  INVALID_TRANSACTION_TIMEOUT:
+    "; transactionTimeoutMs must not exceed the brokers' transaction.max.timeout.ms",
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: '; the user needs Write on this transactional id',
+}
+
+/** The error for a response's error code; undefined on success. */
+export function rejection(
+  errorCode: number,
+  action: string,
+  transactionalId: string,
+  where: { readonly topic?: string; readonly partition?: number } = {},
+): KafkaError | undefined {
+  if (errorCode === errorCodes.NONE) return undefined
+  const code = errorNameOf(errorCode)
+  const message = `${action} failed for transactional id ${transactionalId}: ${code}`
+  return new KafkaError(code, message + (advice[code] ?? ''), where)
+}
+
+/** Whether the coordinator must be looked up again before a retry. */
+export function mayHaveMoved({ code }: KafkaError): boolean {
+  return (
+    code === 'NOT_COORDINATOR' || code === 'COORDINATOR_NOT_AVAILABLE' || code.startsWith('ERR_')
+  )
+}

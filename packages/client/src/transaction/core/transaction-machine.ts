@@ -1,0 +1,286 @@
+// The state of a transactional producer: which request its transaction coordinator gets next, which
+// partitions may be written to, and what each response means for the transaction (KIP-98, KIP-890).
+//
+//   uninitialized ─▶ ready ─▶ open ─▶ committing ─▶ ready or uninitialized
+//                               └─────────┴─▶ aborting ─▶ ready or uninitialized;  any ─▶ failed
+//
+// Every rejection leads to an abort, and the response to the abort shows whether the producer is
+// fenced. One request is in flight at a time.
+
+import { assert, present } from '@klamm/base'
+import type { ProducerIdentity } from '../../producer/accumulator/batch.ts'
+
+/** 1: the producer adds partitions to its transaction. 2: brokers add them (KIP-890). */
+export type TransactionVersion = 1 | 2
+
+export type Phase = 'uninitialized' | 'ready' | 'open' | 'committing' | 'aborting' | 'failed'
+
+/** A Kafka error name or a client-side code, as in KafkaError. */
+export interface Problem {
+  readonly code: string
+  readonly retriable: boolean
+}
+
+export interface Partition {
+  readonly topic: string
+  readonly partition: number
+}
+
+export type CoordinatorRequest =
+  | { readonly kind: 'addPartitions'; readonly partitions: readonly Partition[] }
+  | { readonly kind: 'addOffsets'; readonly groupId: string }
+  | { readonly kind: 'commit' | 'abort' }
+
+export type Outcome<P> =
+  | { readonly kind: 'committed' }
+  /** The transaction can no longer commit. Its abort may still be in progress. */
+  | { readonly kind: 'aborted'; readonly cause: P }
+  | { readonly kind: 'unknown'; readonly cause: P }
+
+/** After these errors the producer's epoch can never be used again. */
+const fencing: ReadonlySet<string> = new Set([
+  'PRODUCER_FENCED',
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+])
+
+/** A coordinator returns these errors before it writes to its log. Others may follow a write. */
+const withoutEffect: ReadonlySet<string> = new Set([
+  ...fencing,
+  'CONCURRENT_TRANSACTIONS',
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'INVALID_TXN_STATE',
+  'TRANSACTION_ABORTABLE',
+  'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+])
+
+export function isFencing({ code }: Problem): boolean {
+  return fencing.has(code)
+}
+
+export class TransactionMachine<P extends Problem> {
+  #phase: Phase = 'uninitialized'
+  #identity: ProducerIdentity | undefined
+  #version: TransactionVersion = 1
+  #failure: P | undefined
+  #outcome: Outcome<P> | undefined
+  #inFlight: CoordinatorRequest | undefined
+  /** Under version 1: the partitions and groups that the coordinator has, and still needs. */
+  readonly #partitions = new Set<string>()
+  readonly #newPartitions = new Map<string, Partition>()
+  readonly #groups = new Set<string>()
+  readonly #newGroups = new Set<string>()
+  /** A request of this transaction may have been sent, so the coordinator must end it. */
+  #hasStarted = false
+  /** A request may still arrive late. Under version 1 it would join the next transaction. */
+  #hasLostRequest = false
+  /** An attempt to commit may have succeeded. */
+  #isInDoubt = false
+  /** Why the commit was rejected, while it is in doubt. */
+  #rejection: P | undefined
+
+  get phase(): Phase {
+    return this.#phase
+  }
+
+  /** A new object for each epoch. While `uninitialized`, it is the epoch to bump, if any. */
+  get identity(): ProducerIdentity | undefined {
+    return this.#identity
+  }
+
+  get version(): TransactionVersion {
+    return this.#version
+  }
+
+  /** Why the phase is `failed`. */
+  get failure(): P | undefined {
+    return this.#failure
+  }
+
+  /** Whether `takeRequest` would return a request. */
+  get hasRequest(): boolean {
+    return this.#nextRequest() !== undefined
+  }
+
+  /** Returns the outcome of the current transaction once, as soon as it is known. */
+  takeOutcome(): Outcome<P> | undefined {
+    const outcome = this.#outcome
+    this.#outcome = undefined
+    return outcome
+  }
+
+  initialized(identity: ProducerIdentity, version: TransactionVersion): void {
+    if (this.#phase !== 'uninitialized') return
+    this.#adopt(identity)
+    this.#version = version
+    this.#phase = 'ready'
+  }
+
+  begin(): void {
+    assert(this.#phase === 'ready', 'a transaction must begin in the phase ready')
+    this.#phase = 'open'
+    this.#partitions.clear()
+    this.#newPartitions.clear()
+    this.#groups.clear()
+    this.#newGroups.clear()
+    this.#hasStarted = false
+    this.#hasLostRequest = false
+    this.#isInDoubt = false
+    this.#rejection = undefined
+  }
+
+  /** Whether a batch may be sent to the partition now. If not, the partition will be added. */
+  admitPartition({ topic, partition }: Partition): boolean {
+    if (!this.#admit()) return false
+    if (this.#version === 2) return true
+    const key = `${topic}-${partition}`
+    if (this.#partitions.has(key)) return true
+    this.#newPartitions.set(key, { topic, partition })
+    return false
+  }
+
+  /** Like `admitPartition`, for the offsets of a group. */
+  admitGroup(groupId: string): boolean {
+    if (!this.#admit()) return false
+    if (this.#version === 2 || this.#groups.has(groupId)) return true
+    this.#newGroups.add(groupId)
+    return false
+  }
+
+  /** All records and offsets of the transaction must have been acknowledged. */
+  commit(): void {
+    assert(this.#phase === 'open', 'only an open transaction can be committed')
+    if (this.#hasStarted) this.#phase = 'committing'
+    else this.#end({ kind: 'committed' }, 'ready')
+  }
+
+  /** Has no effect unless the transaction is open. */
+  abort(cause: P): void {
+    if (this.#phase !== 'open') return
+    this.#end({ kind: 'aborted', cause }, this.#hasStarted ? 'aborting' : 'ready')
+  }
+
+  /** Stops waiting for a commit: aborts if it cannot have succeeded, and fails otherwise. */
+  abandonCommit(cause: P): void {
+    if (this.#mayBeCommitted) this.fail(cause)
+    else if (this.#phase === 'committing') this.#end({ kind: 'aborted', cause }, 'aborting')
+  }
+
+  /** The producer can no longer be used. */
+  fail(cause: P): void {
+    if (this.#phase === 'failed') return
+    if (this.#mayBeCommitted) this.#outcome = { kind: 'unknown', cause }
+    else if (this.#phase === 'open' || this.#phase === 'committing') {
+      this.#outcome = { kind: 'aborted', cause }
+    }
+    this.#failure = cause
+    this.#phase = 'failed'
+  }
+
+  /** A TxnOffsetCommit request got no response. */
+  offsetCommitLost(): void {
+    this.#hasLostRequest = true
+  }
+
+  /** Returns the request to send; pass its result to `succeeded`, `rejected` or `unanswered`. */
+  takeRequest(): CoordinatorRequest | undefined {
+    const request = this.#nextRequest()
+    if (request !== undefined) this.#inFlight = request
+    return request
+  }
+
+  /** `next` is the id and epoch that EndTxn returns under version 2. */
+  succeeded(next?: ProducerIdentity): void {
+    const request = this.#completed()
+    if (request?.kind === 'addPartitions') {
+      for (const { topic, partition } of request.partitions) {
+        this.#newPartitions.delete(`${topic}-${partition}`)
+        this.#partitions.add(`${topic}-${partition}`)
+      }
+    } else if (request?.kind === 'addOffsets') {
+      this.#newGroups.delete(request.groupId)
+      this.#groups.add(request.groupId)
+    } else if (request !== undefined) this.#ended(request.kind, next)
+  }
+
+  /** The coordinator responded with an error. */
+  rejected(problem: P): void {
+    const request = this.#completed()
+    if (request === undefined) return
+    if (request.kind === 'commit' && !withoutEffect.has(problem.code)) this.#isInDoubt = true
+    // Under version 1 there is nothing to abort if no partition was added.
+    const isEmpty = this.#version === 1 && problem.code === 'INVALID_TXN_STATE' && !this.#isInDoubt
+    if (request.kind === 'abort' && isEmpty) this.#ended('abort', undefined)
+    else if (!problem.retriable) this.#gaveUp(request, problem)
+  }
+
+  /** There was no response. `wasSent`: the request may have reached the coordinator. */
+  unanswered(problem: P, wasSent: boolean): void {
+    const request = this.#completed()
+    if (request === undefined) return
+    this.#hasLostRequest ||= wasSent
+    this.#isInDoubt ||= wasSent && request.kind === 'commit'
+    // A malformed response may be transient corruption, so retry.
+    if (!problem.retriable && problem.code !== 'ERR_PROTOCOL') this.#gaveUp(request, problem)
+  }
+
+  get #mayBeCommitted(): boolean {
+    return this.#phase !== 'failed' && (this.#isInDoubt || this.#inFlight?.kind === 'commit')
+  }
+
+  #admit(): boolean {
+    if (this.#phase !== 'open') return false
+    this.#hasStarted = true
+    return true
+  }
+
+  #nextRequest(): CoordinatorRequest | undefined {
+    if (this.#inFlight !== undefined) return undefined
+    if (this.#phase === 'committing') return { kind: 'commit' }
+    if (this.#phase === 'aborting') return { kind: 'abort' }
+    if (this.#phase !== 'open') return undefined
+    if (this.#newPartitions.size > 0) {
+      return { kind: 'addPartitions', partitions: [...this.#newPartitions.values()] }
+    }
+    const [groupId] = this.#newGroups
+    return groupId === undefined ? undefined : { kind: 'addOffsets', groupId }
+  }
+
+  /** Returns the request in flight, unless the producer has failed meanwhile. */
+  #completed(): CoordinatorRequest | undefined {
+    const request = present(this.#inFlight, 'a response must belong to a request')
+    this.#inFlight = undefined
+    return this.#phase === 'failed' ? undefined : request
+  }
+
+  #gaveUp({ kind }: CoordinatorRequest, cause: P): void {
+    if (kind === 'abort') this.fail(cause)
+    else if (kind !== 'commit') this.abort(cause)
+    else if (this.#isInDoubt) {
+      // The coordinator accepts the abort only if the earlier attempt did not commit.
+      this.#rejection = cause
+      this.#phase = 'aborting'
+    } else this.#end({ kind: 'aborted', cause }, 'aborting')
+  }
+
+  #ended(kind: 'commit' | 'abort', next: ProducerIdentity | undefined): void {
+    if (next !== undefined) this.#adopt(next)
+    // A new epoch fences late requests, and restarts sequences in which an abort has left gaps.
+    const needsEpoch = next === undefined && (kind === 'abort' || this.#hasLostRequest)
+    this.#phase = needsEpoch ? 'uninitialized' : 'ready'
+    this.#isInDoubt = false
+    if (kind === 'commit') this.#outcome = { kind: 'committed' }
+    else if (this.#rejection !== undefined) {
+      this.#outcome = { kind: 'aborted', cause: this.#rejection }
+    }
+  }
+
+  #end(outcome: Outcome<P>, phase: Phase): void {
+    this.#outcome = outcome
+    this.#phase = phase
+  }
+
+  #adopt({ producerId, producerEpoch }: ProducerIdentity): void {
+    this.#identity = { producerId, producerEpoch, isTransactional: true }
+  }
+}

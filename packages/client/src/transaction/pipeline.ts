@@ -1,0 +1,216 @@
+// Exactly-once consume-transform-produce. The output of some messages and their offsets commit in
+// one transaction, and the consumer's position moves only after that commit.
+
+import { Buffer } from 'node:buffer'
+import type { Consumer } from '../consumer/consumer.ts'
+import type { ConsumerOptions } from '../consumer/consumer-options.ts'
+import type { BatchContext } from '../consumer/delivery/run-loop.ts'
+import type { Batch, Message } from '../consumer/message.ts'
+import type { ClientCore } from '../core.ts'
+import { KafkaError } from '../errors.ts'
+import { retrying } from '../network/retry.ts'
+import type { RawData } from '../producer/messages.ts'
+import type { CloseOptions, Producer } from '../producer/producer.ts'
+import type { ProducerOptions } from '../producer/producer-options.ts'
+import type { TransactionScope } from './transaction.ts'
+import { invalid } from './transaction-options.ts'
+
+/** Consumer options that would break exactly-once processing, with the only value allowed. */
+const fixed = {
+  autoCommit: false,
+  isolationLevel: 'read_committed',
+  partitions: undefined,
+} as const
+
+export interface PipelineOptions<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData> {
+  /** The input. `fromBeginning` defaults to true. */
+  readonly consumer: Omit<ConsumerOptions<K, V>, keyof typeof fixed> & { readonly groupId: string }
+  /**
+   * The output. `transactionalId` defaults to the group id plus the `groupInstanceId` or a random
+   * suffix, and `transactionTimeoutMs` to 10 s.
+   */
+  readonly producer?: ProducerOptions<OutK, OutV> | undefined
+}
+
+/** Where a handler writes its output. The pipeline sends the offsets and commits. */
+export type PipelineOutput<K = RawData, V = RawData> = Omit<TransactionScope<K, V>, 'sendOffsets'>
+
+export interface PipelineHandlers<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData> {
+  /** Called for each message. Consecutive messages of a partition share a transaction. */
+  readonly eachMessage?:
+    | ((message: Message<K, V>, output: PipelineOutput<OutK, OutV>) => unknown)
+    | undefined
+  /** Called for each fetched batch of one partition, in a transaction of its own. */
+  readonly eachBatch?:
+    | ((batch: Batch<K, V>, output: PipelineOutput<OutK, OutV>) => unknown)
+    | undefined
+  /** Closes the pipeline when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The consumer's methods that cannot break exactly-once processing. */
+export type PipelineInput<K, V> = Pick<
+  Consumer<K, V>,
+  'assignment' | 'caughtUp' | 'health' | 'joined' | 'lag' | 'pause' | 'paused' | 'resume'
+> & { readonly [M in 'on' | 'off']: (...args: Parameters<Consumer<K, V>[M]>) => void }
+
+/** A transaction takes no further message after this many ms, as in Kafka Streams. */
+const commitIntervalMs = 100
+
+/** The output of a crashed instance blocks `read_committed` consumers until this timeout. */
+const defaultTimeoutMs = 10_000
+
+/** Throws ERR_INVALID_ARGUMENT. */
+export function pipelineOptionsOf<K, V, OutK, OutV>(
+  options: PipelineOptions<K, V, OutK, OutV>,
+  { env }: ClientCore,
+): { readonly consumer: ConsumerOptions<K, V>; readonly producer: ProducerOptions<OutK, OutV> } {
+  const consumer: ConsumerOptions<K, V> = options?.consumer ?? {}
+  const { groupId, groupInstanceId, fromBeginning = true } = consumer
+  if (groupId === undefined) throw invalid('consumer.groupId must be set for a pipeline')
+  for (const name of Object.keys(fixed) as (keyof typeof fixed)[]) {
+    if (consumer[name] === undefined || consumer[name] === fixed[name]) continue
+    throw invalid(`consumer.${name} must not be set for a pipeline, got ${String(consumer[name])}`)
+  }
+  const instance = groupInstanceId ?? Buffer.from(env.random.bytes(12)).toString('hex')
+  const { producer = {} } = options
+  const { transactionalId = `${groupId}-${instance}`, transactionTimeoutMs = defaultTimeoutMs } =
+    producer
+  return {
+    consumer: { ...consumer, ...fixed, fromBeginning },
+    producer: { ...producer, transactionalId, transactionTimeoutMs },
+  }
+}
+
+/**
+ * Reads topics as a member of a group and writes to topics. `read_committed` consumers see the
+ * output of each input message once, despite crashes, rebalances and handler errors. A handler may
+ * run several times for one message, so its other side effects are not covered.
+ */
+export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
+  implements AsyncDisposable
+{
+  readonly #core: ClientCore
+  readonly #consumer: Consumer<K, V>
+  readonly #producer: Producer<OutK, OutV>
+  readonly #closing = new AbortController()
+  #hasRun = false
+
+  /** Takes ownership of both clients. `core` is the producer's. */
+  constructor(core: ClientCore, consumer: Consumer<K, V>, producer: Producer<OutK, OutV>) {
+    this.#core = core
+    this.#consumer = consumer
+    this.#producer = producer
+  }
+
+  /** Health, lag, events and pausing. */
+  get consumer(): PipelineInput<K, V> {
+    return this.#consumer
+  }
+
+  /**
+   * Processes messages until the pipeline is closed. After a failed transaction, its messages are
+   * redelivered within the consumer's `restart` limit. Rejects on a fatal error, which closes the
+   * pipeline; a new one continues exactly where this one has committed.
+   */
+  async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
+    const { eachMessage, eachBatch, signal } = handlers
+    if (typeof (eachMessage ?? eachBatch) !== 'function' || (eachMessage && eachBatch)) {
+      throw invalid('exactly one of eachMessage and eachBatch must be set to a function')
+    }
+    if (this.#hasRun) throw invalid('run can be called only once; create a new pipeline')
+    if (this.#closing.signal.aborted) throw new KafkaError('ERR_CLOSED', 'the pipeline was closed')
+    this.#hasRun = true
+    const onAbort = (): void => this.#closing.abort()
+    signal?.addEventListener('abort', onAbort)
+    if (signal?.aborted === true) onAbort()
+    try {
+      if (!(await this.#connect())) return
+      await this.#consumer.run({
+        eachBatch: (batch, context) => this.#process(batch, context, handlers),
+        eachBatchAutoResolve: false,
+        signal: this.#closing.signal,
+      })
+    } finally {
+      signal?.removeEventListener('abort', onAbort)
+      await this.close()
+    }
+  }
+
+  /** Commits the transaction in progress and leaves the group. Waits at most `timeoutMs` (10 s). */
+  async close({ timeoutMs = 10_000 }: CloseOptions = {}): Promise<void> {
+    const { clock } = this.#core.env
+    const deadlineMs = clock.monotonicMs() + timeoutMs
+    const closed = this.#consumer.close({ timeoutMs })
+    this.#closing.abort()
+    await closed
+    await this.#producer.close({ timeoutMs: Math.max(0, deadlineMs - clock.monotonicMs()) })
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /**
+   * Aborts the open transaction of a predecessor with the same transactional id, whose offsets
+   * would keep the consumer waiting. False if the pipeline was closed meanwhile.
+   */
+  async #connect(): Promise<boolean> {
+    const { env, options, scope } = this.#core
+    const { signal } = this.#closing
+    try {
+      const retry = { retry: options.retry, signal, closed: scope.signal }
+      await retrying(env, retry, () => this.#producer.connect({ signal }))
+    } catch (error) {
+      if (!signal.aborted && !scope.signal.aborted) throw error
+    }
+    return !signal.aborted && !scope.signal.aborted
+  }
+
+  async #process(
+    batch: Batch<K, V>,
+    context: BatchContext,
+    handlers: PipelineHandlers<K, V, OutK, OutV>,
+  ): Promise<void> {
+    const { topic, partition, messages } = batch
+    let next = 0
+    while (next < messages.length && !context.signal.aborted) {
+      const last = await this.#producer.transaction(async transaction => {
+        next = await this.#handle(batch, next, transaction, context.signal, handlers)
+        const message = messages[next - 1] as Message<K, V>
+        const offset = next === messages.length ? batch.nextOffset : message.offset + 1
+        const { leaderEpoch } = message
+        await transaction.sendOffsets(this.#consumer, [{ topic, partition, offset, leaderEpoch }])
+        return message
+      })
+      context.resolveOffset(last.offset)
+    }
+  }
+
+  /** Handles at least the message at `from`, and returns the index after the last one handled. */
+  async #handle(
+    batch: Batch<K, V>,
+    from: number,
+    output: PipelineOutput<OutK, OutV>,
+    revoked: AbortSignal,
+    { eachMessage, eachBatch }: PipelineHandlers<K, V, OutK, OutV>,
+  ): Promise<number> {
+    if (eachMessage === undefined) {
+      await eachBatch?.(batch, output)
+      return batch.length
+    }
+    const { clock } = this.#core.env
+    const endMs = clock.monotonicMs() + commitIntervalMs
+    let next = from
+    do {
+      await eachMessage(batch.messages[next] as Message<K, V>, output)
+      next += 1
+    } while (
+      next < batch.length &&
+      !revoked.aborted &&
+      !output.signal.aborted &&
+      clock.monotonicMs() < endMs
+    )
+    return next
+  }
+}

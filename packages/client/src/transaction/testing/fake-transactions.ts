@@ -1,0 +1,133 @@
+// A transaction coordinator on the fake cluster, for one transactional id. It hands out epochs,
+// rejects old ones and applies committed offsets; tests script everything else.
+
+import {
+  AddOffsetsToTxn,
+  AddPartitionsToTxn,
+  type ApiSchema,
+  ApiVersions,
+  apiSchemas,
+  EndTxn,
+  type ErrorName,
+  errorCodes,
+  InitProducerId,
+  isTransactionalBatch,
+  Produce,
+  type RequestOf,
+  type ResponseOf,
+  readBatchHeader,
+  TxnOffsetCommit,
+} from '@klamm/protocol'
+import { versionsResponse } from '../../testing/default-answers.ts'
+import type { FakeCluster } from '../../testing/fake-cluster.ts'
+import { responseWith } from '../../testing/response-with.ts'
+import type { TransactionVersion } from '../core/transaction-machine.ts'
+
+const producerId = 7
+const traced = [
+  InitProducerId,
+  AddPartitionsToTxn,
+  AddOffsetsToTxn,
+  Produce,
+  TxnOffsetCommit,
+  EndTxn,
+]
+
+export class FakeTransactions {
+  epoch = -1
+  /** `commit` or `abort` for each accepted EndTxn request. */
+  readonly ended: string[] = []
+  /** The offsets of committed transactions, in order. */
+  readonly committed: number[] = []
+  readonly #cluster: FakeCluster
+  #pending: number[] = []
+
+  constructor(cluster: FakeCluster, version: TransactionVersion) {
+    this.#cluster = cluster
+    const feature = {
+      name: 'transaction.version',
+      minVersionLevel: version,
+      maxVersionLevel: version,
+    }
+    const versions = versionsResponse({ schemas: apiSchemas, rangeOf: ({ versions }) => versions })
+    cluster.on(ApiVersions, () => ({
+      ...versions,
+      finalizedFeaturesEpoch: 1,
+      finalizedFeatures: [feature],
+    }))
+    cluster.on(InitProducerId, request => {
+      const errorCode = request.producerId < 0 ? 0 : errorCodes[this.#check(request.producerEpoch)]
+      if (errorCode === 0) this.epoch += 1
+      return { throttleTimeMs: 0, errorCode, producerId, producerEpoch: this.epoch }
+    })
+    cluster.on(AddPartitionsToTxn, request =>
+      partitionsAdded(request, this.#check(request.v3AndBelowProducerEpoch)),
+    )
+    cluster.on(AddOffsetsToTxn, request =>
+      withError(AddOffsetsToTxn, this.#check(request.producerEpoch)),
+    )
+    cluster.on(TxnOffsetCommit, request => {
+      for (const { partitions } of request.topics) {
+        for (const { committedOffset } of partitions) this.#pending.push(committedOffset)
+      }
+      return offsetsCommitted(request, 'NONE')
+    })
+    cluster.on(EndTxn, ({ producerEpoch, committed }, context) => {
+      const error = this.#check(producerEpoch)
+      if (error !== 'NONE') return withError(EndTxn, error)
+      this.ended.push(committed ? 'commit' : 'abort')
+      if (committed) this.committed.push(...this.#pending)
+      this.#pending = []
+      if (context.version >= 5) this.epoch += 1
+      return { throttleTimeMs: 0, errorCode: 0, producerId, producerEpoch: this.epoch }
+    })
+  }
+
+  /** The transactional requests in order of arrival, such as `EndTxn v4`. */
+  get trace(): string[] {
+    return traced
+      .flatMap((schema: ApiSchema) => this.#cluster.requests(schema))
+      .sort((a, b) => a.atMs - b.atMs)
+      .map(({ schema, version }) => `${schema.name} v${version}`)
+  }
+
+  /** `epoch:sequence` of each stored batch; throws if one is not transactional. */
+  numbers(topic: string, partition = 0): string[] {
+    return this.#cluster.batches(topic, partition).map(batch => {
+      const header = readBatchHeader(batch)
+      if (!isTransactionalBatch(header)) throw new Error('the batch is not transactional')
+      return `${header.producerEpoch}:${header.baseSequence}`
+    })
+  }
+
+  #check(epoch: number): ErrorName {
+    return epoch === this.epoch ? 'NONE' : 'PRODUCER_FENCED'
+  }
+}
+
+export function withError<S extends ApiSchema>(schema: S, error: ErrorName): ResponseOf<S> {
+  return responseWith(schema, { errorCode: errorCodes[error] })
+}
+
+export function partitionsAdded(request: RequestOf<typeof AddPartitionsToTxn>, error: ErrorName) {
+  const partitionErrorCode = errorCodes[error]
+  return responseWith(AddPartitionsToTxn, {
+    resultsByTopicV3AndBelow: request.v3AndBelowTopics.map(({ name, partitions }) => ({
+      name,
+      resultsByPartition: partitions.map(partitionIndex => ({
+        partitionIndex,
+        partitionErrorCode,
+      })),
+    })),
+  })
+}
+
+export function offsetsCommitted(request: RequestOf<typeof TxnOffsetCommit>, error: ErrorName) {
+  const errorCode = errorCodes[error]
+  return responseWith(TxnOffsetCommit, {
+    topics: request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    })),
+  })
+}

@@ -1,0 +1,282 @@
+// Drives the transaction machine, which makes the decisions: finds the coordinator, sends the
+// machine's requests with backoff, and reports the outcome of each transaction.
+
+import { Backoff, type BackoffOptions, present } from '@klamm/base'
+import { Notifier } from '@klamm/base/env'
+import type { ClientCore } from '../core.ts'
+import { abortedError, KafkaError } from '../errors.ts'
+import { retrying } from '../network/retry.ts'
+import { unlessAborted } from '../network/with-timeout.ts'
+import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
+import { transactionBackoff } from '../producer/accumulator/reactions.ts'
+import {
+  initProducerId,
+  mayHaveMoved,
+  type Session,
+  sendToCoordinator,
+} from './coordinator-requests.ts'
+import {
+  isFencing,
+  type Outcome,
+  type Partition,
+  TransactionMachine,
+} from './core/transaction-machine.ts'
+import { invalid, type TransactionSettings } from './transaction-options.ts'
+
+export type OutcomeListener = (outcome: Outcome<KafkaError>) => void
+
+export interface DriverOptions {
+  readonly core: ClientCore
+  readonly settings: TransactionSettings
+  /** Called when a transaction begins, with the id and epoch of its batches. */
+  readonly onBegin: (identity: ProducerIdentity) => void
+  /** Called when partitions have been added, so that their batches can be sent. */
+  readonly onAdmitted: () => void
+}
+
+export class TransactionDriver {
+  readonly core: ClientCore
+  readonly settings: TransactionSettings
+  readonly backoff: BackoffOptions
+  /** The error of the last request to the coordinator, unless it succeeded. */
+  lastError: KafkaError | undefined
+  readonly #options: DriverOptions
+  readonly #machine = new TransactionMachine<KafkaError>()
+  readonly #changed: Notifier
+  #listener: OutcomeListener | undefined
+  #initializing: Promise<void> | undefined
+  #isBeginning = false
+  #isSending = false
+
+  constructor(options: DriverOptions) {
+    this.core = options.core
+    this.settings = options.settings
+    this.backoff = transactionBackoff(options.core.options.retry)
+    this.#options = options
+    this.#changed = new Notifier(options.core.env.clock)
+  }
+
+  /** The ids and version of the current transaction. */
+  get session(): Session {
+    const identity = present(this.#machine.identity, 'a transaction must have a producer id')
+    const { transactionalId } = this.settings
+    return { transactionalId, identity, version: this.#machine.version }
+  }
+
+  /** The fatal error, once the producer can no longer be used. */
+  get failure(): KafkaError | undefined {
+    const cause = this.#machine.failure
+    if (cause === undefined) return undefined
+    const reason = fatalReasons[cause.code]
+    const message = reason === undefined ? cause.message : `${cause.message}; ${reason}`
+    return new KafkaError(cause.code, message, { cause, fatal: true, retriable: false })
+  }
+
+  /** Resolves when the producer has a usable epoch and no abort is in progress. */
+  async ready(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const { env, scope } = this.core
+    const deadlineMs = env.clock.monotonicMs() + timeoutMs
+    await this.whenEnded(timeoutMs, signal)
+    const options = { retry: this.backoff, deadlineMs, signal, closed: scope.signal }
+    await retrying(env, options, async () => {
+      if (this.#machine.phase === 'uninitialized') {
+        this.#initializing ??= this.#initialize().finally(() => {
+          this.#initializing = undefined
+        })
+        await unlessAborted(this.#initializing, signal)
+      }
+      this.#throwIfFailed()
+    })
+  }
+
+  /** Resolves when no commit or abort is in progress. Rejects with KafkaError. */
+  async whenEnded(timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<void> {
+    const { clock } = this.core.env
+    const deadlineMs = clock.monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
+    while (this.#machine.phase === 'committing' || this.#machine.phase === 'aborting') {
+      if (await this.#whenChanged(deadlineMs - clock.monotonicMs(), signal)) continue
+      const what = `the transaction of ${this.settings.transactionalId} did not end`
+      const message = `${what} within ${timeoutMs} ms; the producer keeps trying`
+      throw new KafkaError('ERR_REQUEST_TIMEOUT', message, { cause: this.lastError })
+    }
+  }
+
+  /** Begins a transaction. `open` is called in the same step, and returns its listener. */
+  async begin(
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    open: () => OutcomeListener,
+  ): Promise<void> {
+    if (this.#isBeginning || this.#listener !== undefined) {
+      const problem = `${this.settings.transactionalId} already has a transaction in progress`
+      throw invalid(`${problem}; await it first, or use a producer with another transactionalId`)
+    }
+    this.#isBeginning = true
+    try {
+      await this.ready(timeoutMs, signal)
+    } finally {
+      this.#isBeginning = false
+    }
+    this.#throwIfFailed()
+    if (signal?.aborted === true) throw abortedError(signal)
+    this.#listener = open()
+    this.#machine.begin()
+    this.#options.onBegin(this.session.identity)
+  }
+
+  /** Whether a batch may be sent to the partition now. Call `kick` after a round of these. */
+  readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
+
+  /** Resolves when the group's offsets may be committed. `signal` is the transaction's. */
+  async addGroup(groupId: string, signal: AbortSignal): Promise<void> {
+    for (;;) {
+      if (signal.aborted) throw abortedError(signal)
+      if (this.#machine.admitGroup(groupId)) return
+      this.kick()
+      await this.#whenChanged(Number.POSITIVE_INFINITY, signal)
+    }
+  }
+
+  offsetCommitLost(): void {
+    this.#machine.offsetCommitLost()
+  }
+
+  commit(): void {
+    this.#machine.commit()
+    this.#report()
+  }
+
+  abort(cause: KafkaError): void {
+    this.#machine.abort(cause)
+    this.#report()
+  }
+
+  abandonCommit(cause: KafkaError): void {
+    this.#machine.abandonCommit(cause)
+    this.#report()
+  }
+
+  fail(cause: KafkaError): void {
+    this.#machine.fail(cause)
+    this.#report()
+  }
+
+  /** Starts sending the machine's requests in the background, if it has any. */
+  kick(): void {
+    if (this.#isSending || !this.#machine.hasRequest) return
+    this.#isSending = true
+    this.core.scope.spawn('transaction', signal => this.#sendWhileNeeded(signal))
+  }
+
+  async #sendWhileNeeded(signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.core.env
+    const backoff = new Backoff(this.backoff, random)
+    try {
+      while (!signal.aborted && this.#machine.hasRequest) {
+        const error = await this.#sendOnce(signal)
+        this.lastError = error
+        if (error !== undefined && mayHaveMoved(error)) this.#forgetCoordinator()
+        this.#report()
+        if (error === undefined) {
+          backoff.succeeded()
+          if (this.#machine.phase === 'open') this.#options.onAdmitted()
+        } else if (this.#machine.hasRequest) await clock.sleep(backoff.failed(), signal)
+      }
+    } catch (cause) {
+      this.fail(new KafkaError('ERR_CLOSED', 'internal error in the producer', { cause }))
+      throw cause
+    } finally {
+      this.#isSending = false
+    }
+  }
+
+  /** Sends one request and passes its result to the machine. Resolves with its error, if any. */
+  async #sendOnce(signal: AbortSignal): Promise<KafkaError | undefined> {
+    const machine = this.#machine
+    // The request is taken after the lookup, so that a commit that waits for it is not in doubt.
+    const found = await this.#findCoordinator(signal).catch(kafkaErrorOf)
+    const request = machine.takeRequest()
+    if (request === undefined) return undefined
+    let wasSent = false
+    const reply = KafkaError.is(found)
+      ? found
+      : await sendToCoordinator(this.core, found, this.session, request, () => {
+          wasSent = true
+        }).catch(kafkaErrorOf)
+    if (KafkaError.is(reply)) {
+      machine.unanswered(reply, wasSent)
+      return reply
+    }
+    if (reply.error === undefined) machine.succeeded(reply.next)
+    else machine.rejected(reply.error)
+    return reply.error
+  }
+
+  async #initialize(): Promise<void> {
+    try {
+      const brokerId = await this.#findCoordinator(this.core.scope.signal)
+      const current = this.#machine.identity
+      const { identity, version } = await initProducerId(
+        this.core,
+        brokerId,
+        this.settings,
+        current,
+      )
+      this.#machine.initialized(identity, version)
+    } catch (thrown) {
+      const error = kafkaErrorOf(thrown)
+      if (mayHaveMoved(error)) this.#forgetCoordinator()
+      if (isFencing(error)) this.fail(error)
+      throw this.failure ?? error
+    }
+  }
+
+  #findCoordinator(signal: AbortSignal): Promise<number> {
+    return this.core.coordinators.find('transaction', this.settings.transactionalId, { signal })
+  }
+
+  #forgetCoordinator(): void {
+    this.core.coordinators.forget('transaction', this.settings.transactionalId)
+  }
+
+  #report(): void {
+    const outcome = this.#machine.takeOutcome()
+    const listener = this.#listener
+    if (outcome !== undefined) {
+      this.#listener = undefined
+      listener?.(outcome)
+    }
+    this.#changed.notify()
+    this.kick()
+  }
+
+  /** False after the timeout. */
+  async #whenChanged(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
+    try {
+      return await this.#changed.wait(Number.isFinite(ms) ? Math.max(0, ms) : undefined, signal)
+    } catch (error) {
+      throw signal?.aborted === true ? abortedError(signal) : error
+    }
+  }
+
+  #throwIfFailed(): void {
+    const { failure } = this
+    if (failure !== undefined) throw failure
+  }
+}
+
+const fenced =
+  'a newer producer has the same transactionalId, or the coordinator aborted the transaction ' +
+  'after its timeout; close this producer'
+
+const fatalReasons: Readonly<Record<string, string>> = {
+  PRODUCER_FENCED: fenced,
+  INVALID_PRODUCER_EPOCH: fenced,
+  INVALID_PRODUCER_ID_MAPPING: 'the transactional id has expired; create a new producer',
+}
+
+/** Rethrows any other error, which is a bug. */
+function kafkaErrorOf(error: unknown): KafkaError {
+  if (KafkaError.is(error)) return error
+  throw error
+}

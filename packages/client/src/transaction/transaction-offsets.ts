@@ -1,0 +1,130 @@
+// Commits a group's offsets as part of a transaction. With a consumer's member id and generation,
+// the group coordinator rejects the offsets of partitions that have moved to another member
+// (KIP-447).
+
+import { zeroUuid } from '@klamm/base'
+import { TxnOffsetCommit, type TxnOffsetCommitRequest } from '@klamm/protocol'
+import { groupedBy } from '../admin/results.ts'
+import type { OffsetToCommit } from '../consumer/commit/commit-request.ts'
+import type { ConsumerGroupMetadata } from '../consumer/consumer.ts'
+import { KafkaError } from '../errors.ts'
+import { unknownTopicMs } from '../limits.ts'
+import { retrying } from '../network/retry.ts'
+import { mayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
+import type { TransactionDriver } from './transaction-driver.ts'
+import { invalid } from './transaction-options.ts'
+
+/** The key of the consumer's method that returns its `Committer`; internal to this package. */
+export const committerFor = Symbol('committerFor')
+
+/** The sender of offsets, as the group coordinator sees it. */
+export interface Committer {
+  readonly groupId: string
+  /** Whether `member` may return a newer generation after a rejection. */
+  readonly isLive: boolean
+  /**
+   * Waits during a rebalance. Rejects with KafkaError if a partition is no longer assigned, or is
+   * being revoked after a rejected attempt.
+   */
+  member(wasRejected: boolean, signal: AbortSignal): Promise<ConsumerGroupMetadata>
+}
+
+/** A consumer, the result of its `groupMetadata`, or the id of a group. */
+export type OffsetsOwner =
+  | { [committerFor](offsets: readonly OffsetToCommit[]): Committer }
+  | ConsumerGroupMetadata
+  | string
+
+/** The generation is outdated. The next heartbeat shows whether the member keeps its partitions. */
+const outdated: ReadonlySet<string> = new Set([
+  'ILLEGAL_GENERATION',
+  'STALE_MEMBER_EPOCH',
+  'REBALANCE_IN_PROGRESS',
+  'UNKNOWN_MEMBER_ID',
+])
+
+const nonMember = { memberId: '', generationId: -1, groupInstanceId: undefined }
+
+/** Validates the arguments of `sendOffsets`. Throws KafkaError. */
+export function committerOf(owner: OffsetsOwner, offsets: readonly OffsetToCommit[]): Committer {
+  if (!Array.isArray(offsets)) throw invalid(`offsets must be an array, got ${String(offsets)}`)
+  for (const each of offsets as readonly (OffsetToCommit | undefined)[]) {
+    const { topic, partition = -1, offset = -1 } = each ?? {}
+    const isPartition = Number.isInteger(partition) && partition >= 0 && partition < 2 ** 31
+    if (typeof topic === 'string' && isPartition && Number.isSafeInteger(offset) && offset >= 0) {
+      continue
+    }
+    const rule = 'must have a topic, and non-negative integers as partition and offset'
+    throw invalid(`an offset to commit ${rule}, got ${topic}-${each?.partition}: ${each?.offset}`)
+  }
+  if (typeof owner === 'object' && owner !== null && committerFor in owner) {
+    return owner[committerFor](offsets)
+  }
+  const member = typeof owner === 'string' ? { ...nonMember, groupId: owner } : owner
+  if (typeof member?.memberId !== 'string' || !member.groupId) {
+    throw invalid(`sendOffsets needs a consumer or a group id, got '${String(owner)}'`)
+  }
+  return { groupId: member.groupId, isLive: false, member: async () => member }
+}
+
+/** Retries until `signal`, the transaction's, aborts. Rejects with KafkaError. */
+export async function commitOffsets(
+  driver: TransactionDriver,
+  committer: Committer,
+  offsets: readonly OffsetToCommit[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { env, coordinators, brokers } = driver.core
+  const { groupId } = committer
+  await driver.addGroup(groupId, signal)
+  if (signal.aborted) throw signal.reason
+  const { transactionalId, identity, version } = driver.session
+  const { producerId, producerEpoch } = identity
+  const maxVersion = requestVersions[version].txnOffsetCommit
+  const fixed = { transactionalId, groupId, producerId, producerEpoch }
+  const topics = topicsOf(offsets)
+  const startMs = env.clock.monotonicMs()
+  let wasRejected = false
+  await retrying(env, { retry: driver.backoff, signal }, async () => {
+    const brokerId = await coordinators.find('group', groupId, { signal })
+    const member = await committer.member(wasRejected, signal)
+    const { memberId, groupInstanceId = null, generationId: generationIdOrMemberEpoch } = member
+    const body = { ...fixed, memberId, groupInstanceId, generationIdOrMemberEpoch, topics }
+    const response = await brokers
+      .request(brokerId, TxnOffsetCommit, body, { signal, maxVersion })
+      .catch((error: unknown) => {
+        if (!signal.aborted) driver.offsetCommitLost()
+        coordinators.forget('group', groupId)
+        throw error
+      })
+    for (const { name: topic, partitions } of response.topics) {
+      for (const { partitionIndex: partition, errorCode } of partitions) {
+        const action = `committing the offset of ${topic}-${partition} for group ${groupId}`
+        const error = rejection(errorCode, action, transactionalId, { topic, partition })
+        if (error === undefined) continue
+        if (mayHaveMoved(error)) coordinators.forget('group', groupId)
+        wasRejected = outdated.has(error.code) && committer.isLive && memberId !== ''
+        const isOld = env.clock.monotonicMs() - startMs >= unknownTopicMs
+        if (error.code === 'UNKNOWN_TOPIC_OR_PARTITION' && isOld) throw retriable(error, false)
+        throw wasRejected ? retriable(error) : error
+      }
+    }
+  })
+}
+
+function topicsOf(offsets: readonly OffsetToCommit[]): TxnOffsetCommitRequest['topics'] {
+  return [...groupedBy(offsets, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+    name,
+    topicId: zeroUuid,
+    partitions: ofTopic.map(({ partition, offset, leaderEpoch = -1, metadata = '' }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      committedMetadata: metadata,
+    })),
+  }))
+}
+
+function retriable({ code, message }: KafkaError, isRetriable = true): KafkaError {
+  return new KafkaError(code, message, { retriable: isRetriable })
+}

@@ -1,0 +1,45 @@
+// Validates the producer options that concern transactions.
+
+import { maxStringBytes } from '@klamm/protocol'
+import { KafkaError } from '../errors.ts'
+import type { TransactionVersion } from './core/transaction-machine.ts'
+
+/**
+ * The key of a producer option for tests. With the value 1, the producer uses transaction version 1
+ * even if the cluster has version 2, as KafkaJS and librdkafka do.
+ */
+export const maxTransactionVersion = Symbol.for('klamm.client.maxTransactionVersion')
+
+export interface TransactionSettings {
+  readonly transactionalId: string
+  readonly timeoutMs: number
+  readonly maxVersion: TransactionVersion
+}
+
+interface Given {
+  readonly transactionalId?: string | undefined
+  readonly transactionTimeoutMs?: number | undefined
+  readonly [maxTransactionVersion]?: TransactionVersion
+}
+
+/** Undefined for a producer without transactions. Throws ERR_INVALID_ARGUMENT. */
+export function transactionSettingsOf(given: Given): TransactionSettings | undefined {
+  const { transactionalId, transactionTimeoutMs: timeoutMs = 60_000 } = given
+  if (transactionalId === undefined) return undefined
+  if (typeof transactionalId !== 'string' || transactionalId === '') {
+    throw invalid(`transactionalId must be a non-empty string, got '${String(transactionalId)}'`)
+  }
+  const { length } = new TextEncoder().encode(transactionalId)
+  if (length > maxStringBytes) {
+    throw invalid(`transactionalId must have at most ${maxStringBytes} bytes, got ${length}`)
+  }
+  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs >= 2 ** 31) {
+    const rule = 'must be an integer between 1 and 2^31 - 1'
+    throw invalid(`transactionTimeoutMs ${rule}, got ${String(timeoutMs)}`)
+  }
+  return { transactionalId, timeoutMs, maxVersion: given[maxTransactionVersion] ?? 2 }
+}
+
+export function invalid(problem: string): KafkaError {
+  return new KafkaError('ERR_INVALID_ARGUMENT', problem)
+}
