@@ -41,6 +41,13 @@ groups:
           summary: "All replicas of broker {{ $labels.broker }} are offline: its data was lost"
           runbook: docs/operations.md#replacing-a-broker
 
+      - alert: KafkaHangingTransaction
+        expr: sum by (job) (kafka_server_replicamanager_partitionswithlatetransactionscount) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The last stable offset of {{ $value }} partitions is stuck: read_committed consumers, retention and compaction cannot pass it"
+          runbook: docs/operations.md#stuck-last-stable-offset
+
       - alert: KafkaBrokerAway
         expr: sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
         for: 5m

@@ -46,6 +46,7 @@ import {
   type ResponseOf,
   SyncGroup,
   UpdateFeatures,
+  WriteTxnMarkers,
 } from '@klamm/protocol'
 import { isCarried } from '../../packages/protocol/src/schema.ts'
 import type { Operation, ResourceType } from './reference-authorizer.ts'
@@ -378,6 +379,12 @@ reads(AlterClientQuotas, ({ response }) =>
 reads(AlterUserScramCredentials, ({ response }) =>
   response.results.flatMap(({ errorCode }) => ofCluster('alter')(errorCode)),
 )
+
+reads(WriteTxnMarkers, ({ response }) => {
+  const condition = (may: May) => onCluster('alter')(may) || onCluster('clusterAction')(may)
+  const partitions = response.markers.flatMap(({ topics }) => topics.flatMap(t => t.partitions))
+  return partitions.map(({ errorCode }) => item(`cluster: ${errorCode}`, condition, errorCode))
+})
 
 /** Those with one error for all. */
 const clusterReadings = [

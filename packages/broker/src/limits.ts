@@ -137,6 +137,21 @@ export const maxRecordWorkMs = 30_000
 export const maxQueuedProduceBytes = 256 * 1024 * 1024
 export const queuedBatchOverheadBytes = 2 * 1024
 
+/** How long a write waits for the transaction coordinator's verification, in ms. */
+export const verificationTimeoutMs = 5_000
+
+/**
+ * Writes that wait for verification on one broker; further ones get a retriable error. Below
+ * `maxPeerRequestsInFlight`, so that they cannot crowd out replication.
+ */
+export const maxPendingVerifications = 8_000
+
+/** Producers for which one broker remembers a batch that verification rejected; 150 bytes each. */
+export const maxRejectedSequences = 10_000
+
+/** How long WriteTxnMarkers waits for its markers to be committed, in ms. The sender retries. */
+export const markerTimeoutMs = 30_000
+
 /** Batches per partition whose corrected max timestamp the leader caches; about 50 bytes each. */
 export const maxCorrectedTimestamps = 10_000
 

@@ -39,7 +39,7 @@ const table = {
   AddPartitionsToTxn: { key: 24, flexibleSince: 3, allowedCallers: 'anyone' },
   AddOffsetsToTxn: { key: 25, flexibleSince: 3, allowedCallers: 'anyone' },
   EndTxn: { key: 26, flexibleSince: 3, allowedCallers: 'anyone' },
-  WriteTxnMarkers: { key: 27, flexibleSince: 1, allowedCallers: 'peer' },
+  WriteTxnMarkers: { key: 27, flexibleSince: 1, allowedCallers: 'anyone' },
   TxnOffsetCommit: { key: 28, flexibleSince: 3, allowedCallers: 'anyone' },
   DescribeAcls: { key: 29, flexibleSince: 2, allowedCallers: 'anyone' },
   CreateAcls: { key: 30, flexibleSince: 2, allowedCallers: 'anyone' },

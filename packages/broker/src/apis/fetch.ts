@@ -242,8 +242,8 @@ function partitionResponse(
         : { epoch: divergingEpoch.leaderEpoch, endOffset: divergingEpoch.endOffset },
     currentLeader: leaderHint(isElsewhere ? located.image : undefined),
     snapshotId: noSnapshot,
-    // There are no transactions yet, hence none that were aborted.
-    abortedTransactions: request.isolationLevel === 1 ? [] : null,
+    // Some clients apply the list whatever their isolation level.
+    abortedTransactions: request.isolationLevel === 1 ? data.abortedTransactions : null,
     preferredReadReplica: data.preferredReadReplica,
     records: data.chunks,
   }

@@ -33,6 +33,7 @@ test('every API is advertised from the oldest to the newest version that clients
     'DeleteRecords 0-2',
     'InitProducerId 0-5',
     'OffsetForLeaderEpoch 2-4',
+    'WriteTxnMarkers 1-2',
     'DescribeAcls 1-3',
     'CreateAcls 1-3',
     'DeleteAcls 1-3',

@@ -55,6 +55,7 @@ import type { BrokerServices } from './services.ts'
 import { syncGroup } from './sync-group.ts'
 import { unregisterBroker } from './unregister-broker.ts'
 import { updateFeatures } from './update-features.ts'
+import { writeTxnMarkers } from './write-txn-markers.ts'
 
 export const handlers: readonly Handler<BrokerServices>[] = [
   produce,
@@ -77,6 +78,7 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   deleteRecords,
   initProducerId,
   offsetForLeaderEpoch,
+  writeTxnMarkers,
   describeAcls,
   createAcls,
   deleteAcls,

@@ -139,8 +139,11 @@ test.each([
   ['another leader', request({ index: 1 }, { acks: 0 }), 'NOT_LEADER_OR_FOLLOWER'],
   ['garbage', request({ records: [new Uint8Array(100)] }, { acks: 0 }), 'INVALID_RECORD'],
   [
-    'a transaction',
-    request({}, { acks: 0, transactionalId: 't' }),
+    'a transactional batch without a transactional id',
+    request(
+      { producerId: 5, producerEpoch: 0, baseSequence: 0, isTransactional: true },
+      { acks: 0 },
+    ),
     'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
   ],
 ])('with acks=0 %s closes the connection, with the reason', async (_what, sent, reason) => {

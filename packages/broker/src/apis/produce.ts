@@ -1,8 +1,8 @@
 // Produce (0): appends record batches.
 //
 // v3 record batches v2 only; v7 zstd (KIP-110); v8 errors per record (KIP-467); v10 leader hints
-// (KIP-951); v11 and v12 affect only transactions (KIP-890, not supported yet); v13 topic ids
-// (KIP-516). Advertised from v0; see ApiVersions.
+// (KIP-951); v11 TRANSACTION_ABORTABLE, and v12 adds the partition to the transaction (KIP-890);
+// v13 topic ids (KIP-516). Advertised from v0; see ApiVersions.
 
 import {
   type ErrorName,
@@ -14,7 +14,7 @@ import {
 import { decompressionCredit } from '../limits.ts'
 import { isInternalTopic } from '../metadata/index.ts'
 import type { Located } from '../partition/lookup.ts'
-import type { AppendOutcome } from '../produce/append.ts'
+import type { AppendOutcome, ProduceTransaction } from '../produce/append.ts'
 import { CloseConnection, type Handler, handler, noResponse } from '../request/handler.ts'
 import { firstTime } from './deduplicate.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
@@ -37,10 +37,6 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     const { acks } = request
     const { apiVersion } = context
     if (acks < -1 || acks > 1) return refusal(request, errorCodes.INVALID_REQUIRED_ACKS)
-    if (request.transactionalId !== null) {
-      const refused = refusal(request, errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-      return acks === 0 ? withoutResponse(refused.responses) : refused
-    }
     const pending = new PendingResponses()
     const hints = new Set<number>()
     const isFirst = firstTime()
@@ -50,6 +46,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
       origin: 'client',
       zstdIsAllowed: apiVersion >= 7,
       wallMs: clock.wallMs(),
+      transaction: transactionOf(request.transactionalId, apiVersion),
       budget: recordWork.budget(context.connectionId, credit),
     } as const
     const queued: Promise<void>[] = []
@@ -94,6 +91,15 @@ export const produce: Handler<Needs, typeof Produce> = handler({
   },
   refuse: refusal,
 })
+
+function transactionOf(
+  transactionalId: string | null,
+  apiVersion: number,
+): ProduceTransaction | undefined {
+  if (transactionalId === null) return undefined
+  const transactionVersion = apiVersion >= 12 ? 2 : 1
+  return { transactionalId, transactionVersion, knowsAbortable: apiVersion >= 11 }
+}
 
 function respondWhenStored(
   partition: NonNullable<Located['partition']>,

@@ -15,6 +15,7 @@ import type { BrokerReport } from '../metrics/report.ts'
 import type { ResponseMemory } from '../network/response-memory.ts'
 import type { PartitionLookup } from '../partition/lookup.ts'
 import type { ProduceQueue } from '../produce/produce-queue.ts'
+import type { TransactionVerifier } from '../produce/transaction-verifier.ts'
 import type { ControllerService, MetadataService } from '../quorum/quorum-services.ts'
 import type { RecordWork } from '../records/record-work.ts'
 import type { RequestContext } from '../request/handler.ts'
@@ -41,6 +42,7 @@ export interface BrokerServices {
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork
   readonly produceQueue: ProduceQueue
+  readonly transactionVerifier: TransactionVerifier
   readonly fetchSessions: FetchSessionCache
   readonly parkedFetches: ParkedFetches
   /** The leader-side replication throttle. */

@@ -1,12 +1,13 @@
 // The record-level work of compaction: indexes the keys of dirty batches, and removes superseded
-// records from all batches. It decompresses and compresses records, so it runs in a worker thread
-// (see pooled-cleaner.ts). Under simulation the same functions run inline.
+// records, aborted records and spent markers from all batches. It decompresses and compresses
+// records, so it runs in a worker thread (see pooled-cleaner.ts). Under simulation it runs inline.
 
 import {
   type BatchHeader,
   filterBatch,
   hasDeleteHorizon,
   isControlBatch,
+  isTransactionalBatch,
   openedBytes,
   openRecords,
   RecordCursor,
@@ -22,18 +23,32 @@ import { KeyOffsets } from './key-offsets.ts'
  */
 const maxDeleteHorizonMs = 2 ** 52
 
-/** Concatenated batches, and the backing memory of a KeyOffsets table. */
+/** Concatenated batches, none of them aborted, and the backing memory of a KeyOffsets table. */
 export interface NoteKeysTask {
   readonly batches: Uint8Array
   readonly keys: ArrayBufferLike
 }
 
-export interface CleanTask extends NoteKeysTask {
+export interface CleanTask {
+  /** Consecutive batches below the last stable offset, concatenated. */
+  readonly batches: Uint8Array
+  readonly keys: ArrayBufferLike
   /** For each batch, whether to keep its header even if no record remains. */
   readonly isNeeded: readonly boolean[]
   readonly wallMs: number
-  /** How long tombstones are retained after their first compaction. */
+  /** How long tombstones and spent markers are retained after their first compaction. */
   readonly deleteRetentionMs: number
+  /** Without it, no batch counts as aborted and all markers are kept. */
+  readonly transactions?: CleanedTransactions
+}
+
+export interface CleanedTransactions {
+  /** For each batch, whether its transaction was aborted. */
+  readonly isAborted: readonly boolean[]
+  /** The producers whose current transaction has a batch left before these; see `noteCleaned`. */
+  readonly withBatches: ReadonlySet<number>
+  /** False while a replica may hold a transaction's records without its marker. */
+  readonly mayRemoveMarkers: boolean
 }
 
 /** The result for one batch: unchanged, removed, or its rewritten bytes. */
@@ -71,22 +86,68 @@ export function noteKeys({ batches, keys }: NoteKeysTask): void {
 }
 
 export function clean(task: CleanTask): readonly Cleaned[] {
+  const { transactions } = task
   const offsets = new KeyOffsets(task.keys)
+  const withBatches = new Set(transactions?.withBatches)
   return splitBatches(task.batches).map((batch, i) => {
-    const outcome = ifReadable(() => cleanBatch(batch, offsets, task.isNeeded[i] === true, task))
+    const header = readBatchHeader(batch)
+    const isNeeded = task.isNeeded[i] === true
+    const outcome = ifReadable((): Cleaned => {
+      if (isControlBatch(header)) {
+        const isSpent = transactions?.mayRemoveMarkers && !withBatches.has(header.producerId)
+        return isSpent ? cleanMarker(batch, header, isNeeded, task) : 'same'
+      }
+      if (transactions?.isAborted[i] === true) return cleanAborted(batch, header, isNeeded)
+      return cleanBatch(batch, header, offsets, isNeeded, task)
+    })
+    noteCleaned(withBatches, header, outcome ?? 'same')
     return outcome ?? 'same'
   })
 }
 
+/**
+ * Tracks, over one pass, the producers whose current transaction has a batch left. Even an empty
+ * batch needs its marker: a replay would otherwise find the transaction open forever.
+ */
+export function noteCleaned(
+  withBatches: Set<number>,
+  header: Pick<BatchHeader, 'attributes' | 'producerId'>,
+  outcome: Cleaned,
+): void {
+  if (isControlBatch(header)) withBatches.delete(header.producerId)
+  else if (isTransactionalBatch(header) && outcome !== 'gone') withBatches.add(header.producerId)
+}
+
+/** For a marker whose transaction has no batch left. It is kept whole or not at all. */
+function cleanMarker(
+  batch: Uint8Array,
+  header: BatchHeader,
+  isNeeded: boolean,
+  task: CleanTask,
+): Cleaned {
+  if (!hasDeleteHorizon(header)) {
+    return filterBatch(batch, header, { keeps: () => true, deleteHorizonMs: horizonOf(task) })
+  }
+  return isNeeded || header.baseTimestamp > task.wallMs ? 'same' : 'gone'
+}
+
+function cleanAborted(batch: Uint8Array, header: BatchHeader, isNeeded: boolean): Cleaned {
+  if (!isNeeded) return 'gone'
+  return header.recordCount === 0 ? 'same' : filterBatch(batch, header, { keeps: () => false })
+}
+
+function horizonOf({ wallMs, deleteRetentionMs }: CleanTask): number {
+  return Math.min(wallMs + deleteRetentionMs, maxDeleteHorizonMs)
+}
+
 function cleanBatch(
   batch: Uint8Array,
+  header: BatchHeader,
   offsets: KeyOffsets,
   isNeeded: boolean,
-  { wallMs, deleteRetentionMs }: CleanTask,
+  task: CleanTask,
 ): Cleaned {
-  const header = readBatchHeader(batch)
-  if (isControlBatch(header)) return 'same'
-  const mayLoseTombstones = hasDeleteHorizon(header) && header.baseTimestamp <= wallMs
+  const mayLoseTombstones = hasDeleteHorizon(header) && header.baseTimestamp <= task.wallMs
   const record = openRecords(batch, header)
   const isKept = new Uint8Array(header.recordCount)
   let keptCount = 0
@@ -102,11 +163,10 @@ function cleanBatch(
   if (keptCount === 0 && !isNeeded) return 'gone'
   const isFirstTime = hasTombstones && !hasDeleteHorizon(header)
   if (keptCount === header.recordCount && !isFirstTime) return 'same'
-  const horizonMs = Math.min(wallMs + deleteRetentionMs, maxDeleteHorizonMs)
   let next = 0
   return filterBatch(batch, header, {
     keeps: () => isKept[next++] === 1,
-    deleteHorizonMs: isFirstTime ? horizonMs : undefined,
+    deleteHorizonMs: isFirstTime ? horizonOf(task) : undefined,
   })
 }
 

@@ -8,7 +8,7 @@ import { pause } from '../background/pause.ts'
 import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
-import type { Cleaned, Cleaner } from './cleaner.ts'
+import { type Cleaned, type Cleaner, noteCleaned } from './cleaner.ts'
 import { type CompactionPlan, compactionPlan } from './core/compaction-plan.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
@@ -90,12 +90,12 @@ export class CompactionTask implements AsyncDisposable {
     let dirtiest: { readonly partition: Partition; readonly plan: CompactionPlan } | undefined
     for (const partition of partitions) {
       if (!partition.config.isCompacted || leftAlone.has(partition)) continue
-      const { log, highWatermark } = partition
+      const { log, lastStableOffset } = partition
       const plan = compactionPlan(
         {
           logStartOffset: log.logStartOffset,
           cleanEndOffset: log.cleanEndOffset,
-          lastStableOffset: highWatermark,
+          lastStableOffset,
           sizeBytes: log.sizeBytes,
           openedMs: log.openedMs,
           bytesBefore: offset => log.bytesBefore(offset),
@@ -133,12 +133,15 @@ export class CompactionTask implements AsyncDisposable {
     for (let offset = dirtyOffset; offset < endOffset; ) {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
-      await cleaner.noteKeys({ batches: concatBytes(piece.batches), keys })
+      // An aborted record must not supersede the committed value of its key.
+      const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
+      await cleaner.noteKeys({ batches: concatBytes(live), keys })
       offset = piece.nextOffset
       await this.#rest(piece, signal)
     }
     if (!isSame()) return false
     const lastHeaders = log.lastProducerHeaders(endOffset)
+    const withBatches = new Set<number>()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
       const piece = isSame() ? pieceOf(partition, offset, endOffset) : undefined
       if (piece === undefined) return false
@@ -148,8 +151,16 @@ export class CompactionTask implements AsyncDisposable {
         isNeeded: neededOf(piece, [log.neededHeaders(), lastHeaders]),
         wallMs: clock.wallMs(),
         deleteRetentionMs: partition.config.deleteRetentionMs,
+        transactions: {
+          isAborted: piece.infos.map(({ isAborted }) => isAborted === true),
+          withBatches,
+          mayRemoveMarkers: partition.isFullyReplicated,
+        },
       })
       if (!isSame() || !(await replaceBy(partition, piece, cleaned))) return false
+      for (const [i, info] of piece.infos.entries()) {
+        noteCleaned(withBatches, info, cleaned[i] ?? 'same')
+      }
       offset = piece.nextOffset
       await this.#rest(piece, signal)
     }

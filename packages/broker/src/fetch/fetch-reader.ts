@@ -3,6 +3,7 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
+import type { AbortedTransaction } from '../log/core/aborted-transactions.ts'
 import type { EpochEnd } from '../log/core/epoch-cache.ts'
 import { noLeader } from '../metadata/index.ts'
 import type { Located, PartitionLookup } from '../partition/lookup.ts'
@@ -25,6 +26,8 @@ export interface FetchedData {
   /** Whole batches as stored; empty: none. */
   readonly chunks: readonly Uint8Array[]
   readonly sizeInBytes: number
+  /** Those with records in `chunks`. Empty unless the isolation level is read_committed. */
+  readonly abortedTransactions: readonly AbortedTransaction[]
   /** The broker that the consumer should read from instead (KIP-392); -1 for this one. */
   readonly preferredReadReplica: number
 }
@@ -233,7 +236,9 @@ export class FetchReader {
     plan.read(sizeBytes)
     this.#copied(partition, sizeBytes)
     this.#notePropagation(partition)
-    return found(located, partition, chunks, sizeBytes)
+    const isCommitted = this.#options.limits.isolation === 'readCommitted'
+    const aborted = isCommitted ? partition.log.abortedIn(fromOffset, result.nextOffset) : undefined
+    return found(located, partition, chunks, sizeBytes, aborted)
   }
 
   /**
@@ -354,6 +359,7 @@ export function isolationOf(follower: FollowerId | undefined, isolationLevel: nu
 }
 
 const noChunks: readonly Uint8Array[] = []
+const noneAborted: readonly AbortedTransaction[] = []
 
 function emptyResult(located: Located, error: ErrorName, end?: EpochEnd): FetchedData {
   return {
@@ -365,6 +371,7 @@ function emptyResult(located: Located, error: ErrorName, end?: EpochEnd): Fetche
     divergingEpoch: end,
     chunks: noChunks,
     sizeInBytes: 0,
+    abortedTransactions: noneAborted,
     preferredReadReplica: -1,
   }
 }
@@ -379,16 +386,18 @@ function found(
   partition: Partition,
   chunks: readonly Uint8Array[],
   sizeInBytes: number,
+  abortedTransactions = noneAborted,
 ): FetchedData {
   return {
     located,
     error: 'NONE',
     highWatermark: partition.highWatermark,
-    lastStableOffset: partition.highWatermark,
+    lastStableOffset: partition.lastStableOffset,
     logStartOffset: partition.log.logStartOffset,
     divergingEpoch: undefined,
     chunks,
     sizeInBytes,
+    abortedTransactions,
     preferredReadReplica: -1,
   }
 }

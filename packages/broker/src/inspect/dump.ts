@@ -4,7 +4,9 @@ import { StorageError } from '@klamm/base/env'
 import {
   type CompressionName,
   compressionOf,
+  type EndTransactionMarker,
   isControlBatch,
+  isTransactionalBatch,
   RecordsError,
   readRecords,
   type StoredRecord,
@@ -38,8 +40,11 @@ export interface DumpedBatch {
   readonly baseSequence: number
   /** Undefined for an unknown codec. */
   readonly compression: CompressionName | undefined
+  readonly isTransactional: boolean
   /** Whether the batch holds a transaction marker. */
   readonly isControl: boolean
+  /** Present if `isControl` is set. */
+  readonly marker?: EndTransactionMarker
   readonly segment: string
   /** The stored bytes are corrupt. The other fields come from the index. */
   readonly isDamaged: boolean
@@ -87,7 +92,9 @@ function* dumpReplica(
       producerEpoch: info.producerEpoch,
       baseSequence: info.baseSequence,
       compression: compressionOf(info),
+      isTransactional: isTransactionalBatch(info),
       isControl: isControlBatch(info),
+      ...(info.marker === undefined ? {} : { marker: info.marker }),
       segment: segments.get(index.segmentId(n)).environment.name,
       isDamaged: bytes === undefined,
       ...(records === undefined ? {} : { records }),

@@ -41,9 +41,12 @@ test('the producers follow a truncation: what was cut off may be sent again', as
   appendTo(log, 1, { ...producer, baseSequence: 0, values: ['a', 'b'] })
   appendTo(log, 1, { ...producer, baseSequence: 2 })
   const next = { ...producer, baseSequence: 2, lastOffsetDelta: 0, isTransactional: false }
-  expect(log.producers.check(next)).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
+  expect(log.producers.check(next, 'unverified')).toMatchObject({
+    kind: 'duplicate',
+    baseOffset: 2,
+  })
   await log.truncate(2)
-  expect(log.producers.check(next)).toEqual({ kind: 'accept' })
+  expect(log.producers.check(next, 'unverified')).toEqual({ kind: 'accept' })
   await log.restart(50)
   expect(log.producers.size).toBe(0)
 })

@@ -1,22 +1,23 @@
-// The log of one replica and the state derived from it: the leader epoch cache and the producer
-// state. Both are updated together with the log.
+// The log of one replica and the state derived from it: the leader epoch cache, the producer state
+// and the open transactions. All are updated together with the log.
 
 import type { Clock } from '@klamm/base/env'
-import {
-  type BatchHeader,
-  isControlBatch,
-  isTransactionalBatch,
-  lastOffsetOf,
-} from '@klamm/protocol/batch-header'
+import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@klamm/protocol'
 import type {
   BatchInfo,
   PartitionLog,
   ReadResult,
   StoredBatch,
-} from '../storage/segments/segment-store.ts'
-import { maxTimestampOf, withAppendTime } from './core/append-time.ts'
+  StoredBatchHeader,
+} from '../storage/segments/store-api.ts'
+import { type AbortedTransaction, abortedTransactionsOf } from './core/aborted-transactions.ts'
+import { withAppendTime } from './core/append-time.ts'
 import { type EpochCache, epochCacheOf } from './core/epoch-cache.ts'
-import { ProducerStates } from './core/producer-state.ts'
+import type { OpenTransactions } from './core/open-transactions.ts'
+import type { ProducerStates } from './core/producer-state.ts'
+import { DerivedProducers } from './derived-producers.ts'
+
+const noneAborted: readonly AbortedTransaction[] = []
 
 export class ReplicaLog {
   /** Wall time of opening: an upper bound on the append time of the batches present then. */
@@ -25,7 +26,7 @@ export class ReplicaLog {
   readonly #clock: Clock
   /** One object for the life of the log, because the state machines keep a reference to it. */
   readonly #epochs: EpochCache
-  #producers: ProducerStates
+  #derived: DerivedProducers
   #onDurable: (durableEndOffset: number) => void = () => undefined
   #truncationCount = 0
 
@@ -34,7 +35,7 @@ export class ReplicaLog {
     this.#clock = clock
     this.openedMs = clock.wallMs()
     this.#epochs = epochCacheOf(this.#allBatches(), log.logStartOffset)
-    this.#producers = this.#rebuiltProducers()
+    this.#derived = this.#replayed()
     log.onDurable = end => this.#onDurable(end)
   }
 
@@ -81,7 +82,20 @@ export class ReplicaLog {
   }
 
   get producers(): ProducerStates {
-    return this.#producers
+    return this.#derived.producers
+  }
+
+  get transactions(): OpenTransactions {
+    return this.#derived.transactions
+  }
+
+  /**
+   * The aborted transactions with records in the batches of [from, to). `to` must not exceed the
+   * last stable offset.
+   */
+  abortedIn(from: number, to: number): readonly AbortedTransaction[] {
+    if (from > this.#derived.lastAbortedOffset || from >= to) return noneAborted
+    return abortedTransactionsOf(this.batches(from, to))
   }
 
   /** Sets the single listener that is called when the durable end or start offset advances. */
@@ -91,9 +105,11 @@ export class ReplicaLog {
 
   /** Appends a whole batch that has its offset and epoch already. Its bytes must not change. */
   append(batch: Uint8Array, header: BatchHeader): void {
-    this.#log.append(batch, withAppendTime(header, this.#clock.wallMs()))
+    const wallMs = this.#clock.wallMs()
+    const indexed = isControlBatch(header) ? withMarker(batch, header) : header
+    this.#log.append(batch, withAppendTime(indexed, wallMs))
     this.#epochs.assign(header.partitionLeaderEpoch, header.baseOffset)
-    this.#noteProducer(this.#producers, header)
+    this.#derived.apply(indexed, wallMs)
   }
 
   /** See PartitionLog. */
@@ -125,7 +141,7 @@ export class ReplicaLog {
     this.#truncationCount += 1
     const done = this.#log.truncate(toOffset)
     this.#epochs.truncateFromEnd(this.logEndOffset)
-    if (!this.#producers.truncate(this.logEndOffset)) this.#producers = this.#rebuiltProducers()
+    if (!this.producers.truncate(this.logEndOffset)) this.#derived = this.#replayed()
     return done
   }
 
@@ -134,7 +150,7 @@ export class ReplicaLog {
     this.#truncationCount += 1
     const done = this.#log.restart(offset)
     this.#epochs.clear()
-    this.#producers = this.#rebuiltProducers()
+    this.#derived = this.#replayed()
     return done
   }
 
@@ -143,6 +159,7 @@ export class ReplicaLog {
     if (offset <= this.logStartOffset) return
     void this.#log.setLogStartOffset(offset, this.#producedBefore(offset))
     this.#epochs.truncateFromStart(offset, this.logEndOffset)
+    this.#derived.startAdvanced()
   }
 
   /** See PartitionLog. */
@@ -169,8 +186,9 @@ export class ReplicaLog {
     for (const { startOffset } of this.#epochs.entries) {
       offsets.add(this.#log.batchAt(startOffset)?.baseOffset ?? startOffset)
     }
-    for (const { batches } of this.#producers.producers()) {
+    for (const { batches, lastMarkerOffset } of this.producers.producers()) {
       for (const { baseOffset } of batches) offsets.add(baseOffset)
+      if (lastMarkerOffset >= 0) offsets.add(lastMarkerOffset)
     }
     return offsets
   }
@@ -185,8 +203,8 @@ export class ReplicaLog {
     const seen = new Set<number>()
     const lastOffsets = new Map<number, number>()
     for (const batches of [this.retainedHeaders(), this.batches(this.logStartOffset, endOffset)]) {
-      for (const { producerId, baseOffset } of batches) {
-        if (producerId < 0) continue
+      for (const { producerId, baseSequence, baseOffset } of batches) {
+        if (producerId < 0 || baseSequence < 0) continue
         if (seen.has(producerId)) lastOffsets.set(producerId, baseOffset)
         else seen.add(producerId)
       }
@@ -196,7 +214,7 @@ export class ReplicaLog {
 
   /** Removes producers that have been idle for `expirationMs`. */
   expireProducers(expirationMs: number): void {
-    this.#producers.expire(this.#clock.wallMs(), expirationMs)
+    this.producers.expire(this.#clock.wallMs(), expirationMs)
   }
 
   /** Resolves when `durableStartOffset` reaches the current log start offset. */
@@ -215,11 +233,8 @@ export class ReplicaLog {
     return this.#log.retainedHeaders()
   }
 
-  #rebuiltProducers(): ProducerStates {
-    const producers = new ProducerStates()
-    for (const batch of this.retainedHeaders()) this.#noteProducer(producers, batch)
-    for (const batch of this.#allBatches()) this.#noteProducer(producers, batch)
-    return producers
+  #replayed(): DerivedProducers {
+    return new DerivedProducers(this.#log, this.#clock.wallMs())
   }
 
   /**
@@ -228,10 +243,11 @@ export class ReplicaLog {
    */
   #producedBefore(offset: number): number[] {
     const offsets: number[] = []
-    for (const { batches } of this.#producers.producers()) {
+    for (const { batches, lastMarkerOffset } of this.producers.producers()) {
       for (const { baseOffset, lastOffset } of batches) {
         if (lastOffset < offset) offsets.push(baseOffset)
       }
+      if (lastMarkerOffset >= 0 && lastMarkerOffset < offset) offsets.push(lastMarkerOffset)
     }
     return offsets
   }
@@ -239,20 +255,14 @@ export class ReplicaLog {
   #allBatches(): Iterable<BatchInfo> {
     return this.batches(this.logStartOffset, this.logEndOffset)
   }
+}
 
-  #noteProducer(producers: ProducerStates, batch: BatchInfo | BatchHeader): void {
-    if (batch.producerId < 0 || isControlBatch(batch)) return
-    producers.applied(
-      {
-        producerId: batch.producerId,
-        producerEpoch: batch.producerEpoch,
-        baseSequence: batch.baseSequence,
-        baseOffset: batch.baseOffset,
-        lastOffset: lastOffsetOf(batch),
-        maxTimestamp: maxTimestampOf(batch),
-        isTransactional: isTransactionalBatch(batch),
-      },
-      this.#clock.wallMs(),
-    )
+/** A control batch that holds no readable marker is stored without effect on any transaction. */
+function withMarker(batch: Uint8Array, header: BatchHeader): StoredBatchHeader {
+  try {
+    return { ...header, marker: readMarker(batch, header) }
+  } catch (error) {
+    if (error instanceof RecordsError) return header
+    throw error
   }
 }

@@ -67,6 +67,10 @@ export interface LeadershipReport {
   readonly inSync: number
   readonly minInSync: number
   readonly isPreferred: boolean
+  /** The high watermark minus the last stable offset. */
+  readonly lastStableOffsetLag: number
+  /** Whether a transaction has been open for longer than any timeout allows. */
+  readonly hasLateTransaction: boolean
 }
 
 export interface GroupReport {

@@ -76,8 +76,9 @@ export class Partition {
   readonly #deleted = new OffsetWaiters()
   /** Parked follower fetches: woken by every append, and when the log start offset advances. */
   readonly #followersWaiting = new Set<Wake>()
-  /** Parked fetches of consumers: woken when the high watermark rises. */
+  /** Parked fetches of consumers: woken when the high watermark or last stable offset rises. */
   readonly #consumersWaiting = new Set<Wake>()
+  #isFullyReplicated = false
   #consumedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: PartitionOptions) {
@@ -126,6 +127,23 @@ export class Partition {
     return this.#highWatermark
   }
 
+  /** The end offset for read_committed consumers. */
+  get lastStableOffset(): number {
+    const { transactions, logStartOffset } = this.log
+    return transactions.lastStableOffset(logStartOffset, this.#highWatermark)
+  }
+
+  /** How long the oldest open transaction has been open on this replica, in ms; 0 if none is. */
+  get oldestTransactionMs(): number {
+    const { oldestOpenedMs } = this.log.transactions
+    return oldestOpenedMs === undefined ? 0 : this.#options.clock.wallMs() - oldestOpenedMs
+  }
+
+  /** Whether every assigned replica is in the ISR, and so has all committed records. */
+  get isFullyReplicated(): boolean {
+    return this.#isFullyReplicated
+  }
+
   /** See PartitionOptions. */
   diskRejection(appender: Appender): string | undefined {
     return this.#options.diskRejection(appender)
@@ -139,7 +157,7 @@ export class Partition {
       isLeader: this.#leader !== undefined,
       leaderEpoch,
       logStartOffset: this.log.logStartOffset,
-      lastStableOffset: this.#highWatermark,
+      lastStableOffset: this.lastStableOffset,
       highWatermark: this.#highWatermark,
       logEndOffset: this.log.logEndOffset,
     }
@@ -148,6 +166,7 @@ export class Partition {
   /** Becomes the leader, or applies an ISR change in the current leader epoch. */
   lead(partition: PartitionImage, brokers: BrokersView): void {
     const { leader: current } = this
+    this.#isFullyReplicated = partition.isr.length >= partition.replicas.length
     if (current !== undefined && current.leaderEpoch === partition.leaderEpoch) {
       current.controllerUpdate(partition)
       this.#perform(current)
@@ -177,6 +196,7 @@ export class Partition {
   /** Becomes a follower. Returns true if the leader epoch is new. */
   follow(partition: PartitionImage): boolean {
     const { leaderEpoch, isr, elr, leaderRecoveryState } = partition
+    this.#isFullyReplicated = isr.length >= partition.replicas.length
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leave('NOT_LEADER_OR_FOLLOWER')
@@ -194,6 +214,7 @@ export class Partition {
 
   /** Call when the partition has no leader, or before this replica is removed. */
   stop(error: ErrorName): void {
+    this.#isFullyReplicated = false
     this.#leave(error)
   }
 
@@ -266,7 +287,7 @@ export class Partition {
   startAt(leader: PartitionLeader, offset: number): void {
     if (offset <= this.log.logStartOffset) return
     leader.logStartAdvanced(offset)
-    this.log.advanceStart(offset)
+    this.#advanceStart(offset)
     wake(this.#followersWaiting, true)
   }
 
@@ -275,7 +296,7 @@ export class Partition {
     if (follower !== this.#follower) return
     for (const effect of follower.takeEffects()) {
       if (effect.kind === 'highWatermarkAdvanced') this.#highWatermarkIs(effect.highWatermark)
-      else this.log.advanceStart(effect.logStartOffset)
+      else this.#advanceStart(effect.logStartOffset)
     }
     // A truncation after accepted data loss may have lowered it.
     this.#highWatermark = follower.highWatermark
@@ -356,7 +377,7 @@ export class Partition {
       if (effect.kind === 'highWatermarkAdvanced') {
         this.#highWatermarkIs(effect.highWatermark)
         if (leader.hasFollowerConsumers) wake(this.#followersWaiting)
-      } else if (effect.kind === 'logStartAdvanced') this.log.advanceStart(effect.logStartOffset)
+      } else if (effect.kind === 'logStartAdvanced') this.#advanceStart(effect.logStartOffset)
       else this.#options.propose(this, leader, effect)
     }
     this.#completeDeletes(leader)
@@ -367,8 +388,15 @@ export class Partition {
     this.#deleted.reached(Math.min(leader.lowWatermark(), this.log.durableStartOffset))
   }
 
+  #advanceStart(offset: number): void {
+    const { lastStableOffset } = this
+    this.log.advanceStart(offset)
+    if (this.lastStableOffset > lastStableOffset) wake(this.#consumersWaiting)
+  }
+
   #highWatermarkIs(highWatermark: number): void {
     this.#highWatermark = highWatermark
+    this.log.transactions.committed(highWatermark)
     const unreadMs = this.#options.clock.monotonicMs() - this.#consumedMs
     // The ISR has these records; replicas that are catching up read them from disk.
     if (!expectsConsumers(this.#consumersWaiting.size, unreadMs)) this.log.uncache(highWatermark)

@@ -84,7 +84,7 @@ test('a flipped bit is found and nothing is appended', async () => {
   expect(partition.log.logEndOffset).toBe(0)
 })
 
-test('a batch of a transaction is refused, whoever sends it', async () => {
+test('a transactional batch without a transactional id is rejected', async () => {
   const { partition } = await leading()
   const batch = batchOf({ producerId: 5, producerEpoch: 0, baseSequence: 0, isTransactional: true })
   const { error } = appendProduced(partition, batch, options)

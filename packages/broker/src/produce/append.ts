@@ -5,6 +5,7 @@
 import { assert, present } from '@klamm/base'
 import {
   type BatchHeader,
+  isControlBatch,
   isTransactionalBatch,
   patchBatchStart,
   type RecordError,
@@ -27,6 +28,22 @@ export interface AppendOptions {
   readonly origin: 'client' | 'coordinator'
   readonly zstdIsAllowed: boolean
   readonly wallMs: number
+  /** Set if a client's request has a transactional id. */
+  readonly transaction?: ProduceTransaction | undefined
+}
+
+export interface ProduceTransaction {
+  readonly transactionalId: string
+  readonly transactionVersion: 1 | 2
+  /** Whether the client understands TRANSACTION_ABORTABLE. */
+  readonly knowsAbortable: boolean
+}
+
+/** Shows that the coordinator knows of the transaction that a client's batch may open. */
+export interface TransactionProof {
+  readonly error: 'NONE'
+  /** Whether a producer whose state was lost may continue at the batch's sequence. */
+  readonly mayStartAtAnySequence: boolean
 }
 
 export interface Appended {
@@ -113,9 +130,9 @@ export function admitBatch(
   const verdict = validateAppend(headers, { rules: config, origin, wallMs, zstdIsAllowed })
   if (verdict.kind === 'rejected') return refused(verdict.error, verdict.message)
   const header = present(headers[0], 'an accepted append must have a batch')
-  if (origin === 'client' && isTransactionalBatch(header)) {
-    // Transactions are not implemented, so this one would stay open forever.
-    return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transactions are not supported')
+  if (origin === 'client' && isTransactionalBatch(header) && options.transaction === undefined) {
+    const message = 'a request with a transactional batch must have a transactional id'
+    return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message)
   }
   if (!verifyCrcs(batch, headers)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
   const rules = verdict.validation
@@ -131,16 +148,19 @@ export function admitBatch(
   return { error: 'NONE', partition, leader, options, batch, header, isLogAppendTime, task }
 }
 
-/** Appends the batch if it is valid and the leader that admitted it still accepts appends. */
+/**
+ * Appends the batch if it is valid and the leader that admitted it still accepts appends. A
+ * client's batch opens a transaction only with a `proof`.
+ */
 export function appendAdmitted(
   admitted: Admitted,
   validated: TaskOutcome<ValidateTask> | typeof unvalidated,
   wallMs: number,
+  proof?: TransactionProof | NotAppended,
 ): AppendOutcome {
   if (validated.error !== 'NONE') return validated
   const { partition, leader, options, isLogAppendTime } = admitted
-  const settled =
-    problemWithLeader(partition, leader, options) ?? checkProducer(partition, admitted.header)
+  const settled = problemWithLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled
   const { maxTimestamp, recompressed } = validated
   const batch = recompressed ?? admitted.batch
@@ -156,7 +176,10 @@ export function appendAdmitted(
   return { error: 'NONE', baseOffset, endOffset, logAppendTimeMs: isLogAppendTime ? wallMs : -1 }
 }
 
-const notLeader = refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the partition leader')
+export const notLeader = refused(
+  'NOT_LEADER_OR_FOLLOWER',
+  'this broker is not the partition leader',
+)
 
 function problemWithLeader(
   partition: Partition,
@@ -173,8 +196,13 @@ function problemWithLeader(
 /**
  * Returns undefined if the batch should be appended. A retry gets its original offsets (IDEM-2).
  */
-function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome | undefined {
-  if (header.producerId < 0) return undefined
+function checkProducer(
+  { partition, header, options }: Admitted,
+  proof: TransactionProof | NotAppended | undefined,
+): AppendOutcome | undefined {
+  // `appendMarker` has checked a marker.
+  if (header.producerId < 0 || isControlBatch(header)) return undefined
+  if (proof !== undefined && proof.error !== 'NONE') return proof
   const batch = {
     producerId: header.producerId,
     producerEpoch: header.producerEpoch,
@@ -182,8 +210,12 @@ function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome
     lastOffsetDelta: header.lastOffsetDelta,
     isTransactional: isTransactionalBatch(header),
   }
-  const mayHaveLostState = partition.mayHaveLostProducer(header.producerId)
-  const verdict = partition.log.producers.check(batch, 'verified', mayHaveLostState)
+  const mayHaveLostState =
+    proof?.mayStartAtAnySequence !== false && partition.mayHaveLostProducer(header.producerId)
+  // The group coordinator verifies transactional offsets before it appends them.
+  const isVerified = proof !== undefined || options.origin === 'coordinator'
+  const verification = isVerified ? 'verified' : 'unverified'
+  const verdict = partition.log.producers.check(batch, verification, mayHaveLostState)
   switch (verdict.kind) {
     case 'accept':
       return undefined
@@ -203,7 +235,7 @@ function checkProducer(partition: Partition, header: BatchHeader): AppendOutcome
   }
 }
 
-function refused(error: ErrorName, message: string): NotAppended {
+export function refused(error: ErrorName, message: string): NotAppended {
   if (error === 'NONE') throw new RangeError('a rejection must have an error code')
   return { error, message, recordErrors: [] }
 }

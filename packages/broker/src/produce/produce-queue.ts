@@ -1,9 +1,10 @@
 // Validates and appends the batches of Produce requests. Almost all are appended before `append`
-// returns. A batch whose validation needs the worker is appended later, and the following batches
-// of its connection or its producer for the same partition wait behind it. Other clients do not
-// wait.
+// returns. A batch that waits for the record worker or the transaction coordinator is appended
+// later, and the following batches of its connection or its producer for the same partition wait
+// behind it. Other clients and transaction markers do not wait.
 
 import type { Clock } from '@klamm/base/env'
+import { isTransactionalBatch } from '@klamm/protocol'
 import { maxQueuedProduceBytes, queuedBatchOverheadBytes } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { TaskOutcome, ValidateTask } from '../records/record-tasks.ts'
@@ -16,6 +17,8 @@ import {
   appendAdmitted,
   unvalidated,
 } from './append.ts'
+import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
+import { TransactionalBatches } from './transactional-batches.ts'
 
 export interface ProduceOptions extends AppendOptions {
   readonly budget: RequestBudget
@@ -24,13 +27,15 @@ export interface ProduceOptions extends AppendOptions {
 export class ProduceQueue {
   readonly #clock: Clock
   readonly #work: RecordWork
+  readonly #transactional: TransactionalBatches
   /** For each key of `orderKeys`: resolves when its last queued batch has an outcome. */
   readonly #tails = new Map<string, Promise<void>>()
   #queuedBytes = 0
 
-  constructor(clock: Clock, work: RecordWork) {
+  constructor(clock: Clock, work: RecordWork, verifier: TransactionVerifier) {
     this.#clock = clock
     this.#work = work
+    this.#transactional = new TransactionalBatches(verifier)
   }
 
   /**
@@ -54,19 +59,25 @@ export class ProduceQueue {
     const { task } = admitted
     const isBusy = !this.#work.mayRunInline
     const validated = task === undefined ? unvalidated : this.#work.runInline(task, budget)
-    if (validated !== undefined && !this.#mustWait(admitted, budget)) {
+    const isTransactional = isTransactionalBatch(admitted.header)
+    const needsProof = isTransactional && !this.#transactional.isInTransaction(admitted)
+    if (validated !== undefined && !needsProof && !this.#mustWait(admitted, budget)) {
       return finish(appendAdmitted(admitted, validated, options.wallMs))
     }
     const recompressed = validated?.error === 'NONE' ? validated.recompressed : undefined
     const bytes = records.byteLength + (recompressed?.byteLength ?? 0) + queuedBatchOverheadBytes
     if (this.#queuedBytes + bytes > maxQueuedProduceBytes) {
-      return finish(retryLater('too many batches are waiting for validation'))
+      return finish(retryLater('too many batches are waiting for validation or verification'))
     }
     this.#queuedBytes += bytes
     const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
-    return this.#inOrder(orderKeys(admitted, budget), validation, outcome => {
+    // Also within an open transaction, which may end while the batch waits.
+    const verification = isTransactional ? this.#transactional.verify(admitted) : undefined
+    const keys = orderKeys(admitted, budget)
+    return this.#inOrder(keys, validation, verification, (outcome, verified) => {
       this.#queuedBytes -= bytes
-      finish(appendAdmitted(admitted, outcome, this.#clock.wallMs()))
+      const proof = verified && this.#transactional.proofOf(admitted, verified)
+      finish(appendAdmitted(admitted, outcome, this.#clock.wallMs(), proof))
     })
   }
 
@@ -77,12 +88,13 @@ export class ProduceQueue {
   #inOrder(
     keys: readonly string[],
     validation: Validation | Promise<Validation>,
-    append: (outcome: Validation) => void,
+    verification: Promise<Verified> | undefined,
+    append: (outcome: Validation, verified: Verified | undefined) => void,
   ): Promise<void> {
     const earlier = keys.map(key => this.#tails.get(key))
-    const tail = Promise.all([validation, ...earlier]).then(([outcome]) => {
+    const tail = Promise.all([validation, verification, ...earlier]).then(([outcome, verified]) => {
       for (const key of keys) if (this.#tails.get(key) === tail) this.#tails.delete(key)
-      append(outcome)
+      append(outcome, verified)
     })
     for (const key of keys) this.#tails.set(key, tail)
     return tail

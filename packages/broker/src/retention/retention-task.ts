@@ -57,12 +57,12 @@ export class Retention implements AsyncDisposable {
 
 /** Applies retention to one partition. Returns true if more records may be due for deletion. */
 function retain(partition: Partition, wallMs: number): boolean {
-  const { leader, log, config, highWatermark } = partition
+  const { leader, log, config, lastStableOffset } = partition
   if (leader === undefined || !config.isDeleted) return false
   const { logStartOffset, sizeBytes, openedMs } = log
   let seen = 0
   function* oldest(): Generator<BatchInfo> {
-    for (const batch of log.batches(logStartOffset, highWatermark)) {
+    for (const batch of log.batches(logStartOffset, lastStableOffset)) {
       if (seen === stepBatches) return
       seen += 1
       yield batch
@@ -70,7 +70,7 @@ function retain(partition: Partition, wallMs: number): boolean {
   }
   const aging = {
     logStartOffset,
-    lastStableOffset: highWatermark,
+    lastStableOffset,
     sizeBytes,
     openedMs,
     batches: oldest(),

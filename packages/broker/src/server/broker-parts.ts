@@ -37,7 +37,7 @@ import {
 } from './wiring/network.ts'
 import { createQuorum } from './wiring/quorum.ts'
 import { createDiskMonitor, createPartitions, createReplication } from './wiring/replicas.ts'
-import { createAuditLog, createDispatch } from './wiring/requests.ts'
+import { createAuditLog, createDispatch, createTransactionVerifier } from './wiring/requests.ts'
 
 export class BrokerParts implements AsyncDisposable {
   readonly stores: BrokerStores
@@ -98,6 +98,7 @@ export class BrokerParts implements AsyncDisposable {
       recordWork: all.use(new RecordWork(env, recordWorker)),
       replicationThrottle: replication.throttles.leader,
       topicsOnDemand,
+      transactionVerifier: createTransactionVerifier(context, brokerSender(context, peers)),
     }
     const { partitions, quorum } = this
     this.dispatch = createDispatch(context, {

@@ -4,9 +4,12 @@ import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { TestCluster } from '../metadata/testing/test-cluster.ts'
 import { RaftMeter } from '../metrics/raft-meter.ts'
+import type { Partition } from '../partition/partition.ts'
+import { appendTo, brokers, openReplica, partitionImage } from '../partition/testing/replica.ts'
+import { settled } from '../testing/turns.ts'
 import { type StateReport, stateReport } from './reporter.ts'
 
-function reportOf({ image }: TestCluster, minInSync: number): StateReport {
+function reportOf({ image }: TestCluster, minInSync: number, replica?: Partition): StateReport {
   const quorum = {
     image,
     controller: { isActive: false },
@@ -23,7 +26,7 @@ function reportOf({ image }: TestCluster, minInSync: number): StateReport {
   return stateReport({
     brokerId: 1,
     staticConfigs: new Map([['min.insync.replicas', `${minInSync}`]]),
-    partitions: { get: () => undefined, traffic: () => [] },
+    partitions: { get: () => replica, traffic: () => [] },
     groups: { report: () => [] },
     quorum,
   })
@@ -40,4 +43,19 @@ test('a partition is under its minimum only when replicas are missing that it ha
   expect(told.underMinIsr).toEqual({ count: 1, examples: ['double-0'] })
   const minima = Object.fromEntries(replicas.map(({ topic, leads }) => [topic, leads?.minInSync]))
   expect(minima).toEqual({ single: 1, double: 2 })
+})
+
+test('an open transaction is reported as lag, and as late after 20 minutes', async () => {
+  const cluster = new TestCluster()
+  cluster.start([1])
+  cluster.createPartition('orders', [1])
+  const { partition, clock } = await openReplica()
+  appendTo(partition.log, 0, { producerId: 5, producerEpoch: 0, isTransactional: true })
+  await settled()
+  partition.lead(partitionImage({ replicas: [1], isr: [1] }), brokers)
+  const leads = () => reportOf(cluster, 1, partition).replicas[0]?.leads
+  clock.advance(20 * 60_000)
+  expect(leads()).toMatchObject({ lastStableOffsetLag: 1, hasLateTransaction: false })
+  clock.advance(1)
+  expect(leads()?.hasLateTransaction).toBe(true)
 })

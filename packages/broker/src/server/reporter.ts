@@ -1,6 +1,7 @@
 // Builds a broker's monitoring report from its components.
 
-import { topicConfig } from '../config/topic-config.ts'
+import { brokerValue } from '../config/effective.ts'
+import { numberOf, topicConfig } from '../config/topic-config.ts'
 import type { GroupService } from '../coordinator/group/group-service.ts'
 import {
   brokerLayers,
@@ -35,6 +36,9 @@ export interface Observed {
 /** Maximum example partitions listed for each kind of problem. */
 const maxExamples = 5
 
+/** A transaction is late when it exceeds transaction.max.timeout.ms by this, as in Kafka. */
+const latePaddingMs = 5 * 60_000
+
 /** The part of the report that derives from the metadata and the replicas. */
 export type StateReport = Pick<
   BrokerReport,
@@ -45,6 +49,8 @@ export function stateReport(broker: Observed): StateReport {
   const { quorum, partitions, groups } = broker
   const { image } = quorum
   const replicas: ReplicaReport[] = []
+  const layers = brokerLayers(image, broker.brokerId, broker.staticConfigs)
+  const lateMs = numberOf(brokerValue('transaction.max.timeout.ms', layers) ?? '') + latePaddingMs
   const offline = new Named()
   const underMinIsr = new Named()
   const underReplicated = new Named()
@@ -58,8 +64,10 @@ export function stateReport(broker: Observed): StateReport {
       if (isr.length < minInSync) underMinIsr.add(name, index)
       if (isr.length < assigned.length) underReplicated.add(name, index)
       if (!assigned.includes(broker.brokerId)) return
-      const log = logOf(partitions.get(id, index))
-      const leads = leadershipOf(partition, broker.brokerId, minInSync)
+      const replica = partitions.get(id, index)
+      const log = logOf(replica)
+      const isLeader = leader === broker.brokerId
+      const leads = isLeader ? leadershipOf(partition, replica, minInSync, lateMs) : undefined
       const isInSync = isr.includes(broker.brokerId)
       replicas.push({ topic: name, partition: index, isInSync, log, leads })
     })
@@ -111,12 +119,19 @@ function logOf(partition: ReturnType<PartitionManager['get']>): ReplicaReport['l
 
 function leadershipOf(
   { leader, isr, replicas }: PartitionImage,
-  brokerId: number,
+  replica: ReturnType<PartitionManager['get']>,
   minInSync: number,
+  lateMs: number,
 ): ReplicaReport['leads'] {
-  if (leader !== brokerId) return undefined
-  const isPreferred = replicas[0] === brokerId
-  return { replicas: replicas.length, inSync: isr.length, minInSync, isPreferred }
+  const { highWatermark = 0, lastStableOffset = 0, oldestTransactionMs = 0 } = replica ?? {}
+  return {
+    replicas: replicas.length,
+    inSync: isr.length,
+    minInSync,
+    isPreferred: replicas[0] === leader,
+    lastStableOffsetLag: highWatermark - lastStableOffset,
+    hasLateTransaction: oldestTransactionMs > lateMs,
+  }
 }
 
 function quorumReport({ status, rates }: Observed['quorum']): QuorumReport {

@@ -103,11 +103,25 @@ function printBatch(batch: DumpedBatch, isText: boolean): void {
     return
   }
   const { topic, partition, firstOffset, lastOffset, recordCount, sizeInBytes } = batch
-  const what = `${recordCount} records, ${sizeInBytes} bytes, ${batch.compression}`
+  const what = `${recordCount} records, ${sizeInBytes} bytes, ${batch.compression}${transactionOf(batch)}`
   const when = `timestamp ${batch.maxTimestamp}, epoch ${batch.leaderEpoch}`
   const damage = batch.isDamaged ? ', CORRUPT' : ''
   write(`${topic}-${partition} ${firstOffset}-${lastOffset}: ${what}, ${when}${damage}`)
+  if (batch.isControl) return
   for (const { offset, key, value } of records ?? []) write(`  ${offset}\t${key}\t${value}`)
+}
+
+function transactionOf({
+  isTransactional,
+  marker,
+  producerId,
+  producerEpoch,
+}: DumpedBatch): string {
+  if (!isTransactional) return ''
+  const producer = `producer ${producerId} (epoch ${producerEpoch})`
+  if (marker === undefined) return `, in a transaction of ${producer}`
+  const outcome = marker.isCommit ? 'COMMIT' : 'ABORT'
+  return `, ${outcome} marker of ${producer}, coordinator epoch ${marker.coordinatorEpoch}`
 }
 
 function textOf(bytes: Uint8Array | null): string | null {

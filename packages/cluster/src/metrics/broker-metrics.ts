@@ -124,6 +124,14 @@ const replication: Metrics = {
     'Replicas of the partition',
     ({ replicas }) => replicas,
   ),
+  kafka_cluster_partition_laststableoffsetlag: perLedPartition(
+    'Offsets between the last stable offset and the high watermark',
+    ({ lastStableOffsetLag }) => lastStableOffsetLag,
+  ),
+  kafka_server_replicamanager_partitionswithlatetransactionscount: countLed(
+    'Partitions that the broker leads with a transaction open 5 minutes beyond transaction.max.timeout.ms',
+    ({ hasLateTransaction }) => hasLateTransaction,
+  ),
   kafka_log_log_size: perBroker('gauge', 'Bytes of records in the log of a replica', report =>
     report.replicas.flatMap(({ topic, partition, log }) => {
       return log === undefined ? [] : [{ labels: { topic, partition }, value: log.sizeBytes }]

@@ -12,7 +12,16 @@ async function linesOf(name: string, ...reports: Parameters<typeof metricsText>[
 
 function replica(partition: number, highWatermark: number, isLed: boolean) {
   const log = { sizeBytes: 10, logStartOffset: 0, highWatermark, logEndOffset: highWatermark }
-  const leads = isLed ? { replicas: 2, inSync: 1, minInSync: 1, isPreferred: true } : undefined
+  const leads = isLed
+    ? {
+        replicas: 2,
+        inSync: 1,
+        minInSync: 1,
+        isPreferred: true,
+        lastStableOffsetLag: 0,
+        hasLateTransaction: false,
+      }
+    : undefined
   return { topic: 'orders', partition, isInSync: true, log, leads }
 }
 

@@ -2,14 +2,17 @@
 // read and write it; its second one is led by broker 2.
 
 import { seededRandom } from '@klamm/base'
-import { silentLogger } from '@klamm/base/env'
+import { type Clock, silentLogger } from '@klamm/base/env'
+import { type ErrorName, errorCodes } from '@klamm/protocol'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import { ResponseMemory } from '../../network/response-memory.ts'
+import { untilAborted } from '../../network/until-aborted.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
 import { brokers, openReplica, partitionImage, topicId } from '../../partition/testing/replica.ts'
 import { unthrottled } from '../../partition/testing/unthrottled.ts'
 import { ProduceQueue } from '../../produce/produce-queue.ts'
+import { TransactionVerifier } from '../../produce/transaction-verifier.ts'
 import { RecordWork } from '../../records/record-work.ts'
 import { simulatedRecordWorker } from '../../records/record-worker.ts'
 import type { BrokerServices } from '../services.ts'
@@ -44,9 +47,10 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
   ])
   const worker = simulatedRecordWorker(clock)
   const recordWork = new RecordWork({ clock, log: silentLogger }, worker)
+  const { coordinator, verifier } = scriptedCoordinator(clock)
   const services: Services = {
     recordWork,
-    produceQueue: new ProduceQueue(clock, recordWork),
+    produceQueue: new ProduceQueue(clock, recordWork, verifier),
     clock,
     metadata,
     partitions: new PartitionLookup({
@@ -65,5 +69,32 @@ export async function ledTopic(configs: Readonly<Record<string, string>> = {}) {
     replicationThrottle: unthrottled,
     responseMemory: new ResponseMemory(1_000_000, clock),
   }
-  return { ...replica, services, worker }
+  return { ...replica, services, worker, coordinator }
+}
+
+/** A transaction coordinator in epoch 1 that gives `answers` in order, and then NONE. */
+function scriptedCoordinator(clock: Clock) {
+  const coordinator = { asked: [] as unknown[], answers: [] as Promise<ErrorName>[] }
+  const verifier = new TransactionVerifier({
+    clock,
+    coordinatorOf: () => ({ brokerId: 2, coordinatorEpoch: 1 }),
+    async send(_brokerId, { transactions }, signal) {
+      coordinator.asked.push(...transactions)
+      const answer = coordinator.answers.shift() ?? Promise.resolve<ErrorName>('NONE')
+      const partitionErrorCode = errorCodes[await untilAborted(answer, signal)]
+      const resultsByTransaction = transactions.map(({ transactionalId, topics }) => ({
+        transactionalId,
+        topicResults: topics.map(({ name, partitions }) => ({
+          name,
+          resultsByPartition: partitions.map(partitionIndex => ({
+            partitionIndex,
+            partitionErrorCode,
+          })),
+        })),
+      }))
+      return { throttleTimeMs: 0, errorCode: 0, resultsByTransaction, resultsByTopicV3AndBelow: [] }
+    },
+    signal: new AbortController().signal,
+  })
+  return { coordinator, verifier }
 }

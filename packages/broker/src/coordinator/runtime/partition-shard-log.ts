@@ -1,15 +1,10 @@
 // The log of a coordinator shard, on a partition that this broker leads, for one leader epoch.
 
-import {
-  BatchBuilder,
-  KafkaError,
-  markerBatch,
-  maxOpenedBatchBytes,
-  splitBatches,
-} from '@klamm/protocol'
+import { BatchBuilder, KafkaError, maxOpenedBatchBytes, splitBatches } from '@klamm/protocol'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { appendProduced } from '../../produce/append.ts'
+import { type AppendOutcome, appendProduced } from '../../produce/append.ts'
+import { appendMarker } from '../../produce/append-marker.ts'
 import type { Marker, Producer } from './core/outcome.ts'
 import type { ShardLog, ShardLogChunk, ShardLogRecord } from './shard-log.ts'
 
@@ -43,31 +38,14 @@ export class PartitionShardLog implements ShardLog {
   append(records: readonly ShardLogRecord[], producer?: Producer): number {
     if (this.#partition.leader !== this.#leader) throw notLeader()
     const wallMs = this.#wallMs()
-    return this.#append(this.#batchOf(records, producer, wallMs), wallMs)
+    const batch = this.#batchOf(records, producer, wallMs)
+    const options = { acks: -1, origin: 'coordinator', zstdIsAllowed: true, wallMs } as const
+    return endOffsetOf(appendProduced(this.#partition, batch, options))
   }
 
   appendMarker(marker: Marker): number {
     if (this.#partition.leader !== this.#leader) throw notLeader()
-    const version = marker.transactionVersion === 2 ? 2 : 1
-    const error = this.#partition.log.producers.checkMarker(marker, version)
-    if (error !== 'NONE') throw new KafkaError(error, 'the transaction marker is outdated')
-    const wallMs = this.#wallMs()
-    return this.#append(markerBatch({ ...marker, timestamp: wallMs }), wallMs)
-  }
-
-  #append(batch: Uint8Array, wallMs: number): number {
-    const outcome = appendProduced(this.#partition, batch, {
-      acks: -1,
-      origin: 'coordinator',
-      zstdIsAllowed: true,
-      wallMs,
-    })
-    // The disk is temporarily full. Passing the storage error on would make the shard resign.
-    if (outcome.error === 'KAFKA_STORAGE_ERROR') {
-      throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
-    }
-    if (outcome.error !== 'NONE') throw new KafkaError(outcome.error, outcome.message)
-    return outcome.endOffset
+    return endOffsetOf(appendMarker(this.#partition, marker, this.#wallMs()))
   }
 
   /** Compresses batches above max.message.bytes; the members of a group compress well. */
@@ -112,6 +90,15 @@ export class PartitionShardLog implements ShardLog {
     if (found === undefined) throw notLeader()
     return { batches: found.chunks.flatMap(splitBatches), nextOffset: found.nextOffset }
   }
+}
+
+function endOffsetOf(outcome: AppendOutcome): number {
+  // The disk is temporarily full. Passing the storage error on would make the shard resign.
+  if (outcome.error === 'KAFKA_STORAGE_ERROR') {
+    throw new KafkaError('COORDINATOR_NOT_AVAILABLE', outcome.message)
+  }
+  if (outcome.error !== 'NONE') throw new KafkaError(outcome.error, outcome.message)
+  return outcome.endOffset
 }
 
 function notLeader(): KafkaError {

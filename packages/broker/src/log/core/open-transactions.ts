@@ -1,78 +1,53 @@
-// The transactions of one partition: the start of the first undecided one (last stable offset), and
-// the aborted ones that readers must skip. Derived from the log, like the producer state.
+// The undecided transactions of one partition, which determine its last stable offset. Derived from
+// the log, like the producer state. A transaction takes no memory once its marker is committed.
 
-import { assert } from '@klamm/base'
-import type { LoggedMarker } from './batch.ts'
-
-/** A transaction that was aborted in this partition. */
-export interface AbortedTransaction {
-  readonly producerId: number
-  readonly firstOffset: number
-  /** The offset of the abort marker. */
-  readonly lastOffset: number
+interface Open {
+  /** The base offsets of its batches; never empty. */
+  readonly offsets: number[]
+  /** When this replica first saw it, or replayed it after a restart. */
+  readonly openedMs: number
 }
 
+/** A transaction whose marker is not known to be committed. */
 interface Decided {
   readonly firstOffset: number
   readonly markerOffset: number
 }
 
-interface AbortedEntry extends AbortedTransaction {
-  /** The first open offset at the time of the abort: later entries start at or after it. */
-  readonly lastStableOffset: number
-}
-
-/** The complete state, as plain data. */
-export interface TransactionsSnapshot {
-  /** End (exclusive) of the part of the log that the snapshot covers. */
-  readonly offset: number
-  readonly open: readonly { readonly producerId: number; readonly firstOffset: number }[]
-  /** Decided by a marker that may not have been committed yet. */
-  readonly decided: readonly Decided[]
-  readonly aborted: readonly AbortedEntry[]
-}
-
-/**
- * Invariants: `#open` is ordered by first offset (entries are added as the log grows); `#decided`
- * and `#aborted` are ordered by marker offset.
- */
+/** Invariants: `#open` is ordered by first offset, and `#decided` by both of its offsets. */
 export class OpenTransactions {
-  /** Producer id to first offset. */
-  #open = new Map<number, number>()
-  #decided: Decided[] = []
-  #aborted: AbortedEntry[] = []
-  #endOffset = 0
+  /** By producer id. */
+  #open = new Map<number, Open>()
+  readonly #decided: Decided[] = []
 
-  get endOffset(): number {
-    return this.#endOffset
+  /** The wall time at which the oldest open transaction began; undefined if none is open. */
+  get oldestOpenedMs(): number | undefined {
+    return this.#oldest()?.openedMs
   }
 
-  /** First offset of the oldest open transaction; undefined: none is open. */
-  get firstOpenOffset(): number | undefined {
-    for (const firstOffset of this.#open.values()) return firstOffset
-    return undefined
+  /** Undefined if the producer has no open transaction. */
+  firstOffsetOf(producerId: number): number | undefined {
+    return this.#open.get(producerId)?.offsets[0]
   }
 
   /** Applies a transactional data batch. A producer's first batch opens a transaction. */
-  applied(batch: { readonly producerId: number; readonly baseOffset: number }): void {
-    const { producerId, baseOffset } = batch
-    assert(baseOffset >= this.#endOffset, 'batches must be applied once and in order')
-    this.#endOffset = baseOffset + 1
-    if (!this.#open.has(producerId)) this.#open.set(producerId, baseOffset)
+  applied(producerId: number, baseOffset: number, wallMs: number): void {
+    const open = this.#open.get(producerId)
+    if (open === undefined) this.#open.set(producerId, { offsets: [baseOffset], openedMs: wallMs })
+    else open.offsets.push(baseOffset)
   }
 
-  /** Applies a marker. It has no effect if the producer has no open transaction. */
-  appliedMarker(marker: LoggedMarker): void {
-    const { producerId, offset } = marker
-    assert(offset >= this.#endOffset, 'markers must be applied once and in order')
-    this.#endOffset = offset + 1
-    const firstOffset = this.#open.get(producerId)
-    if (firstOffset === undefined) return
+  /** Applies a marker. Returns the base offsets of the batches that it decides, if any. */
+  appliedMarker(producerId: number, markerOffset: number): readonly number[] {
+    const offsets = this.#open.get(producerId)?.offsets ?? []
+    const [firstOffset] = offsets
+    if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
-    this.#decided.push({ firstOffset, markerOffset: offset })
-    if (marker.isCommit) return
-    const lastStableOffset = this.firstOpenOffset ?? offset + 1
-    this.#aborted.push({ producerId, firstOffset, lastOffset: offset, lastStableOffset })
+    const decided = this.#decided
+    // A transaction that lies within this one no longer matters to the last stable offset.
+    while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
+    decided.push({ firstOffset, markerOffset })
+    return offsets
   }
 
   /**
@@ -80,75 +55,43 @@ export class OpenTransactions {
    * committed, because the next leader may not have the marker.
    */
   lastStableOffset(logStartOffset: number, highWatermark: number): number {
-    let first = Math.min(highWatermark, this.firstOpenOffset ?? highWatermark)
-    for (const { firstOffset, markerOffset } of this.#decided) {
-      if (markerOffset >= highWatermark) first = Math.min(first, firstOffset)
-    }
-    return Math.max(first, logStartOffset)
+    if (this.#open.size === 0 && this.#decided.length === 0) return highWatermark
+    const open = this.#oldest()?.offsets[0] ?? highWatermark
+    const decided = this.#decided[this.#countBelow(highWatermark)]?.firstOffset ?? highWatermark
+    return Math.min(highWatermark, Math.max(logStartOffset, Math.min(open, decided)))
   }
 
-  /** Drops decided transactions below this replica's high watermark, which never decreases. */
+  /** Drops the transactions whose markers are below an offset that is known to be committed. */
   committed(highWatermark: number): void {
-    let count = 0
-    while (count < this.#decided.length) {
-      if ((this.#decided[count] as Decided).markerOffset >= highWatermark) break
-      count += 1
-    }
+    const count = this.#countBelow(highWatermark)
     if (count > 0) this.#decided.splice(0, count)
   }
 
   /**
-   * Aborted transactions that may have records in [fetchOffset, endOffset), by first offset, as
-   * clients expect them.
+   * Drops the batches that start before `offset`, because they were deleted, so that the state
+   * equals a replay of the remaining log. Returns the ids of the affected producers.
    */
-  abortedIn(fetchOffset: number, endOffset: number): readonly AbortedTransaction[] {
-    const found: AbortedTransaction[] = []
-    for (let i = this.#firstAbortedFrom(fetchOffset); i < this.#aborted.length; i++) {
-      const entry = this.#aborted[i] as AbortedEntry
-      const { producerId, firstOffset, lastOffset } = entry
-      if (firstOffset < endOffset) found.push({ producerId, firstOffset, lastOffset })
-      if (entry.lastStableOffset >= endOffset) break
+  deletedBefore(offset: number): readonly number[] {
+    if ((this.#oldest()?.offsets[0] ?? offset) >= offset) return []
+    const affected: number[] = []
+    const remaining: [number, Open][] = []
+    for (const [producerId, open] of this.#open) {
+      const offsets = open.offsets.filter(baseOffset => baseOffset >= offset)
+      if (offsets.length < open.offsets.length) affected.push(producerId)
+      if (offsets.length > 0) remaining.push([producerId, { ...open, offsets }])
     }
-    return found.sort((a, b) => a.firstOffset - b.firstOffset)
+    remaining.sort(([, a], [, b]) => (a.offsets[0] ?? 0) - (b.offsets[0] ?? 0))
+    this.#open = new Map(remaining)
+    return affected
   }
 
-  /** Drops the aborted transactions that end before the new log start offset. */
-  logStartAdvanced(logStartOffset: number): void {
-    const count = this.#firstAbortedFrom(logStartOffset)
-    if (count > 0) this.#aborted.splice(0, count)
+  #oldest(): Open | undefined {
+    return this.#open.values().next().value
   }
 
-  /** As `ProducerStates.truncate`. */
-  truncate(toOffset: number): boolean {
-    if (toOffset >= this.#endOffset) return true
-    this.restore({ offset: 0, open: [], decided: [], aborted: [] })
-    return false
-  }
-
-  snapshot(): TransactionsSnapshot {
-    return {
-      offset: this.#endOffset,
-      open: [...this.#open].map(([producerId, firstOffset]) => ({ producerId, firstOffset })),
-      decided: [...this.#decided],
-      aborted: [...this.#aborted],
-    }
-  }
-
-  restore(snapshot: TransactionsSnapshot): void {
-    this.#endOffset = snapshot.offset
-    this.#open = new Map(snapshot.open.map(entry => [entry.producerId, entry.firstOffset]))
-    this.#decided = [...snapshot.decided]
-    this.#aborted = [...snapshot.aborted]
-  }
-
-  /** Index of the first entry whose marker is at `offset` or later. */
-  #firstAbortedFrom(offset: number): number {
-    let [low, high] = [0, this.#aborted.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((this.#aborted[middle] as AbortedEntry).lastOffset < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+  #countBelow(offset: number): number {
+    let count = 0
+    while ((this.#decided[count]?.markerOffset ?? offset) < offset) count += 1
+    return count
   }
 }

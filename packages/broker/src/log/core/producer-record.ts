@@ -25,6 +25,8 @@ export interface ProducerEntry {
   readonly lastTimestamp: number
   /** The epoch of the coordinator that wrote the last marker; -1 if none. */
   readonly coordinatorEpoch: number
+  /** -1 if none. */
+  readonly lastMarkerOffset: number
   /** First offset of the transaction that is open; undefined: none is. */
   readonly currentTxnFirstOffset: number | undefined
 }
@@ -41,6 +43,8 @@ export class ProducerRecord {
   #batches: ProducerBatch[] = []
   #lastTimestamp = -1
   #coordinatorEpoch = -1
+  #lastMarkerOffset = -1
+  #hasSeenSequence = false
   #currentTxnFirstOffset: number | undefined
   #lastSeenMs = Number.NEGATIVE_INFINITY
 
@@ -55,6 +59,8 @@ export class ProducerRecord {
     producer.#batches = [...entry.batches]
     producer.#lastTimestamp = entry.lastTimestamp
     producer.#coordinatorEpoch = entry.coordinatorEpoch
+    producer.#lastMarkerOffset = entry.lastMarkerOffset
+    producer.#hasSeenSequence = entry.batches.length > 0
     producer.#currentTxnFirstOffset = entry.currentTxnFirstOffset
     producer.#lastSeenMs = wallMs
     return producer
@@ -70,6 +76,19 @@ export class ProducerRecord {
 
   get currentTxnFirstOffset(): number | undefined {
     return this.#currentTxnFirstOffset
+  }
+
+  set currentTxnFirstOffset(offset: number | undefined) {
+    this.#currentTxnFirstOffset = offset
+  }
+
+  get lastMarkerOffset(): number {
+    return this.#lastMarkerOffset
+  }
+
+  /** False if only markers made the producer known, so that its sequences may have been lost. */
+  get hasSeenSequence(): boolean {
+    return this.#hasSeenSequence
   }
 
   get lastSeenMs(): number {
@@ -102,6 +121,7 @@ export class ProducerRecord {
     this.#enter(batch.producerEpoch)
     // The records of a coordinator in a transaction (offset commits) carry no sequences.
     if (batch.baseSequence >= 0) {
+      this.#hasSeenSequence = true
       if (this.#batches.length === maxRetainedBatches) this.#batches.shift()
       this.#batches.push({
         firstSequence: batch.baseSequence,
@@ -120,6 +140,7 @@ export class ProducerRecord {
     this.#enter(marker.producerEpoch)
     this.#currentTxnFirstOffset = undefined
     this.#coordinatorEpoch = marker.coordinatorEpoch
+    this.#lastMarkerOffset = marker.offset
     this.#lastTimestamp = marker.timestamp
     this.#lastSeenMs = Math.max(this.#lastSeenMs, wallMs)
   }
@@ -131,6 +152,7 @@ export class ProducerRecord {
       batches: [...this.#batches],
       lastTimestamp: this.#lastTimestamp,
       coordinatorEpoch: this.#coordinatorEpoch,
+      lastMarkerOffset: this.#lastMarkerOffset,
       currentTxnFirstOffset: this.#currentTxnFirstOffset,
     }
   }

@@ -21,7 +21,10 @@ function applied(log: readonly Entry[]): ProducerStates {
 }
 
 function verdictOn(producers: ProducerStates, batch: LoggedBatch) {
-  return producers.check({ ...batch, lastOffsetDelta: batch.lastOffset - batch.baseOffset })
+  return producers.check(
+    { ...batch, lastOffsetDelta: batch.lastOffset - batch.baseOffset },
+    'verified',
+  )
 }
 
 const batch: LoggedBatch = {

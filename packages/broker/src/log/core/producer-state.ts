@@ -39,11 +39,20 @@ export type SequenceVerdict =
  */
 export type Verification = 'verified' | 'unverified'
 
+/** A marker that a coordinator or an admin client wants appended. */
+export interface MarkerToAppend extends Omit<LoggedMarker, 'offset' | 'timestamp'> {
+  /** 2 if the coordinator bumped the producer epoch for this marker. */
+  readonly transactionVersion?: number
+}
+
 /** The state after everything before `offset`. */
 export interface ProducerSnapshot {
   readonly offset: number
   readonly producers: readonly ProducerEntry[]
 }
+
+/** The greatest producer epoch. It cannot be bumped, so a marker may repeat it. */
+const lastEpoch = 32_767
 
 const accept: SequenceVerdict = { kind: 'accept' }
 
@@ -57,6 +66,8 @@ const accept: SequenceVerdict = { kind: 'accept' }
 export class ProducerStates {
   #producers = new Map<number, ProducerRecord>()
   #endOffset = 0
+  /** The offset of the last marker of any producer that has expired. */
+  #expiredMarkerOffset = -1
 
   /** End (exclusive) of the part of the log that the state covers. */
   get endOffset(): number {
@@ -71,6 +82,26 @@ export class ProducerStates {
     return this.#producers.get(producerId)?.entry()
   }
 
+  /** Whether the producer has an open transaction here, in this epoch. */
+  isInTransaction({
+    producerId,
+    producerEpoch,
+  }: Pick<ProducedBatch, 'producerId' | 'producerEpoch'>): boolean {
+    const producer = this.#producers.get(producerId)
+    return producer?.currentTxnFirstOffset !== undefined && producer.producerEpoch === producerEpoch
+  }
+
+  /** Whether a marker of this producer may lie at or after `offset`. */
+  mayHaveMarkerFrom(producerId: number, offset: number): boolean {
+    const known = this.#producers.get(producerId)?.lastMarkerOffset ?? -1
+    return Math.max(known, this.#expiredMarkerOffset) >= offset
+  }
+
+  /** The coordinator epoch of the producer's last marker; -1 if none. */
+  coordinatorEpochOf(producerId: number): number {
+    return this.#producers.get(producerId)?.coordinatorEpoch ?? -1
+  }
+
   /** Sorted by producer id. */
   producers(): readonly ProducerEntry[] {
     const entries = [...this.#producers.values()].map(producer => producer.entry())
@@ -78,12 +109,12 @@ export class ProducerStates {
   }
 
   /**
-   * Checks a client's batch without changing any state. `mayHaveLostState`: a producer that is
+   * Checks a data batch without changing any state. `mayHaveLostState`: a producer that is
    * unknown here may have written to this partition before.
    */
   check(
     batch: ProducedBatch,
-    verification: Verification = 'verified',
+    verification: Verification,
     mayHaveLostState = this.#endOffset > 0,
   ): SequenceVerdict {
     if (batch.producerId < 0) return accept
@@ -102,18 +133,15 @@ export class ProducerStates {
   /**
    * Checks a transaction marker. With transaction version 2 the coordinator bumps the epoch for the
    * marker, so a marker with the producer's current epoch is stale if a transaction is open
-   * (KIP-890).
+   * (KIP-890, KIP-1228).
    */
-  checkMarker(
-    marker: Omit<LoggedMarker, 'offset' | 'timestamp'>,
-    transactionVersion: 1 | 2,
-  ): ErrorName {
+  checkMarker(marker: MarkerToAppend): ErrorName {
     const producer = this.#producers.get(marker.producerId)
     if (producer === undefined) return 'NONE'
-    const { producerEpoch, coordinatorEpoch } = marker
+    const { producerEpoch, coordinatorEpoch, transactionVersion = 1 } = marker
     if (producerEpoch < producer.producerEpoch) return 'INVALID_PRODUCER_EPOCH'
-    const isLate = transactionVersion === 2 && producerEpoch === producer.producerEpoch
-    if (isLate && producer.currentTxnFirstOffset !== undefined) return 'INVALID_PRODUCER_EPOCH'
+    const isBumped = transactionVersion >= 2 && producerEpoch < lastEpoch
+    if (isBumped && this.isInTransaction(marker)) return 'INVALID_PRODUCER_EPOCH'
     if (coordinatorEpoch < producer.coordinatorEpoch) return 'TRANSACTION_COORDINATOR_FENCED'
     return 'NONE'
   }
@@ -134,6 +162,12 @@ export class ProducerStates {
     this.#record(marker.producerId).appliedMarker(marker, wallMs)
   }
 
+  /** Moves the start of an open transaction whose first batches were deleted; undefined: all. */
+  transactionStartsAt(producerId: number, offset: number | undefined): void {
+    const producer = this.#producers.get(producerId)
+    if (producer !== undefined) producer.currentTxnFirstOffset = offset
+  }
+
   /**
    * Removes producers that were idle for `expirationMs` (producer.id.expiration.ms) and have no
    * open transaction. Returns how many were removed.
@@ -142,7 +176,9 @@ export class ProducerStates {
     const before = this.#producers.size
     for (const [id, producer] of this.#producers) {
       if (producer.currentTxnFirstOffset !== undefined) continue
-      if (wallMs - producer.lastSeenMs >= expirationMs) this.#producers.delete(id)
+      if (wallMs - producer.lastSeenMs < expirationMs) continue
+      this.#expiredMarkerOffset = Math.max(this.#expiredMarkerOffset, producer.lastMarkerOffset)
+      this.#producers.delete(id)
     }
     return before - this.#producers.size
   }
@@ -203,19 +239,24 @@ export class ProducerStates {
  * Sequences start at 0 in every epoch and have no gaps. An unknown producer may continue at any
  * sequence if its state can have been lost, for example by expiry. Otherwise a first sequence above
  * 0 means that an earlier batch failed and will be retried; appending this one would make that
- * retry fail permanently (KAFKA-15591). The same holds for the first batch of a transaction
- * (KAFKA-14920), whose producer starts at 0 under a new epoch (KIP-890).
+ * retry fail permanently (KAFKA-15591).
  */
 function problemWithSequence(
   producer: ProducerRecord | undefined,
   batch: ProducedBatch,
   mayHaveLostState: boolean,
 ): ErrorName | undefined {
-  if (producer === undefined) {
-    const isAccepted = batch.baseSequence === 0 || (mayHaveLostState && !batch.isTransactional)
-    return isAccepted ? undefined : 'OUT_OF_ORDER_SEQUENCE_NUMBER'
+  if (producer !== undefined && batch.producerEpoch < producer.producerEpoch) {
+    return 'INVALID_PRODUCER_EPOCH'
   }
-  if (batch.producerEpoch < producer.producerEpoch) return 'INVALID_PRODUCER_EPOCH'
+  // A coordinator's transactional records have no sequences.
+  if (batch.baseSequence < 0) return undefined
+  if (
+    producer === undefined ||
+    (!producer.hasSeenSequence && batch.producerEpoch === producer.producerEpoch)
+  ) {
+    return batch.baseSequence === 0 || mayHaveLostState ? undefined : 'OUT_OF_ORDER_SEQUENCE_NUMBER'
+  }
   const isNewEpoch = batch.producerEpoch > producer.producerEpoch
   const expected = isNewEpoch ? 0 : producer.nextSequence
   return batch.baseSequence === expected ? undefined : 'OUT_OF_ORDER_SEQUENCE_NUMBER'

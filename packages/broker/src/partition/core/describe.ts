@@ -2,7 +2,6 @@
 // console.
 
 import type { EpochCache } from '../../log/core/epoch-cache.ts'
-import type { OpenTransactions } from '../../log/core/open-transactions.ts'
 import type { ProducerEntry } from '../../log/core/producer-record.ts'
 import type { ProducerStates, SequenceVerdict } from '../../log/core/producer-state.ts'
 import type { IsrProposal } from './isr-state.ts'
@@ -115,17 +114,6 @@ export function describeProducer(entry: ProducerEntry): string {
 export function describeProducers(states: ProducerStates): string {
   const lines = states.producers().map(describeProducer)
   return [`producers until ${states.endOffset}`, ...lines].join('\n')
-}
-
-export function describeTransactions(transactions: OpenTransactions): string {
-  const { open, decided, aborted } = transactions.snapshot()
-  return [
-    `open ${open.map(({ producerId, firstOffset }) => `${producerId}@${firstOffset}`).join(' ')}`,
-    `decided ${decided.map(d => `${d.firstOffset}..${d.markerOffset}`).join(' ')}`,
-    `aborted ${aborted.map(a => `${a.producerId}@${a.firstOffset}..${a.lastOffset}`).join(' ')}`,
-  ]
-    .map(line => line.trimEnd())
-    .join('\n')
 }
 
 function listed(ids: readonly number[]): string {

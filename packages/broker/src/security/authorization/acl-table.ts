@@ -111,6 +111,7 @@ export const accessTable = {
   OffsetForLeaderEpoch: row(OffsetForLeaderEpoch, {
     items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
   }),
+  WriteTxnMarkers: { whole: either(cluster('alter'), cluster('clusterAction')) },
   DescribeAcls: { whole: cluster('describe') },
   CreateAcls: { whole: cluster('alter') },
   DeleteAcls: { whole: cluster('alter') },

@@ -1,18 +1,26 @@
 // Constructs the request path: the services of the API handlers, authorization, the audit log and
 // the dispatcher.
 
+import { AddPartitionsToTxn } from '@klamm/protocol'
 import { handlers } from '../../apis/index.ts'
 import type { BrokerServices } from '../../apis/services.ts'
+import { shardPartition } from '../../coordinator/runtime/core/placement.ts'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import { maxFetchSessionPartitions } from '../../limits.ts'
-import { clusterLayers } from '../../metadata/index.ts'
+import {
+  clusterLayers,
+  noLeader,
+  transactionsEnabled,
+  transactionsTopic,
+} from '../../metadata/index.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
 import type { PartitionManager } from '../../partition/partition-manager.ts'
 import { ProduceQueue } from '../../produce/produce-queue.ts'
+import { TransactionVerifier } from '../../produce/transaction-verifier.ts'
 import type { Quorum } from '../../quorum/quorum.ts'
 import { advertised } from '../../request/advertised-versions.ts'
 import { Dispatch } from '../../request/dispatch.ts'
@@ -35,6 +43,24 @@ export function createAuditLog(
   return new AuditLog({ clock, log, random, image, topicsOnDemand, send, onFailure })
 }
 
+export function createTransactionVerifier(
+  { env, image, stopping }: WiringContext,
+  send: SendToBroker,
+): TransactionVerifier {
+  return new TransactionVerifier({
+    clock: env.clock,
+    coordinatorOf(transactionalId) {
+      const partitions = image().topics.byName(transactionsTopic)?.partitions
+      if (partitions === undefined || !transactionsEnabled(image())) return undefined
+      const home = partitions[shardPartition(transactionalId, partitions.length)]
+      if (home === undefined || home.leader === noLeader) return undefined
+      return { brokerId: home.leader, coordinatorEpoch: home.leaderEpoch }
+    },
+    send: (brokerId, request, signal) => send(brokerId, AddPartitionsToTxn, 5, request, signal),
+    signal: stopping,
+  })
+}
+
 interface DispatchDependencies {
   readonly listeners: BrokerListeners
   readonly controllerChannel: ControllerChannel
@@ -51,6 +77,7 @@ interface DispatchDependencies {
     | 'recordWork'
     | 'replicationThrottle'
     | 'topicsOnDemand'
+    | 'transactionVerifier'
   >
 }
 
@@ -109,7 +136,7 @@ function createServices(
       partition: (topicId, index) => partitions.get(topicId, index),
     }),
     confirmNotFenced,
-    produceQueue: new ProduceQueue(clock, services.recordWork),
+    produceQueue: new ProduceQueue(clock, services.recordWork, services.transactionVerifier),
     fetchSessions: new FetchSessionCache({
       maxPartitions: maxFetchSessionPartitions,
       maxSlots: sizes.fetchSessionSlots,

@@ -2,13 +2,14 @@
 // remain before `first`, but the live rows are contiguous.
 
 import { assert } from '@klamm/base'
-import { lastSequenceOf } from '@klamm/protocol'
+import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
 import {
   type ExpectedBatch,
   fingerprintOf,
   rowBytes,
   rowDouble,
   rowDoubles,
+  rowFlag,
   rowWord,
   rowWords,
 } from './batch-row.ts'
@@ -64,6 +65,16 @@ export class BatchChunk {
     signed[w + rowWord.producerEpoch] = header.producerEpoch
     signed[w + rowWord.attributes] = header.attributes
     signed[w + rowWord.recordCount] = header.recordCount
+    if (!isTransactionalBatch(header)) return
+    signed[w + rowWord.attributes] = (header.attributes & 0xffff) | flagsOf(header)
+    if (header.marker === undefined) return
+    signed[w + rowWord.baseSequence] = header.marker.coordinatorEpoch
+  }
+
+  /** The row must be that of a transactional data batch. */
+  setAborted(row: number, isAborted: boolean): void {
+    const others = this.#signedWord(row, rowWord.attributes) & ~rowFlag.aborted
+    this.#signed[row * rowWords + rowWord.attributes] = others | (isAborted ? rowFlag.aborted : 0)
   }
 
   /** Adds a row read from disk, with the disk location of its batch. */
@@ -189,7 +200,7 @@ export class BatchChunk {
     const baseOffset = this.baseOffset(row)
     const lastOffsetDelta = this.#signedWord(row, rowWord.lastOffsetDelta)
     const baseSequence = this.#signedWord(row, rowWord.baseSequence)
-    return {
+    const info = {
       baseOffset,
       lastOffset: baseOffset + lastOffsetDelta,
       lastOffsetDelta,
@@ -204,6 +215,7 @@ export class BatchChunk {
       crc: this.#word(row, rowWord.crc),
       sizeInBytes: this.size(row),
     }
+    return isTransactionalBatch(info) ? withFlags(info) : info
   }
 
   #newRow(maxTimestamp: number): number {
@@ -234,4 +246,21 @@ export class BatchChunk {
   #word(row: number, field: number): number {
     return this.#words[row * rowWords + field] ?? Number.NaN
   }
+}
+
+function flagsOf({ marker, isAborted }: StoredBatchHeader): number {
+  if (marker === undefined) return isAborted === true ? rowFlag.aborted : 0
+  return marker.isCommit ? rowFlag.commitMarker : rowFlag.abortMarker
+}
+
+/** Decodes the row of a transactional batch; see `rowFlag`. */
+function withFlags(row: BatchInfo): BatchInfo {
+  const flags = row.attributes
+  const attributes = (flags << 16) >> 16
+  if ((flags & (rowFlag.commitMarker | rowFlag.abortMarker)) === 0) {
+    return { ...row, attributes, isAborted: (flags & rowFlag.aborted) !== 0 }
+  }
+  const isCommit = (flags & rowFlag.commitMarker) !== 0
+  const marker = { isCommit, coordinatorEpoch: row.baseSequence }
+  return { ...row, attributes, baseSequence: -1, lastSequence: -1, marker }
 }

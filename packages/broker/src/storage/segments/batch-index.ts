@@ -110,6 +110,10 @@ export class BatchIndex {
     return this.#chunk(n).appended(n & rowMask)
   }
 
+  setAborted(n: number, isAborted: boolean): void {
+    this.#chunk(n).setAborted(n & rowMask, isAborted)
+  }
+
   info(n: number): BatchInfo {
     return this.#chunk(n).info(n & rowMask)
   }

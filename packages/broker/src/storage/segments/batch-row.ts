@@ -44,6 +44,16 @@ export const rowWord = constants({
   recordCount: 17,
 })
 
+/**
+ * The upper half of the attributes word of a transactional batch. Earlier releases stored no such
+ * batch. A marker has no sequence, so its row has the coordinator epoch in `baseSequence`.
+ */
+export const rowFlag = constants({
+  commitMarker: 1 << 16,
+  abortMarker: 1 << 17,
+  aborted: 1 << 18,
+})
+
 const fingerprintModulus = 2 ** 52
 
 /**

@@ -20,6 +20,10 @@ export interface StoredBatchHeader {
   readonly crc: number
   /** Size of the whole batch, including the 12 bytes of base offset and length. */
   readonly sizeInBytes: number
+  /** The content of a transaction marker. Indexed so that recovery does not read batches. */
+  readonly marker?: { readonly isCommit: boolean; readonly coordinatorEpoch: number } | undefined
+  /** Whether a transactional data batch belongs to an aborted transaction; see `setAborted`. */
+  readonly isAborted?: boolean | undefined
 }
 
 export interface StoredBatch {
@@ -194,7 +198,8 @@ export interface PartitionLog {
    * Replaces consecutive durable batches, obtained from `batches()`. The new batches must lie
    * within the same offsets, and the last must end where the last replaced one did. Passing the
    * same batches moves them to the newest segment. Resolves to true when durable, or to false if
-   * the log no longer contains `replaced`. Replacements on one log run one at a time.
+   * the log no longer contains `replaced`. Replacements on one log run one at a time. A
+   * transactional batch keeps the `marker` and `isAborted` of the batch at its base offset.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean>
   /**
@@ -204,6 +209,11 @@ export interface PartitionLog {
   checkpointHighWatermark(highWatermark: number): void
   /** Records the clean end offset (at most `durableEndOffset`) with the next commit. */
   compactedTo(cleanEndOffset: number): void
+  /**
+   * Sets `isAborted` of the transactional batch at this base offset. The change is not durable:
+   * after a restart the flag is arbitrary until the caller derives it from the markers again.
+   */
+  setAborted(baseOffset: number, isAborted: boolean): void
   /** The batch that holds `offset`; undefined when that is in a gap. */
   batchAt(offset: number): BatchInfo | undefined
   /** Total size of the batches that end before `offset`. */

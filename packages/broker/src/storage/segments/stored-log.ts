@@ -3,7 +3,7 @@
 
 import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
-import { batchHeaderBytes, splitBatches } from '@klamm/protocol'
+import { batchHeaderBytes, isTransactionalBatch, splitBatches } from '@klamm/protocol'
 import { BatchIndex } from './batch-index.ts'
 import { carries } from './batch-row.ts'
 import type { CommitQueue } from './commit-queue.ts'
@@ -238,6 +238,12 @@ export class StoredLog implements PartitionLog {
     this.#noteMarks()
   }
 
+  setAborted(baseOffset: number, isAborted: boolean): void {
+    const { index } = this.#state
+    const n = index.holding(baseOffset)
+    if (n < index.end && index.baseOffset(n) === baseOffset) index.setAborted(n, isAborted)
+  }
+
   batchAt(offset: number): BatchInfo | undefined {
     const { index, startOffset } = this.#state
     const n = index.holding(offset)
@@ -320,7 +326,7 @@ export class StoredLog implements PartitionLog {
     const replacement = new BatchIndex()
     const appended = batches.map(({ bytes, header }) => {
       checkBatch(bytes, header)
-      return new Appended(state, replacement.append(header), bytes)
+      return new Appended(state, replacement.append(withOutcome(header, index)), bytes)
     })
     checkWithin(appended, fromOffset, toOffset)
     const { queue } = this.#context
@@ -345,6 +351,13 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
   assert(header.lastOffsetDelta >= 0, 'lastOffsetDelta must not be negative')
   assert(header.sizeInBytes === batch.length, 'the bytes must be exactly one whole batch')
   assert(carries(batch, header), 'a batch must contain its offset and its checksum')
+}
+
+/** Takes the flags from the index: a marker may have arrived since the caller read the header. */
+function withOutcome(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
+  if (!isTransactionalBatch(header)) return header
+  const { marker, isAborted } = index.info(index.holding(header.baseOffset))
+  return { ...header, marker, isAborted }
 }
 
 function checkWithin(batches: readonly Appended[], fromOffset: number, toOffset: number): void {

@@ -37,7 +37,7 @@ const inputs: Readonly<Record<string, Input | undefined>> = {
     return []
   },
   'check-marker': (producers, line) => [
-    producers.checkMarker(markerOf(line), line.number('version', 2) === 1 ? 1 : 2),
+    producers.checkMarker({ ...markerOf(line), transactionVersion: line.number('version', 2) }),
   ],
   marker(producers, line) {
     const timestamp = line.number('time', 0)

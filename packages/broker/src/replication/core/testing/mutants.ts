@@ -106,7 +106,7 @@ const forgetsProducers: Partial<Parts> = {
 class WelcomingProducers extends ProducerStates {
   override check(batch: ProducedBatch): SequenceVerdict {
     if (this.producer(batch.producerId) === undefined) return { kind: 'accept' }
-    return super.check(batch)
+    return super.check(batch, 'unverified')
   }
 }
 

@@ -141,7 +141,7 @@ export class ToyBroker implements Endpoint {
       reply({ error, baseOffset: -1 })
       return
     }
-    const verdict = this.log.producers.check(request)
+    const verdict = this.log.producers.check(request, 'unverified')
     if (verdict.kind === 'accept') this.#appendProduced(leader, request, reply)
     else if (verdict.kind === 'error') reply({ error: verdict.error, baseOffset: -1 })
     else {

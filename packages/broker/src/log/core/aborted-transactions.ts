@@ -1,0 +1,31 @@
+// The aborted transactions of a fetch response, derived from the index rows of its batches, which
+// say whether their transaction was aborted. There is no separate index: see decision 33.
+
+/** A transaction whose records a read_committed consumer must skip. */
+export interface AbortedTransaction {
+  readonly producerId: number
+  /** The offset of its first batch in the response; the transaction may have begun earlier. */
+  readonly firstOffset: number
+}
+
+interface Row {
+  readonly producerId: number
+  readonly baseOffset: number
+  readonly recordCount: number
+  readonly marker?: unknown
+  readonly isAborted?: boolean | undefined
+}
+
+/** Every aborted transaction with records in these consecutive batches, by first offset. */
+export function abortedTransactionsOf(batches: Iterable<Row>): AbortedTransaction[] {
+  const found: AbortedTransaction[] = []
+  const listed = new Set<number>()
+  for (const { producerId, baseOffset, recordCount, marker, isAborted } of batches) {
+    if (marker !== undefined) listed.delete(producerId)
+    else if (isAborted === true && recordCount > 0 && !listed.has(producerId)) {
+      listed.add(producerId)
+      found.push({ producerId, firstOffset: baseOffset })
+    }
+  }
+  return found
+}

@@ -1,0 +1,184 @@
+// Before the first write of a transaction to a partition, has the transaction coordinator verify
+// (v1) or add (v2) that partition (KIP-890). A write that the coordinator does not know of would
+// never get a marker, and would hold back the last stable offset forever.
+
+import { type Clock, Deadline } from '@klamm/base/env'
+import {
+  type AddPartitionsToTxnRequest,
+  type AddPartitionsToTxnResponse,
+  type ErrorName,
+  errorCodes,
+  errorNameOf,
+} from '@klamm/protocol'
+import { maxPendingVerifications, verificationTimeoutMs } from '../limits.ts'
+import type { Partition } from '../partition/partition.ts'
+
+/** A producer's claim to be in a transaction. */
+export interface TransactionClaim {
+  readonly transactionalId: string
+  readonly producerId: number
+  readonly producerEpoch: number
+  /** Chosen by the request's version. 2 adds the partition to the transaction; 1 only verifies. */
+  readonly transactionVersion: 1 | 2
+}
+
+/** The coordinator's errors that callers see. COORDINATOR_NOT_AVAILABLE stands for all others. */
+const knownErrors = [
+  'NONE',
+  'TRANSACTION_ABORTABLE',
+  'INVALID_TXN_STATE',
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+  'CONCURRENT_TRANSACTIONS',
+  'COORDINATOR_NOT_AVAILABLE',
+] as const satisfies readonly ErrorName[]
+
+export type VerificationError = (typeof knownErrors)[number]
+
+export interface Verified {
+  readonly error: VerificationError
+  /**
+   * False if a marker of the producer was appended, or the leader changed, since the coordinator
+   * was asked (KAFKA-15626). Call it in the synchronous step that appends.
+   */
+  holds(): boolean
+}
+
+/** The leader of a `__transaction_state` partition, and its leader epoch. */
+export interface CoordinatorLocation {
+  readonly brokerId: number
+  readonly coordinatorEpoch: number
+}
+
+export interface TransactionVerifierOptions {
+  readonly clock: Clock
+  /** Undefined while there is no coordinator. */
+  readonly coordinatorOf: (transactionalId: string) => CoordinatorLocation | undefined
+  /** Sends AddPartitionsToTxn v5 to a broker, which may be this one. */
+  readonly send: (
+    brokerId: number,
+    request: AddPartitionsToTxnRequest,
+    signal: AbortSignal,
+  ) => Promise<AddPartitionsToTxnResponse>
+  /** Aborted when the broker stops. */
+  readonly signal: AbortSignal
+}
+
+/** The partitions of one claim that share a request. */
+interface Pending {
+  readonly partitions: Set<Partition>
+  /** Resolves with the error of each partition, keyed by `nameOf`; a missing one is retriable. */
+  readonly errors: Promise<ReadonlyMap<string, ErrorName>>
+}
+
+export class TransactionVerifier {
+  readonly #options: TransactionVerifierOptions
+  /** Requests that are sent at the end of the current tick. */
+  readonly #unsent = new Map<string, Pending>()
+  #waitingCount = 0
+
+  constructor(options: TransactionVerifierOptions) {
+    this.#options = options
+  }
+
+  /** Never rejects. Asks the coordinator only if the transaction is not open in the partition. */
+  async verify(partition: Partition, claim: TransactionClaim): Promise<Verified> {
+    const first = await this.#attempt(partition, claim)
+    // Under v2 a producer does not wait for the markers of its previous transaction.
+    const isOvertaken = claim.transactionVersion === 2 && first.error === 'NONE' && !first.holds()
+    return isOvertaken ? this.#attempt(partition, claim) : first
+  }
+
+  async #attempt(partition: Partition, claim: TransactionClaim): Promise<Verified> {
+    const { leader, log } = partition
+    const { logEndOffset } = log
+    const holds = (): boolean =>
+      leader !== undefined &&
+      partition.leader === leader &&
+      !log.producers.mayHaveMarkerFrom(claim.producerId, logEndOffset)
+    if (log.producers.isInTransaction(claim)) return { error: 'NONE', holds }
+    const coordinator = this.#options.coordinatorOf(claim.transactionalId)
+    if (
+      coordinator === undefined ||
+      // A deposed coordinator would vouch for a transaction that its successor has ended.
+      coordinator.coordinatorEpoch < log.producers.coordinatorEpochOf(claim.producerId) ||
+      this.#waitingCount >= maxPendingVerifications
+    ) {
+      return { error: 'COORDINATOR_NOT_AVAILABLE', holds }
+    }
+    const pending = this.#pendingFor(coordinator.brokerId, claim)
+    pending.partitions.add(partition)
+    this.#waitingCount += 1
+    const errors = await pending.errors
+    this.#waitingCount -= 1
+    const error = errors.get(nameOf(partition.topicName, partition.partitionIndex))
+    return { error: translated(error), holds }
+  }
+
+  /**
+   * One request per transaction, with all partitions of a Produce request. Transactions do not
+   * share requests, because the coordinator delays an add until the previous transaction completes.
+   */
+  #pendingFor(brokerId: number, claim: TransactionClaim): Pending {
+    const { transactionalId, producerId, producerEpoch, transactionVersion } = claim
+    const key = [brokerId, producerId, producerEpoch, transactionVersion, transactionalId].join(' ')
+    let pending = this.#unsent.get(key)
+    if (pending === undefined) {
+      const partitions = new Set<Partition>()
+      const errors = Promise.resolve().then(() => {
+        this.#unsent.delete(key)
+        return this.#ask(brokerId, requestFor(claim, partitions))
+      })
+      pending = { partitions, errors }
+      this.#unsent.set(key, pending)
+    }
+    return pending
+  }
+
+  async #ask(brokerId: number, request: AddPartitionsToTxnRequest) {
+    const { clock, send, signal } = this.#options
+    using deadline = new Deadline(clock, verificationTimeoutMs, 'transaction verification', signal)
+    // Whatever failed, the producer retries.
+    const response = await send(brokerId, request, deadline.signal).catch(() => undefined)
+    const errors = new Map<string, ErrorName>()
+    if (response?.errorCode !== errorCodes.NONE) return errors
+    for (const { name, resultsByPartition } of response.resultsByTransaction[0]?.topicResults ??
+      []) {
+      for (const { partitionIndex, partitionErrorCode } of resultsByPartition) {
+        errors.set(nameOf(name, partitionIndex), errorNameOf(partitionErrorCode))
+      }
+    }
+    return errors
+  }
+}
+
+function requestFor(
+  { transactionalId, producerId, producerEpoch, transactionVersion }: TransactionClaim,
+  partitions: Iterable<Partition>,
+): AddPartitionsToTxnRequest {
+  const byTopic = new Map<string, number[]>()
+  for (const { topicName, partitionIndex } of partitions) {
+    const indexes = byTopic.get(topicName) ?? []
+    indexes.push(partitionIndex)
+    byTopic.set(topicName, indexes)
+  }
+  const topics = [...byTopic].map(([name, indexes]) => ({ name, partitions: indexes }))
+  const verifyOnly = transactionVersion === 1
+  return {
+    transactions: [{ transactionalId, producerId, producerEpoch, verifyOnly, topics }],
+    v3AndBelowTransactionalId: '',
+    v3AndBelowProducerId: 0,
+    v3AndBelowProducerEpoch: 0,
+    v3AndBelowTopics: [],
+  }
+}
+
+function nameOf(topicName: string, partitionIndex: number): string {
+  return `${partitionIndex} ${topicName}`
+}
+
+function translated(error: ErrorName | undefined): VerificationError {
+  // PRODUCER_FENCED is fatal to a producer, which may only have lost a transaction to its timeout.
+  if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH'
+  return knownErrors.find(known => known === error) ?? 'COORDINATOR_NOT_AVAILABLE'
+}

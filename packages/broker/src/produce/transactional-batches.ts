@@ -1,0 +1,92 @@
+// The rules for a client's transactional batch: whether it needs verification, and what the result
+// means for the append and for the error that the client's Produce version understands.
+
+import { present } from '@klamm/base'
+import { maxRejectedSequences } from '../limits.ts'
+import { type Admitted, type NotAppended, refused, type TransactionProof } from './append.ts'
+import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
+
+export class TransactionalBatches {
+  readonly #verifier: TransactionVerifier
+  /**
+   * The lowest sequence that verification rejected with a retriable error, by `keyOf`. A later
+   * batch must not overtake its retry, even if the producer is unknown here (KAFKA-14920).
+   */
+  readonly #rejected = new Map<string, number>()
+
+  constructor(verifier: TransactionVerifier) {
+    this.#verifier = verifier
+  }
+
+  /** Whether the batch can be appended right now without verification. */
+  isInTransaction({ partition, header }: Admitted): boolean {
+    return partition.log.producers.isInTransaction(header)
+  }
+
+  verify(admitted: Admitted): Promise<Verified> {
+    const { producerId, producerEpoch } = admitted.header
+    const { transactionalId, transactionVersion } = transactionOf(admitted)
+    const claim = { transactionalId, producerId, producerEpoch, transactionVersion }
+    return this.#verifier.verify(admitted.partition, claim)
+  }
+
+  /** Call it in the synchronous step that appends. */
+  proofOf(admitted: Admitted, verified: Verified): TransactionProof | NotAppended {
+    const { baseSequence } = admitted.header
+    const key = keyOf(admitted)
+    const lowest = Math.min(baseSequence, this.#rejected.get(key) ?? baseSequence)
+    const rejection = rejectionOf(admitted, verified)
+    if (rejection === undefined) {
+      if (baseSequence === lowest) this.#rejected.delete(key)
+      // Under v2 every transaction has its own epoch, whose sequences start at 0.
+      const isV1 = transactionOf(admitted).transactionVersion === 1
+      return { error: 'NONE', mayStartAtAnySequence: isV1 && baseSequence === lowest }
+    }
+    if (rejection.error === 'NOT_ENOUGH_REPLICAS') this.#noteRejected(key, lowest)
+    return rejection
+  }
+
+  #noteRejected(key: string, sequence: number): void {
+    this.#rejected.set(key, sequence)
+    if (this.#rejected.size <= maxRejectedSequences) return
+    const [oldest = key] = this.#rejected.keys()
+    this.#rejected.delete(oldest)
+  }
+}
+
+function rejectionOf(admitted: Admitted, { error, holds }: Verified): NotAppended | undefined {
+  if (error === 'NONE' && holds()) return undefined
+  const { transactionalId, transactionVersion, knowsAbortable } = transactionOf(admitted)
+  const { producerId, producerEpoch } = admitted.header
+  const producer = `producer ${producerId} with epoch ${producerEpoch}`
+  // Every client retries NOT_ENOUGH_REPLICAS; older ones treat coordinator errors as fatal here.
+  const retry = 'NOT_ENOUGH_REPLICAS'
+  switch (error) {
+    case 'NONE':
+      return refused(retry, `a transaction of ${producer} ended during verification`)
+    case 'COORDINATOR_NOT_AVAILABLE':
+      return refused(retry, `the coordinator of '${transactionalId}' is not available`)
+    case 'CONCURRENT_TRANSACTIONS':
+      return refused(
+        transactionVersion === 2 ? error : retry,
+        `the previous transaction of '${transactionalId}' is not complete yet`,
+      )
+    case 'TRANSACTION_ABORTABLE':
+    case 'INVALID_TXN_STATE':
+      return refused(
+        knowsAbortable ? error : 'INVALID_TXN_STATE',
+        `the partition was not added to an ongoing transaction of '${transactionalId}'`,
+      )
+    case 'INVALID_PRODUCER_EPOCH':
+    case 'INVALID_PRODUCER_ID_MAPPING':
+      return refused(error, `${producer} is not the current producer of '${transactionalId}'`)
+  }
+}
+
+function transactionOf({ options }: Admitted) {
+  return present(options.transaction, 'an admitted transactional batch has a transactional id')
+}
+
+function keyOf({ partition, header }: Admitted): string {
+  return `${partition.key} ${header.producerId} ${header.producerEpoch}`
+}
