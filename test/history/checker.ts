@@ -14,6 +14,7 @@ import type {
 import { type CommitBegun, GroupLog } from './group-log.ts'
 import { PartitionLog } from './partition-log.ts'
 import { Findings } from './rules.ts'
+import { type RecordedTransaction, TransactionLog } from './transaction-log.ts'
 
 /** Partitions, each with a number that was known of it when an operation began. */
 type Bounds = ReadonlyMap<string, number>
@@ -26,6 +27,7 @@ interface Operation {
   /** Of the group that it asks about. */
   readonly committed: Bounds | undefined
   readonly asksGroup: string | undefined
+  readonly transaction: RecordedTransaction | undefined
 }
 
 interface Process {
@@ -56,6 +58,7 @@ export class HistoryChecker {
   readonly #processes = new Map<string, Process>()
   /** What members have left out, if there is anything. */
   readonly #gaps: Gap[] = []
+  readonly #transactions = new TransactionLog(this.findings, name => this.#partition(name))
   #eventCount = 0
 
   add(event: HistoryEvent): void {
@@ -71,6 +74,7 @@ export class HistoryChecker {
         const operation = process.operations.get(event.op)
         process.operations.delete(event.op)
         if (operation === undefined) return
+        if (operation.transaction !== undefined) operation.transaction.outcome = event.event
         if (event.event === 'ok') this.#succeeded(process, operation, event)
         else this.#notSucceeded(process, operation, event)
         return
@@ -94,6 +98,9 @@ export class HistoryChecker {
           this.#partition(partition).compacts(event.keyCount)
         }
         return
+      case 'copy':
+        this.#transactions.copies(event.from, event.to)
+        return
       case 'end':
         this.#forget(event.process, process)
         return
@@ -104,6 +111,7 @@ export class HistoryChecker {
   end(): Findings {
     for (const [name, process] of this.#processes) this.#forget(name, process)
     for (const log of this.#partitions.values()) log.end()
+    this.#transactions.end()
     for (const { process, partition, from, to } of this.#gaps) {
       const missed = this.#partition(partition).firstBetween(from, to)
       if (missed === undefined) continue
@@ -135,12 +143,17 @@ export class HistoryChecker {
       ends: asksEnds && new Map(process.ends),
       committed: asked && new Map([...asked].map(([key, log]) => [key, log.committedAtLeast])),
       asksGroup,
+      transaction: invoke.isTransaction && this.#transactions.begin(sends ?? []),
     }
   }
 
   #succeeded(process: Process, operation: Operation, { offsets, told }: Ok): void {
     const { sends, commits, ends, committed, asksGroup = '' } = operation
-    for (const [i, { log, sending }] of sends.entries()) log.acked(sending, offsets?.[i] ?? -1)
+    for (const [i, { log, sending }] of sends.entries()) {
+      // The values of a transaction are checked together, at the end.
+      if (operation.transaction === undefined) log.acked(sending, offsets?.[i] ?? -1)
+      else log.unknown(sending)
+    }
     for (const { group, begun } of commits) group.committed(begun, this.#eventCount)
     for (const [partition, offset] of told ?? []) {
       if (ends !== undefined) this.#toldEnd(process, partition, offset, ends.get(partition) ?? 0)

@@ -3,7 +3,7 @@
 // process sends ascending ones: so a log can be checked without keeping what was sent.
 //
 // An operation begins (`invoke`) and ends `ok`, `fail`: it surely had no effect, or `info`: nobody
-// knows. One that never ends is as unknown. What a transaction would do is one operation as well.
+// knows. One that never ends is as unknown. A transaction is one operation.
 
 /** `partition` is written as Kafka writes it: `orders-3`. */
 export type SentRun = readonly [partition: string, value: number, count: number]
@@ -23,6 +23,8 @@ export interface Invoke extends Happening {
   /** Another number for each operation of a history. */
   readonly op: number
   readonly sends?: readonly SentRun[]
+  /** The sends are one transaction: `ok` means committed, and `fail` aborted. */
+  readonly isTransaction?: true
   /** By a member of a group, which says what it will have read. */
   readonly commits?: readonly PartitionOffset[]
   /** Asks what the group has committed. */
@@ -91,9 +93,26 @@ export interface Compact extends Happening {
   readonly keyCount: number
 }
 
+/** A copier writes each committed record of one partition to another, exactly once and in order. */
+export interface Copy extends Happening {
+  readonly event: 'copy'
+  readonly from: string
+  readonly to: string
+}
+
 /** Closed or crashed: what it had begun never ends. */
 export interface End extends Happening {
   readonly event: 'end'
 }
 
-export type HistoryEvent = Invoke | Ok | NotOk | Poll | Assign | Own | Complete | Compact | End
+export type HistoryEvent =
+  | Invoke
+  | Ok
+  | NotOk
+  | Poll
+  | Assign
+  | Own
+  | Complete
+  | Compact
+  | Copy
+  | End

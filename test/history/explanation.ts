@@ -55,6 +55,7 @@ export class Explanation {
         return
       case 'complete':
       case 'compact':
+      case 'copy':
       case 'end':
     }
   }

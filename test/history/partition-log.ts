@@ -27,6 +27,8 @@ const failed = 0xffff_ffff
 
 export class PartitionLog {
   readonly name: string
+  /** Its values were sent to another partition, and copied here. */
+  isCopy = false
   readonly #findings: Findings
   readonly #processes: string[] = ['']
   readonly #processIndexes = new Map<string, number>()
@@ -56,6 +58,20 @@ export class PartitionLog {
   /** Of values that are equal modulo `keyCount` the last one stays; the others may go. */
   compacts(keyCount: number): void {
     this.#keys ??= new KeyPlaces(keyCount)
+  }
+
+  /** Whether every value that is in the log, and that compaction cannot remove, was read. */
+  get isFullyRead(): boolean {
+    return this.#isComplete && this.#keys === undefined
+  }
+
+  wasRead(value: number): boolean {
+    return this.#offsets.get(value) > 0
+  }
+
+  /** In the order of their offsets. */
+  *readValues(): Generator<number, undefined> {
+    for (const [, valueAndOne] of this.#values.entries()) yield valueAndOne - 1
   }
 
   invoked(process: string, value: number, count: number): Sending {
@@ -177,7 +193,7 @@ export class PartitionLog {
     if (there === value && before === offset) return
     const writer = this.#writers.get(value)
     const about = { values: [value], offsets: [offset] }
-    if (writer === 0) {
+    if (writer === 0 && !this.isCopy) {
       this.#findings.add('phantom', this.name, `${value} is read at ${offset}`, about)
     }
     if (there < 0) this.#values.set(offset, value + 1)

@@ -178,6 +178,10 @@ export class RecordedProcess {
     this.recorder.write({ event: 'compact', ...this.#now(), partitions, keyCount })
   }
 
+  copy(from: string, to: string): void {
+    this.recorder.write({ event: 'copy', ...this.#now(), from, to })
+  }
+
   end(): void {
     this.recorder.write({ event: 'end', ...this.#now() })
   }

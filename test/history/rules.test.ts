@@ -10,12 +10,15 @@ import {
   begin,
   compact,
   complete,
+  copied,
   ended,
+  other,
   partition,
   read,
   send,
   stored,
   told,
+  transaction,
 } from './testing.ts'
 
 interface Examples {
@@ -46,6 +49,7 @@ const examples: Readonly<Record<RuleName, Examples>> = {
   },
   'aborted-read': {
     broken: {
+      'of an aborted transaction': [...transaction(ended('fail', 'a', 0)), read('r', 0, 0)],
       'read afterwards': [send('a', 0, 0), ended('fail', 'a', 0), read('r', 0, 0)],
       'read before': [send('a', 0, 0), read('r', 0, 0), ended('fail', 'a', 0)],
     },
@@ -123,6 +127,31 @@ const examples: Readonly<Record<RuleName, Examples>> = {
         acked('a', 1, 1),
       ],
     },
+  },
+  'torn-transaction': {
+    broken: {
+      'a partition lacks its part': [...transaction(told('a', 0)), read('r', 0, 0, 2), ...other()],
+      'of unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other(0)],
+    },
+    kept: {
+      'all of it': [...transaction(told('a', 0)), read('r', 0, 0, 2), complete('r'), ...other(0)],
+      'a partition that is not read to its end': [...transaction(told('a', 0)), ...other(0)],
+    },
+  },
+  'lost-transaction': {
+    broken: { committed: [...transaction(told('a', 0)), complete('r'), ...other()] },
+    kept: {
+      aborted: [...transaction(ended('fail', 'a', 0)), complete('r'), ...other()],
+      'of unknown outcome': [...transaction(ended('info', 'a', 0)), complete('r'), ...other()],
+    },
+  },
+  'inexact-copy': {
+    broken: {
+      'one is missing': copied(0),
+      reordered: copied(1, 0),
+      'one too many': copied(0, 1, 2),
+    },
+    kept: { exact: copied(0, 1) },
   },
   'compaction-lost-latest': {
     broken: {

@@ -2,13 +2,16 @@
 
 export const rules = {
   phantom: 'a value is read that nobody had sent by then',
-  'aborted-read': 'a value is read whose send is known to have failed',
+  'aborted-read': 'a value is read whose send failed or whose transaction was aborted',
   altered: 'a record is not as it was sent',
   'inconsistent-offsets': 'two values are read at one offset',
   duplicate: 'one value is read at two offsets',
   misplaced: 'a value is read elsewhere than where its sender was told',
   'lost-write': 'an acknowledged value is read by nobody, though readers passed its place',
   unseen: 'an acknowledged value is not there when everything is read at the end',
+  'torn-transaction': 'some values of a transaction are read, and others are missing at the end',
+  'lost-transaction': 'no value of a committed transaction is there at the end',
+  'inexact-copy': "a copier's output differs from the committed records of its input",
   'compaction-lost-latest': 'of a key of a compacted topic the last value is not there at the end',
   'send-order': 'of two values of one process the later one comes first in the log',
   'realtime-order': 'a value goes before what was known when its send began',

@@ -1,4 +1,4 @@
-// Short histories in short words, all of them about one partition.
+// Short histories in short words, most of them about one partition.
 
 import type { HistoryEvent, Invoke } from './event.ts'
 
@@ -61,3 +61,27 @@ export function compact(keyCount: number): HistoryEvent {
 export function stored(count: number): HistoryEvent[] {
   return [send('a', 0, 0, count), acked('a', 0, 0)]
 }
+
+/** Values 0 and 1 of this partition and value 0 of `q-0`. */
+export const transaction = (outcome: HistoryEvent): HistoryEvent[] => [
+  begin('a', 0, {
+    sends: [
+      [partition, 0, 2],
+      ['q-0', 0, 1],
+    ],
+    isTransaction: true,
+  }),
+  outcome,
+]
+/** `q-0` has these values, and is read to its end. */
+export const other = (...values: number[]): HistoryEvent[] => [
+  { event: 'poll', process: 'r', atMs: 0, polled: values.map((value, i) => ['q-0', i, value, 1]) },
+  { event: 'complete', process: 'r', atMs: 0, partitions: ['q-0'] },
+]
+export const copied = (...values: number[]): HistoryEvent[] => [
+  { event: 'copy', process: 'c', atMs: 0, from: partition, to: 'q-0' },
+  ...stored(2),
+  read('r', 0, 0, 2),
+  complete('r'),
+  ...other(...values),
+]
