@@ -1,7 +1,10 @@
-// npm run build: builds the release package and prints the command that installs it.
+// npm run build: builds the packages in dist/ and prints the commands that install them.
 
-import { relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { buildRelease } from './release.ts'
+import { repositoryRoot } from './repository.ts'
 
-const path = await buildRelease()
-console.log(`npm install --global ${relative(process.cwd(), path)}`)
+const { klamm, client } = await buildRelease(join(repositoryRoot, 'dist'))
+const shown = (path: string): string => `./${relative(process.cwd(), path)}`
+console.log(`npm install ${shown(client)}   # the client alone`)
+console.log(`npm install ${shown(klamm)}   # the library and the command`)

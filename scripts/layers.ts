@@ -1,6 +1,6 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft ← broker, client ← cluster ← cli;  sim: base, protocol
+//   base ← protocol, raft ← broker, client ← cluster ← cli, library;  sim: base, protocol
 //   examples: client, cluster
 //
 // The broker's folders are layered too. Pure code imports only pure code, and only listed files
@@ -22,6 +22,7 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   cluster: ['base', 'protocol', 'raft', 'broker', 'client', 'sim'],
   cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster'],
   sim: ['base', 'protocol'],
+  library: ['client', 'cluster'],
 }
 
 /** The packages that applications import. */
@@ -80,7 +81,7 @@ const nodeImporters: readonly Permission[] = [
   { files: ['packages/base/src/node/**'], why: 'the real Env' },
   { files: testFiles, why: 'tests and their tools' },
   {
-    files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs}.ts'],
+    files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs,zstd-wasm}.ts'],
     why: 'compression is deterministic',
   },
   {

@@ -3,6 +3,7 @@
 //
 //   npm run bench -- [--json] [--quick] [--keep] [GROUP…]
 //   npm run bench -- endurance
+//   npm run bench -- first-record [--quick] CHECKOUT
 //   npm run bench -- client [--json] [--quick] [--brokers HOST:PORT,…] [LOAD…]
 
 import { parseArgs } from 'node:util'
@@ -49,6 +50,12 @@ if (positionals[0] === 'client') {
 if (positionals[0] === 'endurance') {
   const { benchEndurance } = await import('./endurance.ts')
   await benchEndurance()
+  process.exit()
+}
+
+if (positionals[0] === 'first-record') {
+  const { benchFirstRecord } = await import('./first-record.ts')
+  benchFirstRecord(positionals[1] ?? '.', values.quick ? quick.rounds : thorough.rounds)
   process.exit()
 }
 

@@ -9,9 +9,9 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { storePath } from '../../packages/cluster/src/tls/testing/stores.ts'
-import { installRelease } from '../../scripts/release.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
+import { buildTimeoutMs, installedCommand } from './package/installed.ts'
 
 const run = promisify(execFile)
 let directory: string
@@ -19,8 +19,8 @@ let command: string
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'klamm-release-'))
-  command = await installRelease(directory)
-})
+  command = await installedCommand()
+}, buildTimeoutMs)
 
 afterAll(() => rm(directory, { recursive: true, force: true }))
 

@@ -6,7 +6,8 @@ import { openCompileCache } from '@klamm/base/compile-cache'
 // Must run before anything else is loaded. It makes a start from source three times faster.
 openCompileCache()
 // LMDB flushes, file deletion and compression share this pool; read at the pool's first use.
-process.env.UV_THREADPOOL_SIZE ??= '16'
+// On macOS a process can have only ten commits in progress; see lmdb-environment.ts.
+if (process.platform !== 'darwin') process.env.UV_THREADPOOL_SIZE ??= '16'
 
 /** `consume` manages standard output itself, and shows that by an error listener of its own. */
 const isOutputManaged = (): boolean => process.stdout.listenerCount('error') > 1

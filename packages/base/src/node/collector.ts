@@ -22,6 +22,9 @@ const youngMb = { usual: 32, ours: 16 }
 /** Other V8 versions may lack these flags, and would print errors to stderr. */
 const hasFlags = process.versions.v8.startsWith('13.')
 
+/** Whether this thread has changed the flags. Only a process that Klamm owns does. */
+let isTuned = false
+
 /**
  * Counts external memory toward a limit that grows with it, in all threads. Call this after loading
  * all modules: changed flags invalidate Node's built-in code cache and the compile cache, and
@@ -29,10 +32,12 @@ const hasFlags = process.versions.v8.startsWith('13.')
  */
 export function collectByAllMemory(): void {
   if (!hasFlags) return
+  isTuned = true
   setFlagsFromString('--external-memory-accounted-in-global-limit')
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`)
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.ours}`)
-  new ArrayBuffer(largestBlockBytes).transfer(0)
+  const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
+  block.transfer(0)
 }
 
 /**
@@ -71,8 +76,12 @@ function endStartupTuning(): void {
   for (const name of deferredGcFlags) setFlagsFromString(`--${name}`)
 }
 
-/** Runs `work` with these flags temporarily reset to V8's defaults. */
+/** Runs `work` with the flags that this thread has changed temporarily reset to V8's defaults. */
 export function withDefaultV8Flags(work: () => void): void {
+  if (!isTuned) {
+    work()
+    return
+  }
   endStartupTuning()
   setFlagsFromString('--no-external-memory-accounted-in-global-limit')
   setFlagsFromString('--heap-growing-percent=0')

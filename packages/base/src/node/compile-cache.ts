@@ -5,26 +5,44 @@
 // could have populated, so Klamm uses a directory owned by the current user.
 
 import { lstatSync, mkdirSync } from 'node:fs'
-import { enableCompileCache } from 'node:module'
+import NodeModule from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemCode } from './socket-errors.ts'
 
+/** Node 20 has no compile cache. */
+const node = NodeModule as {
+  enableCompileCache?(directory: string): unknown
+  getCompileCacheDir?(): string | undefined
+  flushCompileCache?(): void
+}
+
 /**
  * Call this before loading any large module. NODE_COMPILE_CACHE overrides the directory, and
- * NODE_DISABLE_COMPILE_CACHE=1 disables the cache.
+ * NODE_DISABLE_COMPILE_CACHE=1 disables the cache. Returns a directory for this version of Node, or
+ * undefined if there is no cache.
  */
-export function openCompileCache(): void {
-  if (process.env.NODE_COMPILE_CACHE) {
-    enableCompileCache()
-    return
-  }
+export function openCompileCache(): string | undefined {
+  const directory = process.env.NODE_COMPILE_CACHE || ownDirectory()
+  if (directory === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined
+  // compiled-code.ts needs only a directory.
+  if (node.enableCompileCache === undefined) return join(directory, process.version)
+  node.enableCompileCache(directory)
+  return node.getCompileCacheDir?.()
+}
+
+/** Saves the cache now. Node otherwise does so at exit, which a killed process never reaches. */
+export function flushCompileCache(): void {
+  node.flushCompileCache?.()
+}
+
+function ownDirectory(): string | undefined {
   const uid = process.getuid?.()
   // On Windows, LOCALAPPDATA is per user and not writable by others.
   const parent = uid === undefined ? process.env.LOCALAPPDATA : tmpdir()
-  if (parent === undefined) return
+  if (parent === undefined) return undefined
   const directory = join(parent, `klamm-code-${uid ?? 'own'}`)
-  if (isOwn(directory, uid)) enableCompileCache(directory)
+  return isOwn(directory, uid) ? directory : undefined
 }
 
 function isOwn(directory: string, uid: number | undefined): boolean {

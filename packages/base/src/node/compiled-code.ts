@@ -16,7 +16,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import NodeModule, { createRequire, getCompileCacheDir } from 'node:module'
+import NodeModule, { createRequire } from 'node:module'
 import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { cachedDataVersionTag, deserialize, serialize } from 'node:v8'
@@ -65,7 +65,11 @@ const keepAfterMs = 5_000
  * this once, from the entry file of a process or thread.
  */
 export function start(path: string): void {
-  openCompileCache()
+  // Node applies source maps only to the files that its own loader has loaded.
+  if (process.sourceMapsEnabled) {
+    createRequire(path)(path)
+    return
+  }
   const files = new CompiledFiles(cachePathFor(path))
   const keepEarly = (): void => files.keep(false)
   // Save once, and not at exit: V8 eventually discards the bytecode of unused functions.
@@ -82,7 +86,7 @@ export function start(path: string): void {
  * The cache file's path, per command since each runs different code. Undefined if caching is off.
  */
 function cachePathFor(path: string): string | undefined {
-  const directory = getCompileCacheDir()
+  const directory = openCompileCache()
   if (directory === undefined) return undefined
   const [, , command = ''] = process.argv
   const name = /^[a-z]+$/.test(command) ? `-${command}` : ''

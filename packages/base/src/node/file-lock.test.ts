@@ -1,24 +1,40 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import { tryLockExclusive } from './file-lock.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { tryLockExclusive, tryLockShared } from './file-lock.ts'
 
-test('the warning of older Node.js versions about SQLite is dropped, and no other', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-file-lock-'))
-  onTestFinished(() => {
-    vi.restoreAllMocks()
-    rmSync(directory, { recursive: true })
-  })
-  const sqlite = process.getBuiltinModule('node:sqlite')
-  const warning = 'SQLite is an experimental feature and might change at any time'
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  vi.spyOn(process, 'getBuiltinModule').mockImplementation(() => {
-    process.emitWarning(warning, 'ExperimentalWarning')
-    return sqlite
-  })
-  using lock = tryLockExclusive(directory)
-  expect(lock).toBeDefined()
-  process.emitWarning('another warning')
-  expect(emitWarning.mock.calls).toEqual([['another warning']])
+let directory = ''
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'klamm-file-lock-'))
+})
+
+afterEach(() => rmSync(directory, { recursive: true }))
+
+test('a lock excludes its own thread too, also after other code has read the file', () => {
+  const lock = tryLockExclusive(directory)
+  readFileSync(join(directory, '.klamm.lock'))
+  expect([tryLockExclusive(directory), tryLockShared(directory)]).toEqual([undefined, undefined])
+  lock?.[Symbol.dispose]()
+  using again = tryLockExclusive(directory)
+  expect(again).toBeDefined()
+  // The new lock may have the same descriptor number.
+  lock?.[Symbol.dispose]()
+  expect(tryLockExclusive(directory)).toBeUndefined()
+})
+
+test('readers share the lock, and create no file', () => {
+  using _early = tryLockShared(directory)
+  expect(readdirSync(directory)).toEqual([])
+  tryLockExclusive(directory)?.[Symbol.dispose]()
+  using first = tryLockShared(directory)
+  using second = tryLockShared(directory)
+  expect([first, second]).not.toContain(undefined)
+  expect(tryLockExclusive(directory)).toBeUndefined()
+})
+
+test('a lock file that cannot be opened is an error that names it', () => {
+  mkdirSync(join(directory, '.klamm.lock'))
+  expect(() => tryLockExclusive(directory)).toThrow(/cannot lock .*\.klamm\.lock \(EISDIR\)/)
 })

@@ -1,37 +1,27 @@
 // A lock that the kernel holds on a file in a directory. It is seen from every PID and network
-// namespace, and is released when its holder exits, is killed, or is a terminated worker thread.
+// namespace, and is released when its holder exits, is killed, or is a terminated worker thread,
+// whose descriptors Node closes.
 //
-// Node has no flock(2), but it has SQLite: an open transaction on an empty database is a record
-// lock (fcntl, or LockFileEx on Windows), which SQLite also enforces between threads. Nothing is
-// written to the file, and it is never deleted: two processes could then lock two files. POSIX
-// drops the lock when the process closes any descriptor of the file, so nothing else opens it.
+// The lock belongs to the open file, so it also excludes other threads: F_OFD_SETLK on Linux, flock
+// on macOS. The file stays empty and is never deleted: two processes could then lock two files.
 
-import { accessSync, constants, existsSync } from 'node:fs'
-import { join } from 'node:path'
-import type { DatabaseSync } from 'node:sqlite'
+import { closeSync, constants, existsSync, openSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
 import { StorageError } from '../env/index.ts'
-import { nodeModule } from './node-module.ts'
+import { systemCode } from './socket-errors.ts'
 
 const fileName = '.klamm.lock'
 
-/** The busy timeout. Two processes that start together block each other; by then one has won. */
-const contentionMs = 200
-
-const sqliteBusy = 5
-
-/** Keeps held locks reachable; the garbage collector would close an unreferenced database. */
-const held = new Set<DatabaseSync>()
+interface Addon {
+  /** A length of 0 covers the whole file. Throws EAGAIN if another holder conflicts. */
+  tryLock(descriptor: number, offset: number, length: number, isExclusive: boolean): void
+  unlock(descriptor: number, offset: number, length: number): void
+}
 
 /** Locks an existing directory. Returns undefined if already locked. Throws StorageError `io`. */
 export function tryLockExclusive(directory: string): Disposable | undefined {
-  const file = join(directory, fileName)
-  return tryLock(file, false, database => {
-    // SQLite opens a file that it cannot write to for reading, and then takes only a shared lock.
-    accessSync(file, constants.W_OK)
-    // Fails immediately if there is a holder; without it a transaction creates a journal file.
-    database.exec('PRAGMA journal_mode = MEMORY')
-    database.exec(`PRAGMA busy_timeout = ${contentionMs}; BEGIN EXCLUSIVE`)
-  })
+  return tryLock(join(directory, fileName), true)
 }
 
 /**
@@ -40,50 +30,43 @@ export function tryLockExclusive(directory: string): Disposable | undefined {
  */
 export function tryLockShared(directory: string): Disposable | undefined {
   const file = join(directory, fileName)
-  if (!existsSync(file)) return { [Symbol.dispose]: () => {} }
-  return tryLock(file, true, database => database.exec('BEGIN; PRAGMA schema_version'))
+  return existsSync(file) ? tryLock(file, false) : { [Symbol.dispose]: () => {} }
 }
 
-function tryLock(
-  file: string,
-  readOnly: boolean,
-  begin: (database: DatabaseSync) => void,
-): Disposable | undefined {
-  let database: DatabaseSync | undefined
+function tryLock(file: string, isExclusive: boolean): Disposable | undefined {
+  const addon = loadAddon()
+  using stack = new DisposableStack()
   try {
-    database = new (loadSqlite().DatabaseSync)(file, { readOnly })
-    begin(database)
-    return hold(database)
+    const descriptor = openSync(file, isExclusive ? constants.O_RDWR | constants.O_CREAT : 'r')
+    stack.defer(() => closeSync(descriptor))
+    addon.tryLock(descriptor, 0, 0, isExclusive)
+    // Closing is not enough: a child process that is being spawned shares the descriptor.
+    stack.defer(() => addon.unlock(descriptor, 0, 0))
+    return stack.move()
   } catch (error) {
-    database?.close()
-    if (error instanceof Error && 'errcode' in error && error.errcode === sqliteBusy)
-      return undefined
-    const reason = error instanceof Error ? error.message : String(error)
+    const code = systemCode(error)
+    if (code === 'EAGAIN') return undefined
     throw new StorageError(
       'io',
-      `cannot lock ${file} (${reason}): it must be an empty file that this user can create and ` +
+      `cannot lock ${file} (${code ?? error}): it must be a file that this user can create and ` +
         'write to, on a file system that supports locks',
       { cause: error },
     )
   }
 }
 
-/** Early versions of Node.js 24 print an ExperimentalWarning when the module is loaded. */
-function loadSqlite(): typeof import('node:sqlite') {
-  const { emitWarning } = process
-  process.emitWarning = () => {}
-  try {
-    return nodeModule('sqlite')
-  } finally {
-    process.emitWarning = emitWarning
-  }
-}
-
-function hold(database: DatabaseSync): Disposable {
-  held.add(database)
-  return {
-    [Symbol.dispose]: () => {
-      if (held.delete(database)) database.close()
-    },
-  }
+/**
+ * Loads the binary by its path. The package's own loader finds none on Alpine, although the Linux
+ * binary uses only functions that musl has too.
+ */
+function loadAddon(): Addon {
+  const load = createRequire(import.meta.url)
+  const root = dirname(load.resolve('fs-native-extensions'))
+  const platform = `${process.platform}-${process.arch}`
+  const path = join(root, 'prebuilds', platform, 'fs-native-extensions.node')
+  if (existsSync(path)) return load(path) as Addon
+  throw new StorageError(
+    'io',
+    `cannot lock a data directory on ${platform}: use Linux or macOS on x64 or arm64`,
+  )
 }

@@ -1,12 +1,10 @@
-// Built-in modules loaded lazily, because they slow startup or are incomplete in some Node
-// versions.
+// Built-in modules loaded lazily, because they slow startup.
 
 interface Late {
   readonly child_process: typeof import('node:child_process')
   readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
   readonly net: typeof import('node:net')
-  readonly sqlite: typeof import('node:sqlite')
   readonly tls: typeof import('node:tls')
 }
 

@@ -10,11 +10,12 @@ import { systemCode } from './socket-errors.ts'
  */
 export function tcpListenOptions(host: string, port: number): ListenOptions {
   const net = nodeModule('net')
+  const { BoundSocket } = net as { BoundSocket?: new (address: ListenOptions) => object }
   // Given a host, `listen` tests for IPv6 with a regular expression that V8 compiles to 160 kB of
-  // machine code. `BoundSocket` avoids that, but early versions of Node 24 lack it.
-  if (net.BoundSocket !== undefined && net.isIPv4(host)) {
+  // machine code. `BoundSocket` avoids that, but older versions of Node lack it.
+  if (BoundSocket !== undefined && net.isIPv4(host)) {
     try {
-      return { handle: new net.BoundSocket({ host, port }) }
+      return { handle: new BoundSocket({ host, port }) } as ListenOptions
     } catch (error) {
       if (systemCode(error) === undefined) throw error
     }

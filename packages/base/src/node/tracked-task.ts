@@ -8,9 +8,10 @@ export interface TrackedTask {
   run<T>(work: () => Promise<T>): Promise<T>
   /**
    * Makes the rest of the running async function part of this task, and detaches timers and
-   * promises that the task created earlier. Costs about as much as two awaits.
+   * promises that the task created earlier. Costs about as much as two awaits. Before Node.js 24 it
+   * works only with `callee`, a running function that the async function has called directly.
    */
-  enter(): void
+  enter(callee?: () => unknown): void
   readonly isCurrent: boolean
   /**
    * Whether the work of `run` is awaiting the running async function. False also where V8 loses the
@@ -82,30 +83,67 @@ let lastTaskId = 0
 
 /**
  * Finds the task in V8's async stack trace, which costs nothing until `isCurrent` is read. It
- * follows awaits from `run`, but not timers or events, and `enter` has no effect.
+ * follows awaits, but not timers or events. After `enter` it matches every call of that function.
  */
 class TaskOnStack implements TrackedTask {
   readonly #name = `klammTask${++lastTaskId}$`
+  /** Where the function that has entered is defined. */
+  #entered: string | undefined
 
   run<T>(work: () => Promise<T>): Promise<T> {
     const frame = async (): Promise<T> => await work()
     return Object.defineProperty(frame, 'name', { value: this.#name })()
   }
 
-  enter(): void {}
+  enter(callee?: () => unknown): void {
+    if (callee !== undefined) this.#entered = callSites(1, callee).map(definitionOf)[0]
+  }
 
   get isCurrent(): boolean {
-    return this.isAwaiting
+    if (this.isAwaiting) return true
+    const entered = this.#entered
+    return entered !== undefined && callSites(maxFrames).map(definitionOf).includes(entered)
   }
 
   get isAwaiting(): boolean {
-    const { stackTraceLimit } = Error
-    // Reflect.set does not throw under --frozen-intrinsics.
-    Reflect.set(Error, 'stackTraceLimit', maxFrames)
-    const { stack } = new Error()
-    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
-    return `${stack}`.includes(this.#name)
+    return withStackSettings({ stackTraceLimit: maxFrames }, () =>
+      `${new Error().stack}`.includes(this.#name),
+    )
   }
 
-  end(): void {}
+  end(): void {
+    this.#entered = undefined
+  }
+}
+
+/** The running and the awaiting functions, from the caller of `callee` outwards. */
+function callSites(stackTraceLimit: number, callee?: () => unknown): NodeJS.CallSite[] {
+  const prepareStackTrace = (_: Error, sites: NodeJS.CallSite[]): unknown => sites
+  return withStackSettings({ stackTraceLimit, prepareStackTrace }, () => {
+    const holder: { stack?: unknown } = {}
+    Error.captureStackTrace(holder, callee)
+    return Array.isArray(holder.stack) ? holder.stack : []
+  })
+}
+
+function definitionOf(site: NodeJS.CallSite): string {
+  return `${site.getFileName()}:${site.getEnclosingLineNumber()}:${site.getEnclosingColumnNumber()}`
+}
+
+/** Sets properties of `Error` while `work` runs. Reflect does not throw if `Error` is frozen. */
+function withStackSettings<T>(settings: Partial<ErrorConstructor>, work: () => T): T {
+  const saved = Object.keys(settings).map(
+    name => [name, Object.getOwnPropertyDescriptor(Error, name)] as const,
+  )
+  for (const [name, value] of Object.entries(settings)) {
+    Reflect.defineProperty(Error, name, { value, writable: true, configurable: true })
+  }
+  try {
+    return work()
+  } finally {
+    for (const [name, descriptor] of saved) {
+      if (descriptor === undefined) Reflect.deleteProperty(Error, name)
+      else Reflect.defineProperty(Error, name, descriptor)
+    }
+  }
 }

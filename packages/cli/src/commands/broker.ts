@@ -1,8 +1,8 @@
 // klamm broker: runs one broker of a multi-host cluster in the foreground; also lists, drains and
 // unregisters brokers.
 
-import { flushCompileCache } from 'node:module'
 import { collectAfterStart } from '@klamm/base/collector'
+import { flushCompileCache } from '@klamm/base/compile-cache'
 import { addressText, ConfigError } from '@klamm/base/env'
 import { nodeClock, nodeModule } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'

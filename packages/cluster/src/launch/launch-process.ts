@@ -12,8 +12,8 @@ import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { ProcessBody } from './process-body.ts'
 import { RemoteNode } from './remote-node.ts'
 
-/** LMDB flushes, file deletion and compression share this pool. */
-const threadPoolSize = '16'
+/** LMDB flushes, file deletion and compression share this pool. macOS allows ten LMDB commits. */
+const threadPoolSize = process.platform === 'darwin' ? '8' : '16'
 
 /** V8 flags for an old space of `heapMiB`. The young generation takes another 3/16 of that. */
 export function heapFlags(heapMiB: number | undefined): string[] {

@@ -2,12 +2,12 @@
 // deterministic, so that the same code runs under simulation. Any input gives bytes or a
 // RecordsError; nothing is allocated because the input declares a size.
 
-import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
+import { constants, gzipSync } from 'node:zlib'
 import type { CompressionName } from './batch-header.ts'
 import { DecompressedOutput } from './decompressed-output.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
-import { gzipDecompress, zstdDecompress } from './zlib-codecs.ts'
+import { gzipDecompress, zstdCompress, zstdDecompress } from './zlib-codecs.ts'
 
 interface Codec {
   /** `level` is codec-specific; only gzip and zstd have levels, each with a default. */
@@ -43,9 +43,5 @@ const codecs: Readonly<Record<CompressionName, Codec>> = {
   },
   snappy: { compress: bytes => snappyCompress(bytes), decompress: snappyDecompress },
   lz4: { compress: bytes => lz4Compress(bytes), decompress: lz4Decompress },
-  zstd: {
-    compress: (bytes, level = constants.ZSTD_CLEVEL_DEFAULT) =>
-      zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } }),
-    decompress: zstdDecompress,
-  },
+  zstd: { compress: zstdCompress, decompress: zstdDecompress },
 }

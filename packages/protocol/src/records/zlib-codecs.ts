@@ -2,12 +2,24 @@
 // frame and rejects bytes after the last gzip member; Kafka does neither.
 
 import type { Buffer } from 'node:buffer'
-import { crc32, inflateRawSync, zstdDecompressSync } from 'node:zlib'
+import zlib, { crc32, inflateRawSync } from 'node:zlib'
 import { maxCompressionRatios } from './batch-header.ts'
 import { asBuffer, type DecompressedOutput, isMalformed } from './decompressed-output.ts'
 import { frameCostBytes, zstdWindowBytesPerCostByte } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 import { zstdFrameAt } from './zstd-frame.ts'
+import { wasmZstdCompress, wasmZstdDecompress } from './zstd-wasm.ts'
+
+type Coder = (bytes: Uint8Array, options: object) => unknown
+
+/** Undefined before Node 22.15. */
+const { zstdCompressSync, zstdDecompressSync } = zlib as {
+  readonly zstdCompressSync?: Coder
+  readonly zstdDecompressSync?: Coder
+}
+/** ZSTD_c_compressionLevel */
+const zstdLevelParameter = 100
+const defaultZstdLevel = 3
 
 /** Flags of a gzip member header (RFC 1952). */
 const gzipFlag = { headerCrc: 0x02, extra: 0x04, name: 0x08, comment: 0x10 } as const
@@ -55,6 +67,11 @@ function gzipBodyAt(view: Buffer, start: number): number | undefined {
   return at <= view.length ? at : undefined
 }
 
+export function zstdCompress(bytes: Uint8Array, level = defaultZstdLevel): Uint8Array {
+  if (zstdCompressSync === undefined) return wasmZstdCompress(bytes, level)
+  return zstdCompressSync(bytes, { params: { [zstdLevelParameter]: level } }) as Uint8Array
+}
+
 /** Decodes all frames, including skippable ones. Undecodable trailing bytes end the data. */
 export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): void {
   const view = asBuffer(bytes)
@@ -79,15 +96,18 @@ interface Decoded {
 }
 
 function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: DecompressedOutput) {
-  const decode: (bytes: Uint8Array, options: object) => unknown =
-    codec === 'gzip' ? inflateRawSync : zstdDecompressSync
+  const decode: Coder | undefined = codec === 'gzip' ? inflateRawSync : zstdDecompressSync
   try {
     const options = { info: true, maxOutputLength: Math.max(1, output.remainingBytes) }
+    if (decode === undefined) {
+      return { part: wasmZstdDecompress(bytes, options.maxOutputLength), readBytes: bytes.length }
+    }
     const { buffer, engine } = decode(bytes, options) as Decoded
     return { part: buffer, readBytes: engine.bytesWritten }
   } catch (cause) {
     output.frameFailed(bytes.length * maxCompressionRatios[codec])
-    if (cause instanceof RangeError) throw output.tooLarge()
+    // By name, because Jest's global RangeError is not Node's.
+    if ((cause as Error).name === 'RangeError') throw output.tooLarge()
     throw malformed(codec, 'the records do not decompress', { cause })
   }
 }

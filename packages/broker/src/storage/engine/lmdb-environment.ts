@@ -24,6 +24,9 @@ import type { DirectCommits } from './direct-commits.ts'
 
 type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
+// On macOS each commit holds a System V semaphore with SEM_UNDO, of which a process may hold ten.
+// Commits run on libuv's pool or on a broker's thread, so those must be at most ten together.
+
 const defaultMapBytes = 16 * 1024 * 1024
 
 export function openDatabase(

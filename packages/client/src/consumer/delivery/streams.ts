@@ -123,19 +123,15 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
    */
   #entering(value: T): IteratorYieldResult<T> {
     const read = (): T => {
-      if (!this.#hasEntered && !this.#isEnded) this.#task.enter()
+      if (!this.#hasEntered && !this.#isEnded) this.#task.enter(read)
       this.#hasEntered = true
       return value
     }
-    return {
-      done: false,
-      get value() {
-        return read()
-      },
-      set value(replacement) {
-        value = replacement
-      },
+    const set = (replacement: T): void => {
+      value = replacement
     }
+    const accessor = { get: read, set, enumerable: true, configurable: true }
+    return Object.defineProperty({ done: false, value }, 'value', accessor)
   }
 
   #wait(error: unknown): Promise<IteratorResult<T, undefined>> {

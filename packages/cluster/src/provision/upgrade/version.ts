@@ -2,7 +2,7 @@
 // the Node version: a change to any of them requires restarting the brokers.
 
 import { createHash } from 'node:crypto'
-import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -35,7 +35,12 @@ function manifestIn(root: string): Manifest {
 
 /** The files to hash: production code and package.json, which lists the dependencies. */
 function filesOf(root: string): readonly string[] {
-  const paths = globSync(['package.json', '*.js', 'src/**/*.{js,ts}'], { cwd: root })
+  const source = join(root, 'src')
+  const sources = existsSync(source) ? readdirSync(source, { recursive: true }) : []
+  const paths = [
+    ...readdirSync(root).filter(name => name === 'package.json' || name.endsWith('.js')),
+    ...sources.map(path => `src/${path}`).filter(path => /\.[jt]s$/.test(path)),
+  ]
   const isTest = (path: string) => /\.(?:test|fuzz|bench)\.|\btesting\b/.test(path)
   return paths
     .filter(path => !isTest(path))

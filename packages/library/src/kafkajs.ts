@@ -1,0 +1,3 @@
+// `klamm/kafkajs`: the KafkaJS-compatible API.
+
+export * from '@klamm/client/kafkajs'

@@ -1,0 +1,3 @@
+// `klamm/moves`: moving partitions between brokers.
+
+export * from '@klamm/cluster/moves'

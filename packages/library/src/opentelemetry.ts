@@ -1,0 +1,3 @@
+// `klamm/opentelemetry`: tracing for producers and consumers.
+
+export * from '@klamm/client/opentelemetry'

@@ -1,0 +1,3 @@
+// `klamm/provision`: clusters managed from a declarative spec.
+
+export * from '@klamm/cluster/provision'

@@ -1,0 +1,3 @@
+// `klamm/simulation`: programs, clients and brokers in virtual time.
+
+export * from '@klamm/cluster/simulation'

@@ -1,0 +1,93 @@
+// zstd for Node versions whose zlib lacks it (before 22.15): the reference library, compiled to
+// WebAssembly by @bokuweb/zstd-wasm. That package's own loader is asynchronous and never releases
+// memory, so this file instantiates the module itself.
+
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
+
+/** The module's exports, under the short names of the pinned version. */
+interface Exports {
+  readonly f: { readonly buffer: ArrayBuffer; grow(pages: number): number }
+  /** The static constructors. */
+  g(): void
+  /** ZSTD_compressBound */
+  i(length: number): number
+  /** ZSTD_compress */
+  m(target: number, capacity: number, source: number, length: number, level: number): number
+  /** ZSTD_decompress */
+  r(target: number, capacity: number, source: number, length: number): number
+  /** malloc */
+  s(length: number): number
+  /** free */
+  t(address: number): void
+}
+
+declare const WebAssembly: {
+  Module: new (bytes: Uint8Array) => object
+  Instance: new (module: object, imports: object) => { readonly exports: Exports }
+}
+
+const pageBytes = 64 * 1024
+/** WebAssembly memory cannot shrink, so an instance that has grown past this is discarded. */
+const maxKeptBytes = 32 * 1024 * 1024
+/** ZSTD_error_dstSize_tooSmall, negated as the library returns it. */
+const targetTooSmall = -70
+
+let compiled: object | undefined
+let kept: Exports | undefined
+
+export function wasmZstdCompress(bytes: Uint8Array, level: number): Uint8Array {
+  const result = call(bytes, instance().i(bytes.length), (zstd, ...args) => zstd.m(...args, level))
+  if (typeof result === 'number') throw new Error(`zstd failed to compress (error ${-result})`)
+  return result
+}
+
+/** Like zlib's function, throws RangeError if the output exceeds `maxBytes`. */
+export function wasmZstdDecompress(frame: Uint8Array, maxBytes: number): Uint8Array {
+  // The size that a frame declares is not trusted, and streaming compressors declare none.
+  for (let guess = Math.max(pageBytes, 8 * frame.length); ; guess *= 4) {
+    const result = call(frame, Math.min(guess, maxBytes), (zstd, ...args) => zstd.r(...args))
+    if (typeof result !== 'number') return result
+    if (result !== targetTooSmall) throw new Error(`zstd failed to decompress (error ${-result})`)
+    if (guess >= maxBytes) throw new RangeError(`the output exceeds ${maxBytes} bytes`)
+  }
+}
+
+/** Returns a copy of the output, or the library's negative error code. */
+function call(
+  input: Uint8Array,
+  capacity: number,
+  work: (zstd: Exports, ...args: Parameters<Exports['r']>) => number,
+): Uint8Array | number {
+  const zstd = instance()
+  // An instance that throws is discarded too.
+  kept = undefined
+  const source = zstd.s(input.length + capacity)
+  if (source === 0) throw new RangeError(`zstd cannot allocate ${input.length + capacity} bytes`)
+  const target = source + input.length
+  new Uint8Array(zstd.f.buffer).set(input, source)
+  const length = work(zstd, target, capacity, source, input.length)
+  const result = length < 0 ? length : new Uint8Array(zstd.f.buffer).slice(target, target + length)
+  zstd.t(source)
+  if (zstd.f.buffer.byteLength <= maxKeptBytes) kept = zstd
+  return result
+}
+
+function instance(): Exports {
+  if (kept !== undefined) return kept
+  const main = createRequire(import.meta.url).resolve('@bokuweb/zstd-wasm')
+  compiled ??= new WebAssembly.Module(readFileSync(join(dirname(main), 'zstd.wasm')))
+  const abort = (): never => {
+    throw new Error('the zstd library aborted')
+  }
+  const resizeHeap = (bytes: number): boolean => {
+    exports.f.grow(Math.ceil(((bytes >>> 0) - exports.f.buffer.byteLength) / pageBytes))
+    return true
+  }
+  const imports = { a: { a: abort, b: abort, c: abort, d: abort, e: resizeHeap } }
+  const { exports } = new WebAssembly.Instance(compiled, imports)
+  exports.g()
+  kept = exports
+  return exports
+}

@@ -1,0 +1,128 @@
+// Bundles the JavaScript of a package (decision 39). A few large CommonJS files replace a thousand
+// small modules, so a broker starts with a third of the work and needs a third less memory. Threads
+// and processes also save V8's code cache for their next start; see compiled-code.ts.
+
+import { writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { type OutputChunk, type Plugin, rolldown } from 'rolldown'
+import { withPlainMembers } from '../plain-members.ts'
+import { repositoryRoot } from '../repository.ts'
+import type { Package } from './entries.ts'
+import { libraryPatches } from './library-patches.ts'
+import { commandGuard, libraryGuard } from './node-guard.ts'
+
+const plainMembers: Plugin = {
+  name: 'plain members',
+  transform(text, id) {
+    const code = withPlainMembers(relative(repositoryRoot, id), text)
+    // No character moves, so the source map stays valid.
+    return code === undefined ? undefined : { code, map: null }
+  },
+}
+
+/** See any-error.ts. The new name is as long as the old one, so the source map stays valid. */
+const errorsOfAnyRealm: Plugin = {
+  name: 'errors of any realm',
+  transform: {
+    filter: { id: { exclude: /node_modules|any-error/ }, code: 'instanceof Error' },
+    handler: code => ({
+      code: code.replace(/\binstanceof Error\b/g, 'instanceof __Err'),
+      map: null,
+    }),
+  },
+}
+
+const runtime = (name: string): string => join(import.meta.dirname, 'runtime', `${name}.ts`)
+
+/** The module and export for each global that Node 20 lacks or that a plugin introduces. */
+const substitutes: Record<string, [string, string]> = {
+  'Promise.withResolvers': [runtime('promises'), 'withResolvers'],
+  'Promise.try': [runtime('promises'), 'promiseTry'],
+  'Map.groupBy': [runtime('group-by'), 'groupBy'],
+  DisposableStack: [runtime('disposable-stacks'), 'SyncStack'],
+  AsyncDisposableStack: [runtime('disposable-stacks'), 'AsyncStack'],
+  __Err: [runtime('any-error'), 'AnyError'],
+  __libraryGlobals: [runtime('library-globals'), 'libraryGlobals'],
+}
+
+/** Writes the bundle to `directory`. Resolves with the paths of the bundled source files. */
+export async function bundle(built: Package, directory: string): Promise<string[]> {
+  const chunks = await generate(built)
+  const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
+  for (const { fileName, code, map } of chunks) {
+    write(fileName, optimize(code))
+    if (map !== null) write(`${fileName}.map`, withOwnSources(map))
+  }
+  write('check-node.js', libraryGuard)
+  for (const name of Object.keys(built.programs)) {
+    const start = `require('./compiled-code.js').start(require.resolve('./${name}-body.js'))`
+    write(`${name}.js`, `#!/usr/bin/env node\n${name === 'klamm' ? commandGuard : ''}${start}\n`)
+  }
+  return chunks.flatMap(({ moduleIds }) => moduleIds)
+}
+
+async function generate(built: Package): Promise<OutputChunk[]> {
+  const programs = Object.entries(built.programs).map(([name, path]) => [`${name}-body`, path])
+  await using build = await rolldown({
+    cwd: repositoryRoot,
+    input: { ...built.entries, ...Object.fromEntries(programs), ...built.modules },
+    // lmdb is installed only for its native addon; see library-patches.ts.
+    external: [...built.dependencies.filter(name => name !== 'lmdb'), '@opentelemetry/api'],
+    plugins: [libraryPatches, plainMembers, errorsOfAnyRealm],
+    transform: { target: 'node20.19', inject: substitutes },
+    // See `codeSplitting`.
+    checks: { eval: false, pluginTimings: false },
+    platform: 'node',
+  })
+  const { output } = await build.generate({
+    // The code cache is used for scripts, not for ES modules. With one format, `import` and
+    // `require` also share one copy of each class.
+    format: 'cjs',
+    // Comments would be read at every start and stay in each broker's memory.
+    comments: { legal: true, annotation: false, jsdoc: false },
+    // The sources are ES modules, which run in strict mode.
+    strict: true,
+    intro: ({ isEntry, name }) =>
+      isEntry && name in built.entries ? 'require("./check-node.js");' : '',
+    // A script run from the code cache, or under Jest, cannot load libraries with `import()`.
+    dynamicImportInCjs: false,
+    // ordered-binary calls `eval`, which stops V8 from optimizing variable access in its chunk.
+    codeSplitting: { groups: [{ name: 'ordered-binary', test: /ordered-binary/ }] },
+    // One flat directory: a module that starts a thread expects the entry file next to its own.
+    entryFileNames: '[name].js',
+    chunkFileNames: '[name]-[hash].js',
+    sourcemap: true,
+    sourcemapPathTransform: path => path.replace(/^(?:.*\/(?=node_modules\/)|(?:\.\.\/)+)/, ''),
+  })
+  return output.filter(file => file.type === 'chunk')
+}
+
+/** The source map with the text of Klamm's sources only; the libraries' would double its size. */
+function withOwnSources(map: NonNullable<OutputChunk['map']>): string {
+  const { sources, sourcesContent, ...rest } = JSON.parse(map.toString()) as typeof map
+  const own = sources.map((path, i) => (path.startsWith('packages/') ? sourcesContent[i] : null))
+  return JSON.stringify({ ...rest, sources, sourcesContent: own })
+}
+
+/**
+ * Rewrites a chunk so that V8 runs it faster and with less memory. Every line that the source map
+ * covers keeps its number: the exports are at the end.
+ */
+function optimize(code: string): string {
+  const names = new Set(Array.from(code.matchAll(constant), ([, name]) => name))
+  return (
+    code
+      .replace(/^#!.*/, '')
+      // Export constants as plain properties, which avoids a getter call on each access.
+      .replace(getter, (whole, exported: string, name: string) =>
+        names.has(name) ? `exports.${exported} = ${name};` : whole,
+      )
+      // V8 may store source text with non-ASCII characters at two bytes per character.
+      .replace(/[^\0-\x7f]/g, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  )
+}
+
+const constant = /^(?:const|class|(?:async )?function\*?|var(?= [\w$]+ = class\b)) ([\w$]+)/gm
+
+const getter =
+  /Object\.defineProperty\(exports, "(\w+)", \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);/g

@@ -1,0 +1,91 @@
+// Bundles the type declarations of a package. The compiler writes one file per source file; the
+// bundle keeps what the entry points reach, and names no workspace package.
+
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join, relative } from 'node:path'
+import { type Plugin, rolldown } from 'rolldown'
+import { dts } from 'rolldown-plugin-dts'
+import { repositoryRoot } from '../repository.ts'
+import type { Package } from './entries.ts'
+
+/** The modules that users have. Any other import would fail in their projects. */
+const allowedImport = /^(?:node:|\.\/|@opentelemetry\/api$)/
+
+/** Libraries whose declarations are bundled. */
+const bundledLibraries = ['@standard-schema/spec', 'zod']
+
+/** Lets the declarations compile in a project whose `lib` and `types` do not list these. */
+const references = ['types="node"', 'lib="es2022"', 'lib="esnext.disposable"']
+
+/** Writes a declaration file for each source file of packages/ to `directory`. */
+export function emitDeclarations(directory: string): void {
+  const compiler = join(repositoryRoot, 'node_modules', '.bin', 'tsc')
+  const args = [
+    '-p',
+    join(import.meta.dirname, 'tsconfig.declarations.json'),
+    '--outDir',
+    directory,
+  ]
+  const { status, stdout, stderr } = spawnSync(compiler, args, { encoding: 'utf8' })
+  if (status !== 0) throw new Error(`tsc cannot write the declarations:\n${stdout}${stderr}`)
+}
+
+/** Bundles the files that `emitDeclarations` wrote to `emitted`. */
+export async function bundleDeclarations(
+  built: Package,
+  emitted: string,
+  directory: string,
+): Promise<void> {
+  const inputs = Object.entries(built.entries).map(([name, path]) => [
+    `${name}.d`,
+    declarationOf(join(repositoryRoot, path), emitted),
+  ])
+  await using build = await rolldown({
+    cwd: repositoryRoot,
+    input: Object.fromEntries(inputs),
+    plugins: [resolver(emitted), dts({ dtsInput: true, emitDtsOnly: true, tsconfig: false })],
+    treeshake: { moduleSideEffects: false },
+    checks: { pluginTimings: false },
+  })
+  const { output } = await build.generate({ chunkFileNames: 'types-[hash].d.ts' })
+  const head = references.map(reference => `/// <reference ${reference} />\n`).join('')
+  for (const file of output) {
+    if (file.type !== 'chunk') continue
+    const code = file.code
+      .replace(/^\/\/#(?:end)?region.*\n/gm, '')
+      // zod's directives apply to the next line, and the bundler has joined the two.
+      .replace(/\/\*\* @ts-ignore[^*\n]*\*\//g, '$&\n')
+    for (const [, name = ''] of code.matchAll(/(?:^(?:im|ex)port .*|import\()"([^"]+)"[;)]/gm)) {
+      if (allowedImport.test(name)) continue
+      throw new Error(
+        `the public types of ${built.name} import ${name}, which users do not install: ` +
+          'give the export that reaches it an explicit type, or mark it @internal',
+      )
+    }
+    writeFileSync(join(directory, file.fileName), head + code)
+  }
+}
+
+function declarationOf(source: string, emitted: string): string {
+  return join(emitted, relative(repositoryRoot, source)).replace(/\.ts$/, '.d.ts')
+}
+
+/** Resolves an import of an emitted file as Node would resolve it from the source file. */
+function resolver(emitted: string): Plugin {
+  return {
+    name: 'emitted declarations',
+    resolveId: {
+      order: 'pre',
+      handler(name, importer) {
+        if (importer?.startsWith(emitted) !== true) return undefined
+        if (name.startsWith('.')) return join(dirname(importer), name).replace(/\.ts$/, '.d.ts')
+        const isOwn = name.startsWith('@klamm/')
+        if (!isOwn && !bundledLibraries.includes(name)) return { id: name, external: true }
+        const found = createRequire(join(repositoryRoot, relative(emitted, importer))).resolve(name)
+        return isOwn ? declarationOf(found, emitted) : found.replace(/\.c?js$/, '.d.ts')
+      },
+    },
+  }
+}

@@ -1,0 +1,75 @@
+// The packages that `npm run build` makes, and their entry points. An entry point is a line in the
+// `exports` of the source package.
+
+import { join } from 'node:path'
+import { readFile } from '../repository.ts'
+
+export interface Manifest {
+  readonly name: string
+  readonly version: string
+  readonly license: string
+  readonly packageManager?: string
+  readonly exports?: Readonly<Record<string, string>>
+  readonly dependencies?: Readonly<Record<string, string>>
+}
+
+/** Paths relative to the repository, by the name of the output file without its extension. */
+export type Inputs = Readonly<Record<string, string>>
+
+export interface Package {
+  readonly name: string
+  readonly description: string
+  /** What applications import. */
+  readonly entries: Inputs
+  /** Entry points of processes and threads. */
+  readonly programs: Inputs
+  /** Other modules that are loaded by path. */
+  readonly modules: Inputs
+  /** Not bundled, because they contain binaries or start threads from their own files. */
+  readonly dependencies: readonly string[]
+}
+
+const codecs = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'lz4-napi', 'snappy']
+
+export const klamm: Package = {
+  name: 'klamm',
+  description: 'Kafka-compatible broker clusters in Node.js',
+  entries: entriesOf('packages/library'),
+  programs: {
+    klamm: 'packages/cli/src/main.ts',
+    'thread-main': 'packages/cluster/src/launch/thread-main.ts',
+    'process-main': 'packages/cluster/src/launch/process-main.ts',
+    'supervisor-main': 'packages/cluster/src/provision/supervisor-main.ts',
+  },
+  modules: {
+    client: 'packages/client/src/index.ts',
+    cleaner: 'packages/broker/src/compaction/cleaner.ts',
+    'record-tasks': 'packages/broker/src/records/record-tasks.ts',
+    'compiled-code': 'packages/base/src/node/compiled-code.ts',
+  },
+  dependencies: [...codecs, 'fs-native-extensions', 'lmdb', 'piscina'],
+}
+
+export const client: Package = {
+  name: '@klamm/client',
+  description: 'Producer, consumer and admin client for Klamm and Apache Kafka',
+  entries: entriesOf('packages/client'),
+  programs: {},
+  modules: {},
+  dependencies: codecs,
+}
+
+/** The Node versions that built packages run on: the oldest minor version of each major one. */
+export const oldestNodes = { 20: 19, 22: 11 } as const
+
+export function manifestIn(path: string): Manifest {
+  return JSON.parse(readFile(join(path, 'package.json'))) as Manifest
+}
+
+/** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. */
+export function entriesOf(path: string): Inputs {
+  const entries = Object.entries(manifestIn(path).exports ?? {})
+  return Object.fromEntries(
+    entries.map(([subpath, file]) => [subpath.slice(2) || 'index', join(path, file)]),
+  )
+}

@@ -1,0 +1,38 @@
+// Changes to the libraries in the bundle. lmdb and both versions of msgpackr are bundled so that
+// the code cache covers them: as separate packages they take a quarter of a broker's load time.
+
+import type { Plugin } from 'rolldown'
+
+/** State that lmdb and zod share with their other copies. Klamm's copies keep it to themselves. */
+const sharedState = /\bglobalThis(?=\)?\.__(?:lmdb|zod)_)/g
+
+export const libraryPatches: Plugin = {
+  name: 'library patches',
+  // This optional addon takes longer to load than it saves on the few strings in metadata.
+  resolveId: {
+    filter: { id: /^msgpackr-extract$/ },
+    handler: () => '\0nothing',
+  },
+  load: {
+    filter: { id: /^\0nothing$/ },
+    handler: () => 'module.exports = undefined',
+  },
+  transform: {
+    filter: { id: /[\\/]node_modules[\\/](?:lmdb|zod)[\\/]/ },
+    handler(text, id) {
+      const code = /[\\/]lmdb[\\/]native\.js$/.test(id) ? withInstalledAddon(text, id) : text
+      // No line moves, so the source map stays valid.
+      return { code: code.replace(sharedState, '__libraryGlobals'), map: null }
+    },
+  },
+}
+
+/** Makes lmdb look for its native addon in the installed lmdb package. */
+function withInstalledAddon(code: string, id: string): string {
+  const here = 'fileURLToPath(import.meta.url)'
+  if (!code.includes(here)) {
+    throw new Error(`cannot bundle lmdb: ${id} does not contain ${here}; update library-patches.ts`)
+  }
+  const there = "createRequire(import.meta.url).resolve('lmdb')"
+  return `import { createRequire } from 'node:module'; ${code.replace(here, there)}`
+}

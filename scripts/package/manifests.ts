@@ -1,0 +1,65 @@
+// The package.json of each built package.
+
+import { globSync } from 'node:fs'
+import { repositoryRoot } from '../repository.ts'
+import { manifestIn, type Package } from './entries.ts'
+import { supportedNodes } from './node-guard.ts'
+
+/** The types of a package use Node's, and its `opentelemetry` entry uses the application's API. */
+const optionalPeers = { '@opentelemetry/api': '^1.9.0', '@types/node': '>=20' }
+
+export function manifestOf(built: Package): object {
+  const versions = new Map<string, string>()
+  for (const path of globSync('packages/*', { cwd: repositoryRoot })) {
+    for (const [name, range] of Object.entries(manifestIn(path).dependencies ?? {})) {
+      versions.set(name, range)
+    }
+  }
+  const { name, description, entries, programs, dependencies } = built
+  const hasCommand = 'klamm' in programs
+  return {
+    ...common(name, description, Object.keys(entries), hasCommand ? ['klamm.js'] : []),
+    ...(hasCommand ? { bin: { klamm: 'klamm.js' }, imports: { '#client': './client.js' } } : {}),
+    dependencies: Object.fromEntries(dependencies.map(each => [each, versions.get(each)])),
+    ...peers(optionalPeers),
+  }
+}
+
+/** A package that only re-exports `klamm`. */
+export function aliasManifest(name: string, entries: readonly string[]): object {
+  return {
+    ...common(name, `Provides the installed klamm package under the name ${name}`, entries, []),
+    // Optional, so that no package manager fetches the unrelated `klamm` of the public registry.
+    ...peers({ klamm: manifestIn('.').version }),
+  }
+}
+
+function common(
+  name: string,
+  description: string,
+  entries: readonly string[],
+  files: readonly string[],
+): object {
+  const { version, license } = manifestIn('.')
+  const subpaths = entries.map(entry => [
+    entry === 'index' ? '.' : `./${entry}`,
+    { types: `./${entry}.d.ts`, default: `./${entry}.js` },
+  ])
+  const others = [...files, 'package.json'].map(file => [`./${file}`, `./${file}`])
+  return {
+    name,
+    version,
+    description,
+    license,
+    type: 'commonjs',
+    engines: { node: supportedNodes },
+    main: './index.js',
+    types: './index.d.ts',
+    exports: Object.fromEntries([...subpaths, ...others]),
+  }
+}
+
+function peers(ranges: Readonly<Record<string, string>>): object {
+  const optional = Object.keys(ranges).map(name => [name, { optional: true }])
+  return { peerDependencies: ranges, peerDependenciesMeta: Object.fromEntries(optional) }
+}

@@ -1,0 +1,45 @@
+// An ES module application. It prints, as JSON, what the package did on this version of Node.
+
+import { mkdtempSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { changes, snapshot } from './globals.mjs'
+import { scenario } from './scenario.cjs'
+
+const require = createRequire(import.meta.url)
+const entries = Object.keys(require('klamm/package.json').exports)
+  .filter(path => !path.includes('.', 1))
+  .map(path => `klamm${path.slice(1)}`)
+
+snapshot()
+const before = snapshot()
+const klamm = await import('klamm')
+const differing = []
+for (const entry of entries) {
+  const imported = await import(entry)
+  const required = Object.entries(require(entry))
+  if (required.some(([name, value]) => imported[name] !== value)) differing.push(entry)
+}
+const [inline, worker] = await Promise.all([
+  scenario(klamm, { mode: 'inline', dataDirectory: mkdtempSync('data-') }, 'zstd'),
+  scenario(klamm, { mode: 'worker', dataDirectory: mkdtempSync('data-') }, 'lz4'),
+])
+const closedInLoop = await closeInLoop()
+const changed = changes(before, snapshot())
+console.log(JSON.stringify({ inline, worker, differing, closedInLoop, changed }))
+
+/** In virtual time, how many whole seconds `close` takes when the loop body calls it. */
+async function closeInLoop() {
+  const { simulate } = await import('klamm/simulation')
+  let seconds
+  await simulate({ seeds: 1, brokers: 1, faults: [] }, async simulation => {
+    const kafka = simulation.client()
+    await kafka.producer().send({ topic: 'orders', messages: [{ value: 'a' }] })
+    const consumer = kafka.consumer({ groupId: 'g', topics: ['orders'], fromBeginning: true })
+    for await (const _ of consumer.messages()) {
+      const startMs = simulation.clock.monotonicMs()
+      await consumer.close()
+      seconds = Math.floor((simulation.clock.monotonicMs() - startMs) / 1000)
+    }
+  })
+  return seconds
+}

@@ -1,0 +1,42 @@
+// A TypeScript service, which the tests compile with TypeScript 5 and then run. It uses the names
+// of the workspace too, which the alias packages provide.
+
+import { KafkaError } from '@klamm/client'
+import { type ClusterSpec, startCluster } from '@klamm/cluster'
+import { json, Kafka, KafkaError as SameError } from 'klamm'
+import { KafkaJSError, Kafka as KafkaJs, logLevel } from 'klamm/kafkajs'
+
+/** Fails to compile if the option's type has degraded to `any`. */
+export const isStrict: 'threads' extends ClusterSpec['mode'] ? never : true = true
+
+async function main(): Promise<void> {
+  const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 }
+  const spec: ClusterSpec = { zones: 3, mode: 'inline', logLevel: 'silent', config }
+  await using cluster = await startCluster(spec)
+  await cluster.ready()
+  const kafka = cluster.client()
+  const value = json<{ total: number }>()
+  await using producer = kafka.producer({ value })
+  await producer.send({ topic: 'orders', messages: [{ value: { total: 3 } }] })
+
+  const socketFactory = cluster.socketFactory()
+  const brokers = [...cluster.bootstrapServers]
+  const admin = new KafkaJs({ brokers, socketFactory, logLevel: logLevel.NOTHING }).admin()
+  await admin.connect()
+  const error: unknown = await admin.deleteTopics({ topics: ['none'] }).catch(caught => caught)
+  await admin.disconnect()
+  let cause = error
+  while (cause instanceof KafkaJSError) cause = cause.cause
+  const isShared = cause !== error && cause instanceof KafkaError
+
+  await cluster.kill(1)
+  const options = { groupId: 'billing', topics: ['orders'], fromBeginning: true, value }
+  await using consumer = kafka.consumer(options)
+  for await (const message of consumer.messages()) {
+    const total: number | undefined = message.value?.total
+    console.log(total, kafka instanceof Kafka, KafkaError === SameError, isShared)
+    break
+  }
+}
+
+void main()

@@ -1,0 +1,59 @@
+// Directories in which the package tests run the programs of app/, as users would.
+
+import { execFile } from 'node:child_process'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, dirname, join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { onTestFinished } from 'vitest'
+import { installedApplication, tool } from './installed.ts'
+
+export const programs = join(import.meta.dirname, 'app')
+
+/** A directory for this test, with the programs, from which `klamm` resolves to the tarball's. */
+export async function applicationDirectory(): Promise<string> {
+  const directory = emptyDirectory(await installedApplication())
+  cpSync(programs, directory, { recursive: true })
+  return directory
+}
+
+export function emptyDirectory(parent = tmpdir()): string {
+  const directory = mkdtempSync(join(parent, 'klamm-test-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  return directory
+}
+
+/** Only Linux has these versions in the registry. */
+export const hasOtherNodes = process.platform === 'linux'
+
+/** The path of a Node binary. */
+export async function nodeOf(version: string): Promise<string> {
+  if (version === process.versions.node || !hasOtherNodes) return process.execPath
+  return join(await tool(`node-linux-${process.arch}`, version), 'bin', 'node')
+}
+
+export const oldestNode = '20.19.0'
+
+export interface Outcome {
+  readonly status: number | string
+  readonly stdout: string
+  readonly stderr: string
+}
+
+/** Runs a command without the environment that npm and vitest have given this process. */
+export function run(cwd: string, command: string, ...args: readonly string[]): Promise<Outcome> {
+  const isOurs = /^(?:VITEST|NODE_(?:PATH|ENV|OPTIONS)$|npm_(?:package|lifecycle)_)/
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOurs.test(name)))
+  env.PATH = `${dirname(process.execPath)}${delimiter}${env.PATH}`
+  const ended = new AbortController()
+  onTestFinished(() => ended.abort())
+  return new Promise(resolve => {
+    execFile(command, args, { cwd, env, signal: ended.signal }, (error, stdout, stderr) => {
+      resolve({
+        status: error === null ? 0 : (error.code ?? `${error.signal}`),
+        stdout: stripVTControlCharacters(stdout),
+        stderr: stripVTControlCharacters(stderr),
+      })
+    })
+  })
+}
