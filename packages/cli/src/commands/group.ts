@@ -1,11 +1,18 @@
 // klamm group: consumer groups, their members, their lag and offset resets.
 
-import type { Admin, GroupDescription } from '@klamm/client'
+import type { Admin, GroupDescription, MemberDescription } from '@klamm/client'
 import { Command, Option } from 'commander'
 import { integerList, place, places } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
-import { isHumanReadable, printJson, printOutcomes, printRows, printStatus } from '../output.ts'
+import {
+  type Column,
+  isHumanReadable,
+  printJson,
+  printOutcomes,
+  printRows,
+  printStatus,
+} from '../output.ts'
 
 export function groupCommand(nowMs: () => number): Command {
   return new Command('group')
@@ -32,6 +39,25 @@ function list(): Command {
     )
 }
 
+const memberColumns: readonly Column<MemberDescription>[] = [
+  { title: 'MEMBER', cell: ({ memberId }) => memberId },
+  { title: 'CLIENT', cell: ({ clientId }) => clientId },
+  { title: 'HOST', cell: ({ clientHost }) => clientHost },
+  { title: 'PARTITIONS', cell: ({ assignment }) => partitionsText(assignment) },
+]
+
+/** Of a KIP-848 group, which may have members of both protocols. */
+const consumerMemberColumns: readonly Column<MemberDescription>[] = [
+  ...memberColumns,
+  { title: 'TARGET', cell: ({ targetAssignment }) => partitionsText(targetAssignment) },
+  { title: 'EPOCH', cell: ({ memberEpoch = '' }) => memberEpoch },
+  { title: 'PROTOCOL', cell: ({ groupProtocol = '' }) => groupProtocol },
+]
+
+function partitionsText(assignment: MemberDescription['assignment'] = []): string {
+  return assignment.map(({ topic, partitions }) => `${topic}: ${partitions}`).join('  ')
+}
+
 function describe(): Command {
   return new Command('describe')
     .alias('info')
@@ -44,19 +70,11 @@ function describe(): Command {
           const members = group.members.map(({ metadataBytes, assignmentBytes, ...rest }) => rest)
           return printJson({ ...group, members })
         }
-        printStatus(
-          `${groupId}: ${group.state}, ${group.protocol === '' ? 'no assignor' : group.protocol}`,
-        )
-        printRows(globals, group.members, [
-          { title: 'MEMBER', cell: ({ memberId }) => memberId },
-          { title: 'CLIENT', cell: ({ clientId }) => clientId },
-          { title: 'HOST', cell: ({ clientHost }) => clientHost },
-          {
-            title: 'PARTITIONS',
-            cell: ({ assignment = [] }) =>
-              assignment.map(({ topic, partitions }) => `${topic}: ${partitions}`).join('  '),
-          },
-        ])
+        const assignor = group.protocol === '' ? 'no assignor' : group.protocol
+        const isClassic = group.groupType === 'classic'
+        const epoch = isClassic ? '' : `, consumer protocol, group epoch ${group.groupEpoch}`
+        printStatus(`${groupId}: ${group.state}, ${assignor}${epoch}`)
+        printRows(globals, group.members, isClassic ? memberColumns : consumerMemberColumns)
       }),
     )
 }

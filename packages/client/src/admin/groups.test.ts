@@ -1,9 +1,11 @@
 // Groups and their offsets: coordinators that move, die and disagree.
 
 import {
+  ConsumerGroupDescribe,
   DeleteGroups,
   DescribeGroups,
   type DescribeGroupsResponse,
+  decodeAssignment,
   type ErrorName,
   encodeAssignment,
   encodeSubscription,
@@ -17,6 +19,7 @@ import {
 import { expect, test } from 'vitest'
 import { openCore } from '../core.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
+import { responseWith } from '../testing/response-with.ts'
 import { Admin } from './admin.ts'
 
 function adminOf(fake: FakeCluster): Admin {
@@ -121,6 +124,47 @@ test('members are told with what they read; bytes that are no subscription hurt 
     },
     { memberId: 'm-2', groupInstanceId: undefined, topics: undefined, assignment: undefined },
   ])
+})
+
+test.each([5, 6])('a KIP-848 group is described, with DescribeGroups v%i', async version => {
+  await using fake = new FakeCluster()
+  await using admin = adminOf(fake)
+  fake.versions(DescribeGroups, [0, version])
+  const missing = { errorCode: errorCodes.GROUP_ID_NOT_FOUND }
+  const dead = version < 6 ? { groupState: 'Dead' } : missing
+  const groups = [...described('old'), { groupId: 'new', ...dead }, { groupId: 'none', ...dead }]
+  fake.on(DescribeGroups, () => responseWith(DescribeGroups, { groups }))
+  const owning = (partitions: number[]) => ({ topicPartitions: [{ topicName: 'a', partitions }] })
+  const member = { memberType: 1, assignment: owning([2, 0]), targetAssignment: owning([0]) }
+  const found = { groupId: 'new', groupState: 'Reconciling', groupEpoch: 4, members: [member] }
+  const response = { groups: [found, { groupId: 'none', ...missing }] }
+  fake.on(ConsumerGroupDescribe, () => responseWith(ConsumerGroupDescribe, response))
+  const describing = admin.describeGroups(['old', 'new', 'none'], { failures: 'return' })
+  const [classic, consumer, none] = await fake.settle(describing)
+  expect(fake.requests(ConsumerGroupDescribe)[0]?.request.groupIds).toEqual(['new', 'none'])
+  expect(classic?.value?.groupType).toBe('classic')
+  expect(none?.value?.state ?? none?.error?.code).toBe(version < 6 ? 'Dead' : 'GROUP_ID_NOT_FOUND')
+  const assignment = [{ topic: 'a', partitions: [0, 2] }]
+  expect(consumer?.value).toMatchObject({
+    groupType: 'consumer',
+    state: 'Reconciling',
+    groupEpoch: 4,
+    members: [{ groupProtocol: 'consumer', assignment, targetAssignment: [{ partitions: [0] }] }],
+  })
+  const bytes = consumer?.value?.members[0]?.assignmentBytes ?? new Uint8Array(0)
+  expect(decodeAssignment(bytes).assignedPartitions).toEqual(assignment)
+})
+
+test('on a cluster without KIP-848 a missing group stays missing', async () => {
+  await using fake = new FakeCluster()
+  await using admin = adminOf(fake)
+  fake.versions(ConsumerGroupDescribe, undefined)
+  fake.on(DescribeGroups, () => ({
+    throttleTimeMs: 0,
+    groups: described('g', 'GROUP_ID_NOT_FOUND'),
+  }))
+  const [outcome] = await fake.settle(admin.describeGroups(['g'], { failures: 'return' }))
+  expect(outcome?.error?.code).toBe('GROUP_ID_NOT_FOUND')
 })
 
 test('groups go to their coordinators together, found in one request', async () => {

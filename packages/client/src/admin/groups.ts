@@ -7,12 +7,14 @@ import {
   type DescribeGroupsResponse,
   decodeAssignment,
   decodeSubscription,
+  errorCodes,
   type ItemOf,
   ListGroups,
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import { type ManyOptions, type Results, settleMany } from './call.ts'
+import { describeConsumerGroups } from './consumer-groups.ts'
 import { requestCoordinators } from './coordinated.ts'
 import { requestBrokers } from './each-broker.ts'
 import { errorOf, unique } from './results.ts'
@@ -68,6 +70,11 @@ export async function listGroups(
   return [...byId.values()].sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
 }
 
+type PartitionsByTopic = readonly {
+  readonly topic: string
+  readonly partitions: readonly number[]
+}[]
+
 export interface MemberDescription {
   readonly memberId: string
   /** Undefined for a dynamic member. */
@@ -77,21 +84,36 @@ export interface MemberDescription {
   /** Subscribed topics; undefined for non-consumer members and during a rebalance. */
   readonly topics: readonly string[] | undefined
   /** Undefined for non-consumer members and during a rebalance. */
-  readonly assignment:
-    | readonly { readonly topic: string; readonly partitions: readonly number[] }[]
-    | undefined
-  /** The raw protocol metadata that the member sent. */
+  readonly assignment: PartitionsByTopic | undefined
+  /** The protocol metadata that the member sent; in a KIP-848 group, its classic equivalent. */
   readonly metadataBytes: Uint8Array
   readonly assignmentBytes: Uint8Array
+  /** In a KIP-848 group: `classic` until the member has migrated; undefined if not reported. */
+  readonly groupProtocol?: 'classic' | 'consumer' | undefined
+  /** In a KIP-848 group: the group epoch whose assignment the member has reached. */
+  readonly memberEpoch?: number | undefined
+  /** In a KIP-848 group: the RE2 pattern that the coordinator matches for the member. */
+  readonly topicPattern?: string | undefined
+  /** In a KIP-848 group: the partitions that the member will have after the rebalance. */
+  readonly targetAssignment?: PartitionsByTopic | undefined
 }
 
 export interface GroupDescription {
   readonly groupId: string
-  /** `PreparingRebalance`, `CompletingRebalance`, `Stable`, `Empty` or `Dead`. */
+  /** `consumer` for a KIP-848 group. */
+  readonly groupType: 'classic' | 'consumer'
+  /**
+   * `Stable`, `Empty` or `Dead`. During a rebalance `PreparingRebalance` or `CompletingRebalance`
+   * for a classic group, and `Assigning` or `Reconciling` for a KIP-848 group.
+   */
   readonly state: string
   readonly protocolType: string
   /** The assignor chosen; empty while there is none. */
   readonly protocol: string
+  /** In a KIP-848 group: rises when members, subscriptions or topics change. */
+  readonly groupEpoch?: number | undefined
+  /** In a KIP-848 group: the group epoch for which the target assignment was computed. */
+  readonly assignmentEpoch?: number | undefined
   readonly members: readonly MemberDescription[]
 }
 
@@ -106,13 +128,23 @@ export function describeGroups<O extends ManyOptions>(
       const body = { groups: share, includeAuthorizedOperations: false }
       const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
       const response = await core.brokers.request(brokerId, DescribeGroups, body, sent)
-      return new Map(
+      const results = new Map(
         response.groups.map(group => {
           const { groupId, errorCode, errorMessage } = group
           const error = errorOf(errorCode, errorMessage, `describing group ${groupId}`)
           return [groupId, error ?? descriptionOf(group)]
         }),
       )
+      // Before version 6, a group that is not classic is reported as dead.
+      const others = response.groups
+        .filter(
+          each => each.errorCode === errorCodes.GROUP_ID_NOT_FOUND || each.groupState === 'Dead',
+        )
+        .map(({ groupId }) => groupId)
+      return new Map([
+        ...results,
+        ...(await describeConsumerGroups(core, brokerId, others, deadline)),
+      ])
     }),
   )
 }
@@ -124,6 +156,7 @@ function descriptionOf(group: GroupResponse): GroupDescription {
   const isConsumer = protocolType === 'consumer'
   return {
     groupId,
+    groupType: 'classic',
     state: groupState,
     protocolType,
     protocol: protocolData,

@@ -16,6 +16,8 @@ import type { PatientAssignor } from './group/classic/leader.ts'
 
 type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErrorAction>
 
+type GroupProtocol = 'classic' | 'consumer'
+
 type FromBeginning = boolean | 'none'
 
 export interface ConsumerOptions<K = Buffer, V = Buffer> {
@@ -36,6 +38,16 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> {
    * KafkaJS.
    */
   readonly fromBeginning?: FromBeginning | ((topic: string) => FromBeginning) | undefined
+  /**
+   * The group protocol. With `consumer` (KIP-848) the coordinator assigns the partitions, and sets
+   * the session timeout and the heartbeat interval. Default: `classic`.
+   */
+  readonly groupProtocol?: GroupProtocol | undefined
+  /**
+   * With `groupProtocol: 'consumer'`, the coordinator's assignor to request, such as `uniform` or
+   * `range`. Default: the first in the broker's `group.consumer.assignors`.
+   */
+  readonly groupRemoteAssignor?: string | undefined
   /**
    * Enables static membership (KIP-345): the member keeps its partitions while it is offline, until
    * its session times out. Must be unique within the group.
@@ -104,6 +116,8 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly topics: readonly (string | RegExp)[]
   readonly partitions: readonly TopicPartition[] | 'all' | undefined
   readonly resetPolicy: (topic: string) => ResetPolicy
+  readonly groupProtocol: GroupProtocol
+  readonly groupRemoteAssignor: string | undefined
   readonly groupInstanceId: string | undefined
   readonly assignors: readonly PatientAssignor[]
   readonly sessionTimeoutMs: number
@@ -138,6 +152,7 @@ export function resolveConsumerOptions<K, V>(
   if (partitions !== undefined && partitions !== 'all' && topics.length > 0) {
     throw invalid('topics must not be set together with a list of partitions')
   }
+  const groupProtocol = checkGroupProtocol(options)
   const sessionTimeoutMs = positive(options, 'sessionTimeoutMs', 45_000)
   const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', 3_000)
   if (heartbeatIntervalMs >= sessionTimeoutMs) {
@@ -159,6 +174,8 @@ export function resolveConsumerOptions<K, V>(
     resetPolicy: topic => {
       return policyOf(typeof fromBeginning === 'function' ? fromBeginning(topic) : fromBeginning)
     },
+    groupProtocol,
+    groupRemoteAssignor: options.groupRemoteAssignor,
     groupInstanceId: options.groupInstanceId,
     assignors: resolveAssignors(options.assignors ?? ['cooperative-sticky']),
     sessionTimeoutMs,
@@ -180,6 +197,34 @@ export function resolveConsumerOptions<K, V>(
     restartWindowMs: options.restart?.windowMs ?? 60_000,
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? false,
   }
+}
+
+/** The options of the classic protocol, and what replaces each in a KIP-848 group. */
+const classicOnly = {
+  assignors: 'use groupRemoteAssignor',
+  sessionTimeoutMs: 'set the group config consumer.session.timeout.ms',
+  heartbeatIntervalMs: 'set the group config consumer.heartbeat.interval.ms',
+} as const
+
+function checkGroupProtocol<K, V>(options: ConsumerOptions<K, V>): GroupProtocol {
+  const { groupProtocol = 'classic', groupRemoteAssignor: assignor } = options
+  if (groupProtocol === 'classic') {
+    if (assignor === undefined) return groupProtocol
+    throw invalid(`groupRemoteAssignor requires groupProtocol 'consumer', got '${groupProtocol}'`)
+  }
+  if (groupProtocol !== 'consumer') {
+    throw invalid(`groupProtocol must be 'classic' or 'consumer', got '${groupProtocol}'`)
+  }
+  for (const [name, advice] of Object.entries(classicOnly)) {
+    if (options[name as keyof typeof classicOnly] === undefined) continue
+    throw invalid(`${name} must not be set with groupProtocol 'consumer': ${advice} instead`)
+  }
+  for (const name of ['groupRemoteAssignor', 'groupInstanceId', 'rackId'] as const) {
+    const value = options[name]
+    if (value === undefined || (typeof value === 'string' && value !== '')) continue
+    throw invalid(`${name} must be a non-empty string, got '${value}'`)
+  }
+  return groupProtocol
 }
 
 function policyOf(fromBeginning: FromBeginning): ResetPolicy {

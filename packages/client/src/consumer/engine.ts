@@ -6,6 +6,7 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { MetadataChange } from '../metadata/watch.ts'
 import { retrying } from '../network/retry.ts'
+import { unlessAborted } from '../network/with-timeout.ts'
 import { Assignment } from './assignment.ts'
 import { OffsetCommitter } from './commit/offset-committer.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
@@ -18,6 +19,7 @@ import { PartitionHistory } from './fetch/partition-history.ts'
 import { applySeek, type SeekTarget, StartOffsets } from './fetch/start-offsets.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
 import { ClassicDriver } from './group/classic/classic-driver.ts'
+import { ConsumerDriver } from './group/consumer/consumer-driver.ts'
 import type { GroupDriver } from './group/group-driver.ts'
 import { TopicSubscription } from './group/subscription.ts'
 import { manualAssignmentChange } from './manual-assignment.ts'
@@ -116,8 +118,18 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   /** Resolves when there is an assignment and every start offset is known. */
-  joined(signal: AbortSignal | undefined): Promise<void> {
-    return this.waiters.until(() => this.#isJoined, signal)
+  async joined(signal: AbortSignal | undefined): Promise<void> {
+    const { group, core } = this
+    for (let attempt = 1; ; attempt++) {
+      await this.waiters.until(() => this.#isJoined, signal)
+      if (group?.hasTargetAssignment === undefined) return
+      // If the engine stops meanwhile, the next wait rejects with the reason.
+      const checking = group.hasTargetAssignment(attempt, core.scope.signal).catch(error => {
+        if (core.scope.signal.aborted) return false
+        throw error
+      })
+      if ((await unlessAborted(checking, signal)) && this.#isJoined) return
+    }
   }
 
   async subscribe(topics: readonly (string | RegExp)[]): Promise<void> {
@@ -197,7 +209,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     const { groupId, partitions } = options
     if (groupId === undefined || partitions !== undefined) return undefined
     const { newPartitions } = this.#subscription
-    return new ClassicDriver(this.core, options, groupId, this.listener, newPartitions)
+    const Driver = options.groupProtocol === 'consumer' ? ConsumerDriver : ClassicDriver
+    return new Driver(this.core, options, groupId, this.listener, newPartitions)
   }
 
   #openStartOffsets(): StartOffsets {

@@ -5,13 +5,16 @@ import type { RecordErrorAction, RecordFailure } from './delivery/record-failure
 import type { TopicPartition } from './group/assignors/partitions.ts'
 
 export interface ConsumerEvents {
-  /** The consumer joined the group and received its assignment. */
+  /**
+   * The consumer joined the group and received its assignment. With `groupProtocol: 'consumer'` it
+   * follows each change of the assignment, `generationId` is the member epoch, and no member leads.
+   */
   join: {
     readonly memberId: string
     readonly generationId: number
     readonly isLeader: boolean
     readonly leaderId: string
-    /** The assignor that the group agreed on. */
+    /** The assignor that a classic group agreed on; otherwise `groupRemoteAssignor`, or empty. */
     readonly protocolName: string
     readonly assignment: readonly TopicPartition[]
     /**

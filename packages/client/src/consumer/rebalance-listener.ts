@@ -66,13 +66,11 @@ export class RebalanceListener<K, V> implements GroupListener {
   }
 
   onPartitionsLost(partitions: Partitions): void {
-    const { assignment, delivery } = this.#deps
-    const lost = assignment.pick(partitions)
+    const lost = this.#deps.assignment.pick(partitions)
     for (const partition of lost) {
       partition.stop(new KafkaError('UNKNOWN_MEMBER_ID', `partition ${partition.key} was lost`))
     }
     this.#remove(lost)
-    delivery.resume(assignment.owned.values())
     this.#reportRebalance([], [], lost)
   }
 

@@ -38,6 +38,13 @@ export class NewPartitions {
     return partition >= this.#firstNew(topic, topicId)
   }
 
+  /** The topic's new partitions. */
+  of({ name: topic, topicId, partitions }: Topic): (TopicPartition & { topicId: Uuid })[] {
+    const first = this.#firstNew(topic, topicId)
+    const length = topicId === zeroUuid ? 0 : Math.max(0, partitions.length - first)
+    return Array.from({ length }, (_, i) => ({ topic, topicId, partition: first + i }))
+  }
+
   /**
    * Infers new partitions from the group's committed offsets. An auto-committing consumer commits
    * all its partitions, so those after the last committed one were added later. Offsets without a

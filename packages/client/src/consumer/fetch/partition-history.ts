@@ -47,6 +47,27 @@ export class PartitionHistory {
     }
   }
 
+  /**
+   * The topics with new partitions that may lack a committed offset. Only these belong in the user
+   * data of assignments: a coordinator cannot convert a group to KIP-848 while there is any.
+   */
+  async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {
+    const { groupId } = this.#options
+    const added = topics.flatMap(topic => this.#newPartitions.of(topic))
+    if (groupId === undefined || added.length === 0) return []
+    try {
+      const { offsets } = await committedOffsets(this.#core, groupId, added, signal)
+      const uncommitted = added.filter(({ topic, partition }) => {
+        return (offsets.get(`${topic}-${partition}`)?.offset ?? -1) < 0
+      })
+      const names = new Set(uncommitted.map(({ topic }) => topic))
+      return topics.filter(({ name }) => names.has(name))
+    } catch (error) {
+      if (!KafkaError.is(error)) throw error
+      return [...topics]
+    }
+  }
+
   async #infer(groupId: string, topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
     const { env, options } = this.#core
     const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {

@@ -1,5 +1,5 @@
 // What the drivers of the group protocols have in common: feeding a membership state machine,
-// running its timer, and passing its effects on partitions to the `RebalanceListener`.
+// running its timer, and passing its effects on partitions to a `GroupListener`.
 
 import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
@@ -77,6 +77,12 @@ export abstract class GroupDriver<E = unknown> {
 
   /** Called when metadata of `topics` changes. `isRecreated`: an assigned topic has a new id. */
   abstract onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void
+
+  /**
+   * For a protocol that assigns partitions in steps: whether the last step is done. Backs off
+   * before it resolves with false. `attempt` counts from 1.
+   */
+  hasTargetAssignment?(attempt: number, signal: AbortSignal): Promise<boolean>
 
   onCommitFailed(identity: MemberIdentity, error: GroupError): void {
     this.input(nowMs => this.membership.onCommitFailed(identity, error, nowMs))

@@ -140,7 +140,7 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
       // A custom assignor may itself be waiting for the consumer to close.
       const assigning = assignGroup(this.core, assignor, members, signal, async topics => {
         await this.#history.compare(topics, signal)
-        return this.#newPartitions.encode(topics)
+        return this.#newPartitions.encode(await this.#history.withUncommitted(topics, signal))
       })
       const assigned = await unlessAborted(assigning, signal)
       this.#topicsWatcher.watch(assigned.partitionCounts)

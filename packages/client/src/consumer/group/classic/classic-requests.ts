@@ -1,5 +1,5 @@
-// Sends a group member's requests to its coordinator, finding the coordinator first if needed. Each
-// returns a response or a `GroupError` that `ClassicMembership` can handle.
+// The requests of a member of a classic group. Each returns a response or a `GroupError` that
+// `ClassicMembership` can handle.
 
 import {
   DescribeGroups,
@@ -15,6 +15,7 @@ import type { ClientCore } from '../../../core.ts'
 import { KafkaError } from '../../../errors.ts'
 import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
 import { listOf, type Partitions, partitionsOf } from '../assignors/partitions.ts'
+import { CoordinatorClient, leaveTimeoutMs } from '../coordinator-client.ts'
 import type { MemberIdentity } from '../core/effects.ts'
 import type { GroupError } from '../core/error-actions.ts'
 import type { JoinResult, MemberAssignment } from './core/effects.ts'
@@ -22,11 +23,6 @@ import { noAssignment, type OwnAssignment, readAssignment } from './leader.ts'
 
 /** Time allowed for a response beyond the rebalance timeout, in ms. */
 const graceMs = 5_000
-
-/**
- * Timeout for finding the coordinator when leaving, in ms. Short, as the session expires anyway.
- */
-const leaveTimeoutMs = 1_000
 
 /** When a request was sent. The coordinator's session timer restarts no earlier than this. */
 interface Sent {
@@ -42,17 +38,18 @@ export class ClassicRequests {
   readonly #core: ClientCore
   readonly #groupId: string
   readonly #options: MemberOptions
-  #cause: unknown
+  readonly #coordinator: CoordinatorClient
 
   constructor(core: ClientCore, groupId: string, options: MemberOptions) {
     this.#core = core
     this.#groupId = groupId
     this.#options = options
+    this.#coordinator = new CoordinatorClient(core, groupId)
   }
 
   /** The last underlying error that no `GroupError` describes. */
   get cause(): unknown {
-    return this.#cause
+    return this.#coordinator.cause
   }
 
   /**
@@ -66,7 +63,7 @@ export class ClassicRequests {
   ): Promise<JoinResult & Sent> {
     const { groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options
     let sentAtMs = this.#nowMs
-    const result = await this.#send(signal, async brokerId => {
+    const result = await this.#coordinator.send(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const body = {
         groupId: this.#groupId,
@@ -97,7 +94,7 @@ export class ClassicRequests {
   ): Promise<{ readonly error: GroupError } & OwnAssignment & Sent> {
     let sentAtMs = this.#nowMs
     let assignment = noAssignment
-    const error = await this.#send(signal, async brokerId => {
+    const error = await this.#coordinator.send(signal, async brokerId => {
       sentAtMs = this.#nowMs
       const protocol = { protocolType: 'consumer', protocolName, assignments }
       const body = { ...this.#member(identity), ...protocol }
@@ -119,7 +116,7 @@ export class ClassicRequests {
       const response = await this.#core.brokers.request(brokerId, Heartbeat, body, options)
       return errorNameOf(response.errorCode)
     }
-    return this.#send(signal, request, timeoutMs)
+    return this.#coordinator.send(signal, request, timeoutMs)
   }
 
   async leave(memberId: string, signal: AbortSignal): Promise<GroupError> {
@@ -130,12 +127,12 @@ export class ClassicRequests {
       const response = await this.#core.brokers.request(brokerId, LeaveGroup, body, { signal })
       return errorNameOf(response.errorCode || (response.members[0]?.errorCode ?? 0))
     }
-    return this.#send(signal, request, leaveTimeoutMs)
+    return this.#coordinator.send(signal, request, leaveTimeoutMs)
   }
 
   /** Returns the partitions assigned across all members; undefined if DescribeGroups fails. */
   async assigned(signal: AbortSignal): Promise<Partitions | undefined> {
-    const result = await this.#send(signal, async brokerId => {
+    const result = await this.#coordinator.send(signal, async brokerId => {
       const body = { groups: [this.#groupId], includeAuthorizedOperations: false }
       const { groups } = await this.#core.brokers.request(brokerId, DescribeGroups, body, {
         signal,
@@ -161,28 +158,6 @@ export class ClassicRequests {
   #member(identity: MemberIdentity) {
     const groupInstanceId = this.#options.groupInstanceId ?? null
     return { groupId: this.#groupId, ...identity, groupInstanceId }
-  }
-
-  /** Sends a request to the coordinator. Returns its result, an error code, or `LOST`. */
-  async #send<T>(
-    signal: AbortSignal,
-    request: (brokerId: number) => Promise<T>,
-    timeoutMs?: number,
-  ): Promise<T | GroupError> {
-    try {
-      const options = { signal, timeoutMs }
-      const brokerId = await this.#core.coordinators.find('group', this.#groupId, options)
-      return await request(brokerId)
-    } catch (error) {
-      if (signal.aborted) throw error
-      if (!KafkaError.is(error)) throw error
-      // Treat a FindCoordinator error as a group error.
-      if (error.errno !== undefined) return error.code as GroupError
-      if (error.retriable) return 'LOST'
-      this.#cause = error
-      // A malformed response may have been corrupted in transit; other errors are permanent.
-      return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
-    }
   }
 }
 

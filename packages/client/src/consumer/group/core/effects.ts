@@ -3,7 +3,7 @@
 import type { Partitions } from '../assignors/partitions.ts'
 import type { GroupError } from './error-actions.ts'
 
-/** The member id and generation with which offsets are committed. */
+/** The member id and generation, or member epoch, with which offsets are committed. */
 export interface MemberIdentity {
   readonly memberId: string
   readonly generationId: number
@@ -14,8 +14,9 @@ export interface NewAssignment {
   readonly partitions: Partitions
   readonly added: Partitions
   readonly generationId: number
+  /** Empty in a KIP-848 group, which has no leader. */
   readonly leaderId: string
-  /** The assignor that the group agreed on. */
+  /** The assignor that a classic group agreed on, or that a KIP-848 member requested. */
   readonly protocolName: string
   /** Topics that were assigned though this member does not subscribe to them. */
   readonly unsubscribed: readonly string[]
@@ -29,7 +30,7 @@ export type GroupEffect =
   /** These partitions may have a new owner already: drop them without committing. */
   | { readonly kind: 'lose'; readonly partitions: Partitions }
   | ({ readonly kind: 'assigned' } & NewAssignment)
-  /** The session may have expired: deliver no records until `resume` or `lose`. */
+  /** The session may have expired: deliver no records until `resume`. */
   | { readonly kind: 'suspend' }
   | { readonly kind: 'resume' }
   /** Heartbeats are overdue by `lateMs`. */

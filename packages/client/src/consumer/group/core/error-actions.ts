@@ -6,6 +6,8 @@ import { type ErrorName, isRetriable } from '@klamm/protocol/errors'
 /** The error code of a response, or `LOST` if no response arrived. */
 export type GroupError = ErrorName | 'LOST'
 
+export type GroupFailure = Exclude<GroupError, 'NONE'>
+
 export type GroupAction =
   | 'succeed'
   /** Retry the request after a backoff. */
@@ -63,10 +65,28 @@ const sync: Table = new Map([
 
 const heartbeat: Table = new Map([...common, ['REBALANCE_IN_PROGRESS', 'rejoin']])
 
+/** ConsumerGroupHeartbeat with epoch 0. The member keeps its id, whatever happens (KIP-1082). */
+const consumerJoin: Table = new Map([
+  ...common,
+  ['UNKNOWN_MEMBER_ID', 'resetGeneration'],
+  ['FENCED_MEMBER_EPOCH', 'resetGeneration'],
+  // A crashed predecessor of a static member holds the instance id until its session expires.
+  ['UNRELEASED_INSTANCE_ID', 'retry'],
+])
+
+const consumerHeartbeat: Table = new Map([
+  ...consumerJoin,
+  // After this member was removed, the group was deleted or became a classic group again.
+  ['GROUP_ID_NOT_FOUND', 'resetGeneration'],
+])
+
 const commit: Table = new Map([
   ...common,
   ['REBALANCE_IN_PROGRESS', 'rejoin'],
   ['UNKNOWN_TOPIC_OR_PARTITION', 'retry'],
+  // The member epoch has changed: resent with the new one, as long as the partition is assigned.
+  ['STALE_MEMBER_EPOCH', 'resetGeneration'],
+  ['FENCED_MEMBER_EPOCH', 'resetGeneration'],
   ['OFFSET_METADATA_TOO_LARGE', 'fail'],
   ['INVALID_COMMIT_OFFSET_SIZE', 'fail'],
   ['TOPIC_AUTHORIZATION_FAILED', 'fail'],
@@ -89,7 +109,16 @@ const leave: Table = new Map([
   ['NOT_COORDINATOR', 'findCoordinator'],
 ])
 
-const tables = { join, sync, heartbeat, commit, fetchOffsets, leave }
+const tables = {
+  join,
+  sync,
+  heartbeat,
+  consumerJoin,
+  consumerHeartbeat,
+  commit,
+  fetchOffsets,
+  leave,
+}
 
 export type GroupApi = keyof typeof tables
 

@@ -51,7 +51,7 @@ export class HeartbeatState {
     return sentAtMs
   }
 
-  retryHeartbeat(atMs: number): void {
+  scheduleHeartbeat(atMs: number): void {
     this.#heartbeatAtMs = atMs
   }
 

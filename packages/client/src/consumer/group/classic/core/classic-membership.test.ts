@@ -45,6 +45,8 @@ const expected: Record<string, readonly GroupAction[]> = {
   INVALID_COMMIT_OFFSET_SIZE: Array(6).fill('fail'),
   TOPIC_AUTHORIZATION_FAILED: Array(6).fill('fail'),
   UNKNOWN_TOPIC_OR_PARTITION: Array(6).fill('retry'),
+  STALE_MEMBER_EPOCH: ['fail', 'fail', 'fail', 'resetGeneration', 'fail', 'fail'],
+  FENCED_MEMBER_EPOCH: ['fail', 'fail', 'fail', 'resetGeneration', 'fail', 'fail'],
   UNSTABLE_OFFSET_COMMIT: Array(6).fill('retry'),
 }
 

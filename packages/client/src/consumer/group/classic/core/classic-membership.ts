@@ -215,7 +215,7 @@ export class ClassicMembership {
     }
     if (action === 'succeed') return
     if (action === 'retry' || action === 'findCoordinator') {
-      this.#heartbeats.retryHeartbeat(nowMs + this.#options.retry.initialMs)
+      this.#heartbeats.scheduleHeartbeat(nowMs + this.#options.retry.initialMs)
       if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
       return
     }
@@ -223,7 +223,7 @@ export class ClassicMembership {
       this.#onSessionError(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
       // Defer to the JoinGroup response, which may be on its way with the next generation.
-      this.#heartbeats.retryHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
+      this.#heartbeats.scheduleHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
 

@@ -1,0 +1,88 @@
+// Describes KIP-848 groups, which DescribeGroups reports as not found.
+
+import {
+  ConsumerGroupDescribe,
+  type ConsumerGroupDescribeResponse,
+  encodeAssignment,
+  encodeSubscription,
+  errorCodes,
+  type ItemOf,
+} from '@klamm/protocol'
+import type { ClientCore } from '../core.ts'
+import { KafkaError } from '../errors.ts'
+import type { Deadline } from './call.ts'
+import type { GroupDescription, MemberDescription } from './groups.ts'
+import { errorOf } from './results.ts'
+
+type Group = ItemOf<ConsumerGroupDescribeResponse['groups']>
+type Member = ItemOf<Group['members']>
+
+/** By `memberType` (KIP-1099). */
+const groupProtocols = ['classic', 'consumer'] as const
+
+/** Omits the groups that are not KIP-848 groups; on a cluster without the protocol, all of them. */
+export async function describeConsumerGroups(
+  core: ClientCore,
+  brokerId: number,
+  groupIds: readonly string[],
+  deadline: Deadline,
+): Promise<Map<string, GroupDescription | KafkaError>> {
+  const results = new Map<string, GroupDescription | KafkaError>()
+  if (groupIds.length === 0) return results
+  const body = { groupIds, includeAuthorizedOperations: false }
+  const options = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
+  try {
+    const { groups } = await core.brokers.request(brokerId, ConsumerGroupDescribe, body, options)
+    for (const group of groups) {
+      const { groupId, errorCode, errorMessage } = group
+      if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
+      if (errorCode === errorCodes.UNSUPPORTED_VERSION) continue
+      const error = errorOf(errorCode, errorMessage, `describing group ${groupId}`)
+      results.set(groupId, error ?? descriptionOf(group))
+    }
+  } catch (error) {
+    if (!KafkaError.is(error) || error.code !== 'ERR_UNSUPPORTED_VERSION') throw error
+  }
+  return results
+}
+
+function descriptionOf(group: Group): GroupDescription {
+  const { groupId, groupState, assignorName, groupEpoch, assignmentEpoch } = group
+  return {
+    groupId,
+    groupType: 'consumer',
+    state: groupState,
+    protocolType: 'consumer',
+    protocol: assignorName,
+    groupEpoch,
+    assignmentEpoch,
+    members: group.members.map(memberOf),
+  }
+}
+
+function memberOf(member: Member): MemberDescription {
+  const { memberId, instanceId, clientId, clientHost, memberEpoch, rackId } = member
+  const topics = member.subscribedTopicNames
+  const assignment = partitionsOf(member.assignment)
+  const subscription = { topics, ownedPartitions: assignment, generationId: memberEpoch, rackId }
+  return {
+    memberId,
+    groupInstanceId: instanceId ?? undefined,
+    clientId,
+    clientHost,
+    topics,
+    assignment,
+    metadataBytes: encodeSubscription({ ...subscription, userData: null }),
+    assignmentBytes: encodeAssignment({ assignedPartitions: assignment, userData: null }),
+    groupProtocol: groupProtocols[member.memberType],
+    memberEpoch,
+    topicPattern: member.subscribedTopicRegex || undefined,
+    targetAssignment: partitionsOf(member.targetAssignment),
+  }
+}
+
+function partitionsOf({ topicPartitions }: Member['assignment']) {
+  return topicPartitions.map(({ topicName, partitions }) => {
+    return { topic: topicName, partitions: partitions.toSorted((a, b) => a - b) }
+  })
+}

@@ -1,0 +1,231 @@
+// Drives the `ConsumerMembership` state machine (`groupProtocol: 'consumer'`, KIP-848): sends its
+// heartbeats to the coordinator, and gives it the ids of the subscribed topics.
+
+import { backoffMs, uuidFrom } from '@klamm/base'
+import { ConsumerGroupDescribe, ConsumerGroupHeartbeat, errorNameOf } from '@klamm/protocol'
+import type { ClientCore } from '../../../core.ts'
+import { KafkaError } from '../../../errors.ts'
+import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
+import type { NewPartitions } from '../../fetch/new-partitions.ts'
+import { PartitionHistory } from '../../fetch/partition-history.ts'
+import { CoordinatorClient, leaveTimeoutMs } from '../coordinator-client.ts'
+import { type Failure, GroupDriver, type GroupListener } from '../group-driver.ts'
+import { ConsumerMembership, instanceIdWaitMs } from './core/consumer-membership.ts'
+import type { ConsumerEffect, Heartbeat, HeartbeatResult } from './core/effects.ts'
+
+/** However short the heartbeat interval, the coordinator gets this long to replicate a change. */
+const minRequestTimeoutMs = 2_000
+
+export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
+  protected readonly membership: ConsumerMembership
+  readonly #options: ResolvedConsumerOptions<unknown, unknown>
+  readonly #coordinator: CoordinatorClient
+  readonly #history: PartitionHistory
+  /** The consumer's topics; undefined before `start`. */
+  #topics: ReadonlySet<string> | undefined
+  /** The topics that the coordinator may be sent: see `#compareWithOffsets`. */
+  #compared: ReadonlySet<string> = new Set()
+  #isComparing = false
+  #hasJoined = false
+  /** The coordinator's explanation of the last error. */
+  #errorMessage: string | null = null
+
+  constructor(
+    core: ClientCore,
+    options: ResolvedConsumerOptions<unknown, unknown>,
+    groupId: string,
+    listener: GroupListener,
+    newPartitions: NewPartitions,
+  ) {
+    super(core, groupId, listener)
+    this.#options = options
+    const { groupInstanceId, groupRemoteAssignor: assignor } = options
+    const { random } = core.env
+    this.membership = new ConsumerMembership(
+      { memberId: uuidFrom(random), groupInstanceId, assignor, retry: core.options.retry },
+      random,
+    )
+    this.#coordinator = new CoordinatorClient(core, groupId)
+    this.#history = new PartitionHistory(core, options, newPartitions)
+  }
+
+  override get isStable(): boolean {
+    return super.isStable && !this.#isComparing
+  }
+
+  start(topics: ReadonlySet<string>): void {
+    this.#topics = topics
+    this.#compareWithOffsets(topics)
+  }
+
+  subscribe(topics: ReadonlySet<string>): void {
+    if (this.#topics === undefined) return
+    this.#topics = topics
+    if (!this.#isComparing && [...topics].some(topic => !this.#compared.has(topic))) {
+      this.#compareWithOffsets(topics)
+    }
+    this.input(nowMs => this.membership.subscribe(this.#subscribedTopics, nowMs))
+  }
+
+  onMetadataChange(topics: ReadonlySet<string>): void {
+    this.subscribe(topics)
+  }
+
+  /**
+   * A heartbeat response does not show whether more partitions will follow: the coordinator may not
+   * have computed the assignment yet, or other members may still be revoking. Its description of
+   * the group does.
+   */
+  override async hasTargetAssignment(attempt: number, signal: AbortSignal): Promise<boolean> {
+    const { brokers, env, options } = this.core
+    const body = { groupIds: [this.groupId], includeAuthorizedOperations: false }
+    const result = await this.#coordinator.send(signal, async brokerId => {
+      const { groups } = await brokers.request(brokerId, ConsumerGroupDescribe, body, { signal })
+      const [group] = groups
+      if (group === undefined) return 'UNKNOWN_SERVER_ERROR'
+      return group.errorCode === 0 ? group : errorNameOf(group.errorCode)
+    })
+    if (this.input(nowMs => this.membership.onDescribeResponse(result, nowMs))) return true
+    await env.clock.sleep(backoffMs(options.retry, attempt, env.random), signal)
+    return false
+  }
+
+  protected perform(effect: ConsumerEffect): void {
+    const { scope, metadata, env } = this.core
+    switch (effect.kind) {
+      case 'heartbeat':
+        if (effect.request.memberEpoch === 0) this.rebalanceStarts(this.#hasJoined)
+        scope.spawn('heartbeat', async signal => {
+          const timeoutMs = Math.max(minRequestTimeoutMs, this.membership.sessionTimeoutMs / 3)
+          const result = await this.#send(effect.request, Math.floor(timeoutMs), signal)
+          this.#hasJoined ||= result.error === 'NONE'
+          this.input(nowMs => this.membership.onHeartbeatResponse(effect.token, result, nowMs))
+        })
+        break
+      case 'leave':
+        scope.spawn('leave', signal => this.#leave(effect.request, signal))
+        break
+      case 'refreshMetadata':
+        metadata.invalidate()
+        break
+      case 'instanceIdInUse': {
+        const message = 'groupInstanceId is in use: waiting for the session of its holder to expire'
+        const { groupInstanceId } = this.#options
+        env.log.warn(message, { groupId: this.groupId, groupInstanceId })
+        break
+      }
+      default:
+        this.performCommon(effect)
+    }
+  }
+
+  protected errorOf({ error, during }: Failure): KafkaError {
+    const isGeneric = error === 'UNKNOWN_SERVER_ERROR' || error === 'UNSUPPORTED_VERSION'
+    const cause = isGeneric ? this.#coordinator.cause : undefined
+    if (KafkaError.is(cause) && cause.code !== 'ERR_UNSUPPORTED_VERSION') return cause
+    const code = codeOf(error)
+    const why = this.#errorMessage ? ` (${this.#errorMessage})` : ''
+    const advice = this.#adviceFor(error)
+    const what = `membership in group ${this.groupId} failed (${during}): ${error}${why}`
+    const message = advice === undefined ? what : `${what}: ${advice}`
+    return new KafkaError(code, message, { fatal: true, retriable: false, cause })
+  }
+
+  #adviceFor(error: Failure['error']): string | undefined {
+    const { groupInstanceId, groupRemoteAssignor } = this.#options
+    switch (error) {
+      case 'UNSUPPORTED_VERSION':
+        return (
+          "the cluster does not support groupProtocol 'consumer' (KIP-848); use 'classic', or " +
+          'upgrade the cluster and enable its feature group.version'
+        )
+      case 'UNSUPPORTED_ASSIGNOR':
+        return `groupRemoteAssignor must be in group.consumer.assignors, got '${groupRemoteAssignor}'`
+      case 'UNRELEASED_INSTANCE_ID':
+        return (
+          `another consumer has used groupInstanceId '${groupInstanceId}' for the last ` +
+          `${instanceIdWaitMs / 1_000} s; give each consumer its own`
+        )
+      case 'GROUP_ID_NOT_FOUND':
+        return "the group cannot be converted; stop its other members, or use groupProtocol 'classic'"
+      default:
+        return undefined
+    }
+  }
+
+  get #subscribedTopics() {
+    const topics = [...(this.#topics ?? [])].filter(topic => this.#compared.has(topic))
+    return new Map(topics.map(topic => [topic, this.core.metadata.cached(topic)?.topicId]))
+  }
+
+  /**
+   * Looks for partitions that were added since the group last committed, as a classic leader does.
+   * That precedes subscribing, since afterwards other members commit start offsets for a part of a
+   * topic, which looks as if the rest had been added.
+   */
+  #compareWithOffsets(topics: ReadonlySet<string>): void {
+    const { scope, metadata } = this.core
+    this.#isComparing = true
+    scope.spawn('compare offsets', async signal => {
+      const existing = [...topics].flatMap(topic => metadata.cached(topic) ?? [])
+      await this.#history.compare(existing, signal)
+      if (signal.aborted) return
+      this.#isComparing = false
+      this.#compared = topics
+      if (this.membership.state === 'idle') {
+        this.input(nowMs => this.membership.start(this.#subscribedTopics, nowMs))
+      }
+      this.subscribe(this.#topics ?? topics)
+    })
+  }
+
+  async #leave(request: Heartbeat, signal: AbortSignal): Promise<void> {
+    const { env, options } = this.core
+    for (;;) {
+      const { error } = await this.#send(request, options.requestTimeoutMs, signal, leaveTimeoutMs)
+      if (this.input(() => this.membership.onLeaveResponse(error))) return
+      await env.clock.sleep(options.retry.initialMs, signal)
+    }
+  }
+
+  async #send(
+    { memberEpoch, isFull, topics, owned }: Heartbeat,
+    timeoutMs: number,
+    signal: AbortSignal,
+    findTimeoutMs = timeoutMs,
+  ): Promise<HeartbeatResult> {
+    const { groupInstanceId, rackId, rebalanceTimeoutMs, groupRemoteAssignor } = this.#options
+    const body = {
+      groupId: this.groupId,
+      memberId: this.membership.memberId,
+      memberEpoch,
+      instanceId: groupInstanceId ?? null,
+      rackId: isFull ? (rackId ?? null) : null,
+      rebalanceTimeoutMs: isFull ? rebalanceTimeoutMs : -1,
+      subscribedTopicNames: topics,
+      // Patterns are matched by the client, so that they mean the same under both protocols.
+      subscribedTopicRegex: null,
+      serverAssignor: isFull ? (groupRemoteAssignor ?? null) : null,
+      topicPartitions: owned,
+    }
+    const request = async (brokerId: number): Promise<HeartbeatResult> => {
+      const sentAtMs = this.nowMs
+      const { brokers } = this.core
+      const options = { timeoutMs, signal }
+      const response = await brokers.request(brokerId, ConsumerGroupHeartbeat, body, options)
+      const error = errorNameOf(response.errorCode)
+      this.#errorMessage = response.errorMessage
+      if (error !== 'NONE') return { error }
+      const assignment = response.assignment?.topicPartitions ?? null
+      return { ...response, error, sentAtMs, assignment }
+    }
+    this.#errorMessage = null
+    const result = await this.#coordinator.send(signal, request, findTimeoutMs)
+    return typeof result === 'string' ? { error: result } : result
+  }
+}
+
+function codeOf(error: Failure['error']) {
+  if (error === 'LOST') return 'ERR_CONNECTION'
+  return error === 'UNSUPPORTED_VERSION' ? 'ERR_UNSUPPORTED_VERSION' : error
+}

@@ -1,0 +1,359 @@
+// State machine of one member of a KIP-848 consumer group. The coordinator computes the assignment
+// and sends it in heartbeat responses. The member revokes the partitions that are no longer in it,
+// takes the new ones, and acknowledges both by listing its partitions in the next heartbeat.
+
+import { assert, Backoff, type Random } from '@klamm/base'
+import type { Partitions } from '../../assignors/partitions.ts'
+import type { MemberIdentity } from '../../core/effects.ts'
+import { actionFor, type GroupError } from '../../core/error-actions.ts'
+import { HeartbeatState } from '../../core/heartbeat-state.ts'
+import type {
+  ConsumerEffect,
+  ConsumerMembershipOptions,
+  DescribedGroup,
+  HeartbeatResult,
+  SubscribedTopics,
+} from './effects.ts'
+import { Reconciliation } from './reconciliation.ts'
+
+/** `left` and `failed` are final. */
+export type ConsumerMemberState =
+  | 'idle'
+  | 'joining'
+  | 'reconciling'
+  | 'stable'
+  | 'leaving'
+  | 'left'
+  | 'failed'
+
+const joinEpoch = 0
+const leaveEpoch = -1
+const staticLeaveEpoch = -2
+
+/** Kafka's defaults. They apply until the coordinator has sent its heartbeat interval. */
+const defaults = { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5_000 }
+
+/** Keeps a coordinator that sends an interval of 0 from causing a busy loop. */
+const minHeartbeatIntervalMs = 10
+
+/**
+ * How long a static member waits for its instance id, in ms. A crashed predecessor holds the id
+ * until its session expires, by default after at most 60 s.
+ */
+export const instanceIdWaitMs = 65_000
+
+/** After this many lost requests to leave, the member leaves it to the session timeout. */
+const maxLostLeaves = 2
+
+/** The member fails after this many consecutive UNKNOWN_SERVER_ERRORs. */
+const maxUnknownErrors = 5
+
+/** Invariant: at most one heartbeat and one revocation are in progress. */
+export class ConsumerMembership {
+  readonly #options: ConsumerMembershipOptions
+  readonly #backoff: Backoff
+  readonly #timings = { ...defaults }
+  readonly #heartbeats = new HeartbeatState(this.#timings)
+  readonly #partitions = new Reconciliation()
+  #state: ConsumerMemberState = 'idle'
+  #epoch = joinEpoch
+  /** The last heartbeat succeeded, and none is in flight. */
+  #isInSync = false
+  /** What the next heartbeat must include. After a failure it includes everything. */
+  #due = { full: true, topics: false, owned: false }
+  /** The in-flight heartbeat has a subscription that the assignment may not reflect yet. */
+  #isSubscribing = false
+  /** Whether the consumer has yet to be notified of the end of a join or revocation. */
+  #isRebalancing = true
+  #revoking: Partitions | undefined
+  #revokeToken = 0
+  #instanceIdDeadlineMs: number | undefined
+  #lostLeaves = 0
+  #unknownErrors = 0
+  #effects: ConsumerEffect[] = []
+
+  constructor(options: ConsumerMembershipOptions, random: Random) {
+    this.#options = options
+    this.#backoff = new Backoff(options.retry, random)
+  }
+
+  get state(): ConsumerMemberState {
+    return this.#state
+  }
+
+  get memberId(): string {
+    return this.#options.memberId
+  }
+
+  /** The identity to commit with. The epoch does not change while partitions are being revoked. */
+  get commitIdentity(): MemberIdentity | undefined {
+    return this.#isMember ? { memberId: this.memberId, generationId: this.#epoch } : undefined
+  }
+
+  /**
+   * After this long without an acknowledged heartbeat, delivery is suspended. The coordinator does
+   * not send its session timeout, so this is estimated from the heartbeat interval.
+   */
+  get sessionTimeoutMs(): number {
+    return this.#timings.sessionTimeoutMs
+  }
+
+  /** Returns and clears the effects produced since the last call. */
+  takeEffects(): readonly ConsumerEffect[] {
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  /** When to call `tick` next; undefined if nothing is scheduled. */
+  nextDeadlineMs(): number | undefined {
+    return this.#heartbeats.nextDeadlineMs(this.#sendsHeartbeats, this.#partitions.owned.size > 0)
+  }
+
+  start(topics: SubscribedTopics, nowMs: number): void {
+    assert(this.#state === 'idle', 'a member must be started only once')
+    this.#partitions.subscribe(topics)
+    this.#state = 'joining'
+    this.#sendHeartbeat(nowMs)
+  }
+
+  /** Reports a change of the subscribed topics or of their ids. */
+  subscribe(topics: SubscribedTopics, nowMs: number): void {
+    if (!this.#sendsHeartbeats) return
+    const before = this.#partitions.topics
+    if (topics.size !== before.size || [...before.keys()].some(topic => !topics.has(topic))) {
+      this.#due.topics = true
+    }
+    this.#lose(this.#partitions.subscribe(topics))
+    this.#reconcile(nowMs)
+  }
+
+  tick(nowMs: number): void {
+    if (!this.#sendsHeartbeats) return
+    const heartbeats = this.#heartbeats
+    const lateMs = heartbeats.takeStall(nowMs)
+    if (lateMs !== undefined && this.#isMember) this.#effects.push({ kind: 'stalled', lateMs })
+    if (this.#partitions.owned.size > 0 && heartbeats.takeExpiry(nowMs)) {
+      this.#effects.push({ kind: 'suspend' })
+    }
+    if (heartbeats.isHeartbeatDue(nowMs)) this.#sendHeartbeat(nowMs)
+  }
+
+  onHeartbeatResponse(token: number, result: HeartbeatResult, nowMs: number): void {
+    if (this.#heartbeats.onHeartbeatResponse(token) === undefined || !this.#sendsHeartbeats) return
+    if (result.error !== 'NONE') {
+      this.#onHeartbeatError(result.error, nowMs)
+      return
+    }
+    const intervalMs = Math.max(minHeartbeatIntervalMs, result.heartbeatIntervalMs)
+    // A coordinator may shorten the interval while the member waits for partitions.
+    this.#setTimings(Math.max(intervalMs, this.#isMember ? this.#timings.heartbeatIntervalMs : 0))
+    this.#backoff.succeeded()
+    this.#unknownErrors = 0
+    this.#instanceIdDeadlineMs = undefined
+    this.#state = 'reconciling'
+    this.#epoch = result.memberEpoch
+    this.#isInSync = true
+    this.#isSubscribing = false
+    this.#heartbeats.acknowledged(result.sentAtMs, nowMs)
+    this.#heartbeats.scheduleHeartbeat(result.sentAtMs + intervalMs)
+    this.#effects.push({ kind: 'acknowledged', generationId: this.#epoch })
+    this.#resumeIfSuspended()
+    // Acknowledged even if this member has nothing to do: the coordinator waits for it to revoke
+    // partitions that it never took.
+    if (result.assignment !== null && this.#partitions.assign(result.assignment)) {
+      this.#due.owned = true
+    }
+    if (this.#partitions.hasUnknownTopics) this.#effects.push({ kind: 'refreshMetadata' })
+    this.#reconcile(nowMs)
+  }
+
+  /** Reports that a `revoke` effect has completed. */
+  revoked(token: number, nowMs: number): void {
+    if (token !== this.#revokeToken || this.#revoking === undefined) return
+    this.#partitions.release(this.#revoking)
+    this.#revoking = undefined
+    this.#due.owned = true
+    this.#reconcile(nowMs)
+  }
+
+  /** A heartbeat shows whether the member was fenced or has only missed a new epoch. */
+  onCommitFailed({ generationId }: MemberIdentity, error: GroupError, nowMs: number): void {
+    const action = actionFor('commit', error)
+    const isAboutMember =
+      action === 'resetMember' || action === 'resetGeneration' || error === 'FENCED_INSTANCE_ID'
+    if (isAboutMember && generationId === this.#epoch) this.#heartbeatNow(nowMs)
+  }
+
+  /**
+   * Returns whether this member has all partitions that the coordinator intends for it, or has no
+   * way to find out. If not, it asks for them without waiting for the heartbeat interval.
+   */
+  onDescribeResponse(group: DescribedGroup | GroupError, nowMs: number): boolean {
+    if (typeof group === 'string') {
+      const action = actionFor('consumerHeartbeat', group)
+      if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
+      return action === 'fail' || group === 'UNKNOWN_SERVER_ERROR'
+    }
+    const targets = group.members.flatMap(member => member.targetAssignment.topicPartitions)
+    const assignedIds = new Set(targets.map(({ topicId }) => topicId))
+    // Either the coordinator has yet to learn of a topic, or the client of its deletion.
+    const lacksTopic = [...this.#partitions.topics.values()].some(topicId => {
+      return topicId !== undefined && !assignedIds.has(topicId)
+    })
+    const own = group.members.find(({ memberId }) => memberId === this.memberId)?.targetAssignment
+    const isCurrent = own !== undefined && group.assignmentEpoch >= group.groupEpoch
+    if (isCurrent && lacksTopic) this.#effects.push({ kind: 'refreshMetadata' })
+    if (isCurrent && !lacksTopic && this.#partitions.isAssigned(own.topicPartitions)) return true
+    this.#heartbeatNow(nowMs)
+    return false
+  }
+
+  /** The caller must have revoked all partitions. */
+  leave(): void {
+    if (this.#state === 'idle') this.#state = 'left'
+    if (!this.#sendsHeartbeats) return
+    this.#partitions.lose()
+    this.#revoking = undefined
+    this.#state = 'leaving'
+    const memberEpoch = this.#options.groupInstanceId === undefined ? leaveEpoch : staticLeaveEpoch
+    const request = { memberEpoch, isFull: false, topics: null, owned: null }
+    this.#effects.push({ kind: 'leave', request })
+  }
+
+  /** Returns true if leaving is finished; otherwise the driver may retry while time remains. */
+  onLeaveResponse(error: GroupError): boolean {
+    if (error === 'LOST') this.#lostLeaves += 1
+    const action = this.#lostLeaves >= maxLostLeaves ? 'fail' : actionFor('leave', error)
+    if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
+    if (action === 'findCoordinator' || action === 'retry') return false
+    this.#state = 'left'
+    return true
+  }
+
+  get #isMember(): boolean {
+    return this.#state === 'stable' || this.#state === 'reconciling'
+  }
+
+  get #sendsHeartbeats(): boolean {
+    return this.#state === 'joining' || this.#isMember
+  }
+
+  /** Sends the next heartbeat early, unless one is in flight or being retried. */
+  #heartbeatNow(nowMs: number): void {
+    if (this.#isInSync && this.#isMember) this.#sendHeartbeat(nowMs)
+  }
+
+  #sendHeartbeat(nowMs: number): void {
+    const { full, topics, owned } = this.#due
+    const request = {
+      memberEpoch: this.#epoch,
+      isFull: full,
+      topics: full || topics ? [...this.#partitions.topics.keys()] : null,
+      owned: full || owned ? this.#partitions.ownedById : null,
+    }
+    this.#due = { full: false, topics: false, owned: false }
+    this.#isSubscribing ||= topics
+    this.#isInSync = false
+    this.#effects.push({ kind: 'heartbeat', token: this.#heartbeats.heartbeatSent(nowMs), request })
+  }
+
+  /** Takes the next step from the owned partitions towards the assignment. */
+  #reconcile(nowMs: number): void {
+    if (!this.#isMember) return
+    this.#state = 'reconciling'
+    const { toRevoke, toAdd } = this.#partitions
+    if (this.#revoking === undefined && toRevoke.size > 0) {
+      this.#revoking = toRevoke
+      this.#revokeToken += 1
+      this.#isRebalancing = true
+      this.#effects.push({ kind: 'revoke', token: this.#revokeToken, partitions: toRevoke })
+    }
+    if (this.#revoking === undefined) {
+      // The coordinator may give away any partition that a heartbeat does not list, so nothing is
+      // taken while the outcome of one is unknown.
+      const mayAdd = this.#isInSync && toAdd.size > 0
+      if (mayAdd || (this.#isRebalancing && toAdd.size === 0)) this.#acquire(toAdd)
+      const isSubscribed = !this.#due.topics && !this.#isSubscribing
+      const isComplete = (mayAdd || toAdd.size === 0) && !this.#partitions.hasUnknownTopics
+      if (isSubscribed && isComplete) this.#state = 'stable'
+    }
+    const mayAcknowledge = this.#due.owned && this.#revoking === undefined
+    if (this.#due.topics || mayAcknowledge) this.#heartbeatNow(nowMs)
+  }
+
+  #acquire(added: Partitions): void {
+    this.#partitions.acquire(added)
+    if (added.size > 0) this.#due.owned = true
+    this.#isRebalancing = false
+    this.#effects.push({
+      kind: 'assigned',
+      partitions: this.#partitions.owned,
+      added,
+      generationId: this.#epoch,
+      leaderId: '',
+      protocolName: this.#options.assignor ?? '',
+      unsubscribed: [],
+    })
+  }
+
+  #onHeartbeatError(error: GroupError, nowMs: number): void {
+    // The coordinator may or may not have applied the request.
+    this.#due.full = true
+    this.#unknownErrors = error === 'UNKNOWN_SERVER_ERROR' ? this.#unknownErrors + 1 : 0
+    const action = actionFor(this.#isMember ? 'consumerHeartbeat' : 'consumerJoin', error)
+    const isExhausted = this.#unknownErrors >= maxUnknownErrors || this.#isTaken(error, nowMs)
+    if (action === 'fail' || isExhausted) {
+      const during = this.#isMember ? 'heartbeat' : 'join'
+      this.#loseMembership()
+      this.#state = 'failed'
+      this.#effects.push({ kind: 'failed', error, during })
+    } else if (action === 'resetGeneration' && this.#isMember) {
+      this.#loseMembership()
+      this.#state = 'joining'
+      this.#sendHeartbeat(nowMs)
+    } else {
+      if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
+      // A member that backed off for longer could let its session expire.
+      const waitMs = Math.min(this.#backoff.failed(), this.#timings.heartbeatIntervalMs)
+      this.#heartbeats.scheduleHeartbeat(nowMs + waitMs)
+    }
+  }
+
+  /** Whether another member has held the instance id for too long to be a crashed predecessor. */
+  #isTaken(error: GroupError, nowMs: number): boolean {
+    if (error !== 'UNRELEASED_INSTANCE_ID') return false
+    if (this.#instanceIdDeadlineMs === undefined) this.#effects.push({ kind: 'instanceIdInUse' })
+    this.#instanceIdDeadlineMs ??= nowMs + instanceIdWaitMs
+    return nowMs >= this.#instanceIdDeadlineMs
+  }
+
+  #loseMembership(): void {
+    this.#epoch = joinEpoch
+    this.#revoking = undefined
+    this.#isRebalancing = true
+    this.#lose(this.#partitions.lose())
+  }
+
+  #lose(partitions: Partitions): void {
+    if (partitions.size === 0) return
+    this.#due.owned = true
+    this.#effects.push({ kind: 'lose', partitions })
+    // With partitions left, a suspension lasts until the coordinator responds.
+    if (this.#partitions.owned.size === 0) this.#resumeIfSuspended()
+  }
+
+  #resumeIfSuspended(): void {
+    if (this.#heartbeats.takeSuspension()) this.#effects.push({ kind: 'resume' })
+  }
+
+  /** Assumes the default ratio of session timeout to interval, and at most the default timeout. */
+  #setTimings(intervalMs: number): void {
+    const scaledMs = (intervalMs * defaults.sessionTimeoutMs) / defaults.heartbeatIntervalMs
+    this.#timings.heartbeatIntervalMs = intervalMs
+    this.#timings.sessionTimeoutMs = Math.max(
+      3 * intervalMs,
+      Math.min(scaledMs, defaults.sessionTimeoutMs),
+    )
+  }
+}

@@ -1,0 +1,122 @@
+// Compares the partitions that a member owns, which have topic names, with its assignment, which
+// has topic ids (KIP-848).
+
+import type { Uuid } from '@klamm/base'
+import {
+  countOf,
+  difference,
+  listOf,
+  noPartitions,
+  type Partitions,
+  partitionsOf,
+  partitionsText,
+} from '../../assignors/partitions.ts'
+import type { PartitionsOfTopic, SubscribedTopics } from './effects.ts'
+
+/** Invariant: every owned partition belongs to the topic id that `#topicIds` has for its name. */
+export class Reconciliation {
+  #topics: SubscribedTopics = new Map()
+  /** The last known id of each topic that is subscribed to or owned. */
+  readonly #topicIds = new Map<string, Uuid>()
+  #owned: Partitions = noPartitions
+  /** Keyed by topic id. */
+  #assignment: Partitions = noPartitions
+
+  get topics(): SubscribedTopics {
+    return this.#topics
+  }
+
+  /** Includes partitions that are being revoked. */
+  get owned(): Partitions {
+    return this.#owned
+  }
+
+  get ownedById(): PartitionsOfTopic[] {
+    return [...this.#topicIds].flatMap(([topic, topicId]) => {
+      const partitions = this.#owned.get(topic)
+      return partitions === undefined ? [] : [{ topicId, partitions }]
+    })
+  }
+
+  get toRevoke(): Partitions {
+    return difference(this.#owned, this.#resolved)
+  }
+
+  get toAdd(): Partitions {
+    return difference(this.#resolved, this.#owned)
+  }
+
+  get hasUnknownTopics(): boolean {
+    return countOf(this.#resolved) < countOf(this.#assignment)
+  }
+
+  /**
+   * Drops and returns the owned partitions of re-created topics: the partitions that now have those
+   * names may belong to other members. A topic that is missing from the metadata keeps its id,
+   * because a broker with stale metadata reports an existing topic as unknown.
+   */
+  subscribe(topics: SubscribedTopics): Partitions {
+    this.#topics = topics
+    const recreated = new Set<string>()
+    for (const [topic, topicId] of topics) {
+      if (topicId === undefined || topicId === this.#topicIds.get(topic)) continue
+      recreated.add(topic)
+      this.#topicIds.set(topic, topicId)
+    }
+    const lost = new Map([...this.#owned].filter(([topic]) => recreated.has(topic)))
+    this.release(lost)
+    return lost
+  }
+
+  /** Records the coordinator's assignment, and returns whether it differs from the last one. */
+  assign(assignment: readonly PartitionsOfTopic[]): boolean {
+    const before = this.#assignment
+    this.#assignment = byTopicId(assignment)
+    return !isSame(before, this.#assignment)
+  }
+
+  isAssigned(partitions: readonly PartitionsOfTopic[]): boolean {
+    return isSame(byTopicId(partitions), this.#assignment)
+  }
+
+  acquire(partitions: Partitions): void {
+    this.#owned = partitionsOf([...listOf(this.#owned), ...listOf(partitions)])
+  }
+
+  release(partitions: Partitions): void {
+    this.#owned = difference(this.#owned, partitions)
+    for (const topic of this.#topicIds.keys()) {
+      if (!this.#topics.has(topic) && !this.#owned.has(topic)) this.#topicIds.delete(topic)
+    }
+  }
+
+  /** Drops the assignment and all owned partitions, and returns the latter. */
+  lose(): Partitions {
+    const lost = this.#owned
+    this.#assignment = noPartitions
+    this.release(lost)
+    return lost
+  }
+
+  /** The assigned partitions of subscribed topics whose ids are known, by topic name. */
+  get #resolved(): Partitions {
+    return new Map(
+      [...this.#topicIds].flatMap(([topic, topicId]) => {
+        const partitions = this.#assignment.get(topicId)
+        return partitions === undefined || !this.#topics.has(topic) ? [] : [[topic, partitions]]
+      }),
+    )
+  }
+}
+
+function byTopicId(topics: readonly PartitionsOfTopic[]): Partitions {
+  return partitionsOf(
+    topics.flatMap(({ topicId, partitions }) => {
+      return partitions.map(partition => ({ topic: topicId, partition }))
+    }),
+  )
+}
+
+function isSame(a: Partitions, b: Partitions): boolean {
+  return partitionsText(a) === partitionsText(b)
+}

@@ -1,0 +1,47 @@
+// Sends a group member's requests to its coordinator, finding the coordinator first if needed, and
+// turns failures into a `GroupError` that a membership state machine can handle.
+
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import type { GroupFailure } from './core/error-actions.ts'
+
+/** Timeout for finding the coordinator when leaving, in ms. The session expires anyway. */
+export const leaveTimeoutMs = 1_000
+
+export class CoordinatorClient {
+  readonly #core: ClientCore
+  readonly #groupId: string
+  #cause: unknown
+
+  constructor(core: ClientCore, groupId: string) {
+    this.#core = core
+    this.#groupId = groupId
+  }
+
+  /** The last underlying error that no `GroupError` describes. */
+  get cause(): unknown {
+    return this.#cause
+  }
+
+  /** Returns the result of `request`, an error code, or `LOST`. `timeoutMs` limits the lookup. */
+  async send<T>(
+    signal: AbortSignal,
+    request: (brokerId: number) => Promise<T>,
+    timeoutMs?: number,
+  ): Promise<T | GroupFailure> {
+    try {
+      const options = { signal, timeoutMs }
+      const brokerId = await this.#core.coordinators.find('group', this.#groupId, options)
+      return await request(brokerId)
+    } catch (error) {
+      if (signal.aborted) throw error
+      if (!KafkaError.is(error)) throw error
+      // Treat a FindCoordinator error as a group error.
+      if (error.errno !== undefined) return error.code as GroupFailure
+      if (error.retriable) return 'LOST'
+      this.#cause = error
+      // A malformed response may have been corrupted in transit; other errors are permanent.
+      return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
+    }
+  }
+}
