@@ -84,6 +84,7 @@ test.each([
   expect(patterns.filter(pattern => !listed.some(name => matches(pattern, name)))).toEqual([])
 })
 
-test('no config of a group is in effect, as the manual says', () => {
-  expect(namesOf(groupDefinitions, isInEffect)).toEqual([])
+test('of the configs of a group only consumer.* are in effect, as the manual says', () => {
+  const ofConsumers = [...groupDefinitions.keys()].filter(name => name.startsWith('consumer.'))
+  expect(namesOf(groupDefinitions, isInEffect)).toEqual(ofConsumers)
 })

@@ -7,6 +7,8 @@ import {
   AlterPartitionReassignments,
   AlterUserScramCredentials,
   type ApiSchema,
+  ConsumerGroupDescribe,
+  ConsumerGroupHeartbeat,
   CreateAcls,
   CreatePartitions,
   CreateTopics,
@@ -45,6 +47,7 @@ import {
   type RequestOf,
   type ResponseOf,
   SyncGroup,
+  TxnOffsetCommit,
   UpdateFeatures,
   WriteTxnMarkers,
 } from '@klamm/protocol'
@@ -208,6 +211,22 @@ reads(OffsetCommit, answered => {
   )
 })
 
+reads(TxnOffsetCommit, answered => {
+  const { request, response } = answered
+  const mayWrite = (may: May) => may('write', 'transactionalId', request.transactionalId)
+  return response.topics.flatMap(topic =>
+    topic.partitions.flatMap(({ errorCode }) => {
+      if (errorCode === 53) return [item('transactional id', mayWrite, errorCode)]
+      const isGroupRefused = errorCode === groupRefused
+      return [
+        item('transactional id', mayWrite, 0),
+        item('group', onGroup('read', request.groupId), isGroupRefused ? errorCode : 0),
+        isGroupRefused ? undefined : ofTopic('read', named(answered, topic), errorCode),
+      ]
+    }),
+  )
+})
+
 reads(OffsetFetch, answered => {
   const { request, response, version } = answered
   const own = { groupId: request.groupId, errorCode: response.errorCode, topics: response.topics }
@@ -249,6 +268,30 @@ reads(DescribeGroups, ({ response }) =>
   response.groups.map(({ groupId, errorCode }) =>
     item(`group ${groupId}: ${errorCode}`, onGroup('describe', groupId), errorCode),
   ),
+)
+
+reads(ConsumerGroupHeartbeat, ({ request, response: { errorCode } }) => {
+  const names = request.subscribedTopicNames ?? []
+  const group = onGroup('read', request.groupId)
+  if (errorCode === groupRefused) return [item('group refused', group, errorCode)]
+  const topics = (may: May) => names.every(name => may('describe', 'topic', name))
+  return [
+    item('group', group, 0),
+    item(`topics ${names}`, topics, errorCode === topicRefused ? errorCode : 0),
+  ]
+})
+
+reads(ConsumerGroupDescribe, ({ response }) =>
+  response.groups.flatMap(({ groupId, errorCode, members }) => [
+    item(
+      `group ${groupId}`,
+      onGroup('describe', groupId),
+      errorCode === topicRefused ? 0 : errorCode,
+    ),
+    ...members
+      .flatMap(({ targetAssignment }) => targetAssignment.topicPartitions)
+      .map(({ topicName }) => ofTopic('describe', topicName, 0)),
+  ]),
 )
 
 reads(ListGroups, ({ response }) =>

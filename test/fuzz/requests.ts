@@ -7,6 +7,7 @@ import {
   type ApiSchema,
   apiSchemas,
   BatchBuilder,
+  ConsumerGroupHeartbeat,
   JoinGroup,
   Produce,
   RemoveRaftVoter,
@@ -63,7 +64,23 @@ export function randomRequest(random: Random, vocabulary: Vocabulary): FuzzedReq
   const message = randomMessage(random, schema.request, version)
   const fields = schema.request as Fields
   const body = plausible(random, vocabulary, fields, version, message)
-  return { schema, version, body: body as RequestOf<ApiSchema> }
+  const isMember = schema === ConsumerGroupHeartbeat && random.chance(0.8)
+  const fitting = isMember ? { ...body, ...memberFields(random, version) } : body
+  return { schema, version, body: fitting as RequestOf<ApiSchema> }
+}
+
+/** Random fields would hardly ever pass validation, so no consumer group would come to exist. */
+function memberFields(random: Random, version: number): Values {
+  const memberEpoch = random.pick([0, 0, 0, 1, 2, 3, -1, -2])
+  const patterns = [null, null, '', '.*', '[a-p].*', '(', 'a{1000}{1000}']
+  return {
+    groupId: random.pick(['group-0', 'group-1']),
+    memberId: random.pick(['member', 'consumer', 'client']),
+    memberEpoch,
+    serverAssignor: random.pick([null, 'range', 'uniform']),
+    subscribedTopicRegex: version === 0 ? null : random.pick(patterns),
+    ...(memberEpoch === 0 ? { topicPartitions: [] } : {}),
+  }
 }
 
 type Values = Readonly<Record<string, unknown>>

@@ -3,8 +3,12 @@
 // batches the headers may be kept.
 
 import type { Broker } from '@klamm/broker'
-import { Offsets } from '../../packages/broker/src/coordinator/group/core/offsets.ts'
+import { isControlBatch, isTransactionalBatch, readBatchHeader, readMarker } from '@klamm/protocol'
+import { Groups } from '../../packages/broker/src/coordinator/group/core/groups.ts'
+import { defaultGroupConfig } from '../../packages/broker/src/coordinator/group/core/types.ts'
 import { groupCodec } from '../../packages/broker/src/coordinator/group/group-codec.ts'
+import { ImageContext } from '../../packages/broker/src/coordinator/group/group-context.ts'
+import { groupReports } from '../../packages/broker/src/coordinator/group/group-reports.ts'
 import { EpochCache, epochCacheOf } from '../../packages/broker/src/log/core/epoch-cache.ts'
 import type { ProducerEntry } from '../../packages/broker/src/log/core/producer-record.ts'
 import { ProducerStates } from '../../packages/broker/src/log/core/producer-state.ts'
@@ -42,37 +46,45 @@ export function checkDerivedState(
 }
 
 /**
- * What coordinators here serve of the offsets of their groups, and what they would after loading
- * them again; undefined when that is the same.
+ * Compares the offsets and consumer groups that this broker serves with those that it would load
+ * from its logs. Returns undefined if they are the same.
  */
 export function groupDifference(broker: Broker): string | undefined {
-  const rebuilt = new Offsets()
-  for (const replica of broker.partitions) {
-    if (replica.topicName !== '__consumer_offsets' || replica.leader === undefined) continue
+  const context = new ImageContext(() => broker.quorum.image, undefined)
+  const logged = [...broker.partitions].flatMap(replica => {
+    if (replica.topicName !== '__consumer_offsets' || replica.leader === undefined) return []
+    const groups = new Groups(defaultGroupConfig, context)
     for (const { bytes } of batchesOf(replica, replica.log.logStartOffset, replica.highWatermark)) {
-      for (const record of groupCodec.decodeBatch(bytes)) {
-        if (record.kind !== 'offsetCommit' && record.kind !== 'offsetTombstone') continue
-        rebuilt.replay(record)
-        rebuilt.committed(record)
-      }
+      load(groups, bytes)
     }
-  }
-  const log = [...rebuilt.groupIds()].flatMap(groupId => {
-    const lines: string[] = []
-    rebuilt.visit('committed', groupId, (topic, partition, { offset }) => {
-      lines.push(`${groupId}: ${topic}-${partition}@${offset}`)
-      return true
-    })
-    return lines
+    return groupReports(groups)
   })
-  const live = broker.report().groups.flatMap(({ groupId, offsets }) => {
-    return offsets.map(({ topic, partition, offset }) => {
-      return `${groupId}: ${topic}-${partition}@${offset}`
-    })
-  })
-  const [ofLog, ofLive] = [log.sort().join(', '), live.sort().join(', ')]
+  const [ofLog, ofLive] = [summaryOf(logged), summaryOf(broker.report().groups)]
   if (ofLive === ofLog) return undefined
   return `broker ${broker.brokerId} serves ${ofLive}; its log says ${ofLog}`
+}
+
+function load(groups: Groups, batch: Uint8Array): void {
+  const header = readBatchHeader(batch)
+  const producer = isTransactionalBatch(header) ? header : undefined
+  for (const record of groupCodec.decodeBatch(batch)) {
+    groups.replay(record, producer)
+    groups.committed(record, { nowMs: 0, wallMs: 0 }, producer)
+  }
+  const marker =
+    isControlBatch(header) && header.recordCount > 0 ? readMarker(batch, header) : undefined
+  if (marker === undefined) return
+  groups.offsets.replayMarker(header.producerId, marker.isCommit)
+  groups.offsets.committedMarker()
+}
+
+/** The members of a classic group are stored only with an assignment, so they are omitted. */
+function summaryOf(reports: Readonly<ReturnType<typeof groupReports>>): string {
+  const lines = reports.flatMap(({ groupId, type, state, members, offsets }) => [
+    ...(type === 'consumer' ? [`${groupId}: ${state} with ${members} members`] : []),
+    ...offsets.map(({ topic, partition, offset }) => `${groupId}: ${topic}-${partition}@${offset}`),
+  ])
+  return lines.sort().join(', ')
 }
 
 function describe({ entries }: EpochCache): string {

@@ -164,6 +164,12 @@ export const maxGroupsBytes = 256 * 1024 * 1024
 /** The same limit for one group. The group leader receives all of this data in one response. */
 export const maxBytesPerGroup = 32 * 1024 * 1024
 
+/**
+ * Characters in the regular expression of a subscription, with counted repetitions expanded. It is
+ * compiled on the event loop, and matching a name takes time in proportion to this size.
+ */
+export const maxPatternSize = 4_096
+
 /** Total partitions in a broker's client fetch sessions; a few hundred bytes each. */
 export const maxFetchSessionPartitions = 500_000
 

@@ -279,6 +279,7 @@ export {
 } from './apis/write-txn-markers.ts'
 export type { Codec } from './codec.ts'
 export { codecOf, compile } from './compile.ts'
+export { consumerGroupRecordTypes } from './consumer-group-records.ts'
 export {
   type Assignment,
   ConsumerProtocolAssignment,

@@ -12,6 +12,8 @@ import { apiVersions } from './api-versions.ts'
 import { assignReplicasToDirs } from './assign-replicas-to-dirs.ts'
 import { brokerHeartbeat } from './broker-heartbeat.ts'
 import { brokerRegistration } from './broker-registration.ts'
+import { consumerGroupDescribe } from './consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from './consumer-group-heartbeat.ts'
 import { createAcls } from './create-acls.ts'
 import { createPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
@@ -53,6 +55,7 @@ import { saslAuthenticate } from './sasl-authenticate.ts'
 import { saslHandshake } from './sasl-handshake.ts'
 import type { BrokerServices } from './services.ts'
 import { syncGroup } from './sync-group.ts'
+import { txnOffsetCommit } from './txn-offset-commit.ts'
 import { unregisterBroker } from './unregister-broker.ts'
 import { updateFeatures } from './update-features.ts'
 import { writeTxnMarkers } from './write-txn-markers.ts'
@@ -79,6 +82,7 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   initProducerId,
   offsetForLeaderEpoch,
   writeTxnMarkers,
+  txnOffsetCommit,
   describeAcls,
   createAcls,
   deleteAcls,
@@ -107,6 +111,8 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   brokerHeartbeat,
   unregisterBroker,
   allocateProducerIds,
+  consumerGroupHeartbeat,
+  consumerGroupDescribe,
   assignReplicasToDirs,
   listConfigResources,
   describeTopicPartitions,

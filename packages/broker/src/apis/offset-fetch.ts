@@ -25,6 +25,8 @@ type TopicResponse = GroupResponse['topics'][number]
 /** One group of a request, in whichever form the version has it. */
 interface RequestedGroup {
   readonly groupId: string
+  readonly memberId?: string | null
+  readonly memberEpoch?: number
   readonly topics: readonly RequestedTopic[] | null
 }
 
@@ -65,13 +67,14 @@ async function fetchGroup(
   asked: RequestedGroup,
   requireStable: boolean,
 ): Promise<GroupResponse> {
-  const { groupId } = asked
+  const { groupId, memberId, memberEpoch = -1 } = asked
+  const member = memberEpoch < 0 ? undefined : { memberId: memberId ?? '', memberEpoch }
   const { image } = metadata
   const isById = apiVersion >= 10
   const known = asked.topics?.map(topic => namedTopic(image, topic, isById))
   const topics = known?.filter(topic => topic !== undefined)
   try {
-    const reply = await groups.fetchOffsets({ groupId, topics, requireStable }, signal)
+    const reply = await groups.fetchOffsets({ groupId, topics, requireStable, member }, signal)
     const found =
       asked.topics === null
         ? allTopics(image, reply, isById)
@@ -136,7 +139,7 @@ function fetchedPartition(found: OffsetFetchReply['topics'][number]['partitions'
     committedOffset: found.offset,
     committedLeaderEpoch: found.leaderEpoch,
     metadata: found.metadata,
-    errorCode: errorCodes.NONE,
+    errorCode: found.isUnstable ? errorCodes.UNSTABLE_OFFSET_COMMIT : errorCodes.NONE,
   }
 }
 

@@ -3,9 +3,24 @@
 import type { ConfigTable } from './definition.ts'
 
 export const groupConfigs = {
-  'consumer.assignment.interval.ms': { type: 'int', default: '1000', min: 0, ignored: true },
-  'consumer.heartbeat.interval.ms': { type: 'int', default: '5000', min: 1, ignored: true },
-  'consumer.session.timeout.ms': { type: 'int', default: '45000', min: 1, ignored: true },
+  'consumer.assignment.interval.ms': {
+    type: 'int',
+    default: '1000',
+    min: 0,
+    doc: 'Shortest time between two assignments of this KIP-848 group.',
+  },
+  'consumer.heartbeat.interval.ms': {
+    type: 'int',
+    default: '5000',
+    min: 1,
+    doc: 'Heartbeat interval of the members of this KIP-848 group.',
+  },
+  'consumer.session.timeout.ms': {
+    type: 'int',
+    default: '45000',
+    min: 1,
+    doc: 'Session timeout of the members of this KIP-848 group.',
+  },
   'errors.deadletterqueue.copy.record.enable': { type: 'boolean', default: 'false', ignored: true },
   'errors.deadletterqueue.topic.name': { type: 'string', default: '', ignored: true },
   'share.assignment.interval.ms': { type: 'int', default: '1000', min: 0, ignored: true },

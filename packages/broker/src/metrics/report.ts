@@ -75,6 +75,9 @@ export interface LeadershipReport {
 
 export interface GroupReport {
   readonly groupId: string
+  /** As in ListGroups. Absent in the reports of brokers that run an earlier release. */
+  readonly type?: string
+  readonly state?: string
   readonly members: number
   readonly offsets: readonly {
     readonly topic: string

@@ -144,6 +144,15 @@ export const exporterMetrics: Metrics = {
   kafka_consumergroup_lag: ofGroups('Consumer lag, in records', ({ lag }) => lag),
   kafka_consumergroup_current_offset_sum: summed('Committed offsets', ({ offset }) => offset),
   kafka_consumergroup_lag_sum: summed('Consumer lag summed over the partitions', ({ lag }) => lag),
+  klamm_consumergroup_state: {
+    type: 'gauge',
+    help: 'Always 1; the labels give the type and state of the group',
+    samples: reports =>
+      groupsOf(reports).flatMap(({ groupId, type, state }) => {
+        if (type === undefined || state === undefined) return []
+        return [{ labels: { consumergroup: groupId, type, state }, value: 1 }]
+      }),
+  },
   kafka_consumergroup_members: {
     type: 'gauge',
     help: 'Members of the group',

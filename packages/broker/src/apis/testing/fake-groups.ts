@@ -14,6 +14,8 @@ export function fakeGroups(methods: Partial<GroupCoordinator>): GroupCoordinator
     syncGroup: unexpected('syncGroup'),
     heartbeat: unexpected('heartbeat'),
     leaveGroup: unexpected('leaveGroup'),
+    consumerHeartbeat: unexpected('consumerHeartbeat'),
+    describeConsumerGroups: unexpected('describeConsumerGroups'),
     commitOffsets: unexpected('commitOffsets'),
     fetchOffsets: unexpected('fetchOffsets'),
     deleteOffsets: unexpected('deleteOffsets'),

@@ -177,13 +177,13 @@ test('a member whose rebalance time-out an old broker did not log has its sessio
   })
 })
 
-test('records of kinds that are not known, markers and offsets of transactions are left out', () => {
+test('unknown record types and markers are skipped, but offsets of transactions are read', () => {
   const known = groupCodec.encode(commit)
-  const unknown = { key: fromHex('0003000167'), value: new Uint8Array([1]) }
+  const unknown = { key: fromHex('0063000167'), value: new Uint8Array([1]) }
   const mixed = batchOf([unknown, known, {}])
   expect([...groupCodec.decodeBatch(mixed)]).toEqual([commit])
   const transactional = batchOf([known], { isTransactional: true, producerId: 1, producerEpoch: 0 })
-  expect([...groupCodec.decodeBatch(transactional)]).toEqual([])
+  expect([...groupCodec.decodeBatch(transactional)]).toEqual([commit])
   const control = batchOf([known], { isControl: true, producerId: 1, producerEpoch: 0 })
   expect([...groupCodec.decodeBatch(control)]).toEqual([])
 })

@@ -11,33 +11,43 @@ import {
   encodeOffsetCommitValue,
   type GroupMetadataValueMessage,
   isControlBatch,
-  isTransactionalBatch,
   readBatchHeader,
   readRecords,
   zeroUuid,
 } from '@klamm/protocol'
 import type { ShardCodec } from '../runtime/shard-driver.ts'
 import type { ShardLogRecord } from '../runtime/shard-log.ts'
+import { decodeConsumerGroupRecord, encodeConsumerGroupRecord } from './consumer-group-codec.ts'
+import type { ConsumerGroupRecord } from './core/consumer/records.ts'
 import type { CommittedOffset, GroupMetadataRecord, GroupRecord } from './core/records.ts'
 import type { MemberProtocol } from './core/types.ts'
 
 export const groupCodec: ShardCodec<GroupRecord> = {
   encode(record): ShardLogRecord {
-    return { key: encodeCoordinatorKey(keyOf(record)), value: bytesOf(record) }
+    switch (record.kind) {
+      case 'groupMetadata':
+      case 'groupTombstone':
+      case 'offsetCommit':
+      case 'offsetTombstone':
+        return { key: encodeCoordinatorKey(keyOf(record)), value: bytesOf(record) }
+      default:
+        return encodeConsumerGroupRecord(record)
+    }
   },
 
   *decodeBatch(batch): Iterable<GroupRecord> {
     const header = readBatchHeader(batch)
-    // Transactional offsets need a commit marker to take effect, and this broker writes none.
-    if (isControlBatch(header) || isTransactionalBatch(header)) return
+    if (isControlBatch(header)) return
     for (const { key, value } of readRecords(batch, header)) {
-      const record = key === null ? undefined : decode(decodeCoordinatorKey(key), value)
+      const record = key === null ? undefined : decode(key, value)
       if (record !== undefined) yield record
     }
   },
 }
 
-function keyOf(record: GroupRecord): Exclude<CoordinatorKey, { kind: 'unknown' }> {
+type ClassicRecord = Exclude<GroupRecord, ConsumerGroupRecord>
+
+function keyOf(record: ClassicRecord): Exclude<CoordinatorKey, { kind: 'unknown' }> {
   switch (record.kind) {
     case 'groupMetadata':
     case 'groupTombstone':
@@ -50,7 +60,7 @@ function keyOf(record: GroupRecord): Exclude<CoordinatorKey, { kind: 'unknown' }
   }
 }
 
-function bytesOf(record: GroupRecord): Uint8Array | null {
+function bytesOf(record: ClassicRecord): Uint8Array | null {
   switch (record.kind) {
     case 'groupMetadata':
       return encodeGroup(record)
@@ -63,7 +73,8 @@ function bytesOf(record: GroupRecord): Uint8Array | null {
 }
 
 /** Returns undefined for an unknown record type. */
-function decode(key: CoordinatorKey, value: Uint8Array | null): GroupRecord | undefined {
+function decode(keyBytes: Uint8Array, value: Uint8Array | null): GroupRecord | undefined {
+  const key = decodeCoordinatorKey(keyBytes)
   switch (key.kind) {
     case 'groupMetadata':
       return value === null
@@ -76,7 +87,7 @@ function decode(key: CoordinatorKey, value: Uint8Array | null): GroupRecord | un
         : { kind: 'offsetCommit', groupId, topic, partition, value: decodeOffset(value) }
     }
     case 'unknown':
-      return undefined
+      return decodeConsumerGroupRecord(key.version, keyBytes, value)
   }
 }
 

@@ -1,10 +1,13 @@
 // Derives the group coordinator's settings and the internal topics' specs from the broker configs.
 
+import { listOf } from '../../config/definition.ts'
 import { type BrokerLayers, brokerValue, staticLayers } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import { maxBytesPerGroup } from '../../limits.ts'
 import { auditTopic } from '../../metadata/index.ts'
 import type { TopicSpec } from '../topic-creator.ts'
+import type { AssignorName } from './core/consumer/assignors/index.ts'
+import type { ConsumerGroupConfig } from './core/consumer/types.ts'
 import type { GroupConfig } from './core/types.ts'
 
 /** 90 days, unless the topic's config is changed. */
@@ -25,6 +28,43 @@ export function groupConfig(layers: BrokerLayers): GroupConfig {
     offsetsRetentionMs: number('offsets.retention.minutes') * 60_000,
     offsetsRetentionCheckIntervalMs: number('offsets.retention.check.interval.ms'),
     commitTimeoutMs: number('offsets.commit.timeout.ms'),
+    consumer: consumerGroupConfig(layers),
+  }
+}
+
+/** Kafka also accepts the names of its classes. */
+const assignorNames: ReadonlyMap<string, AssignorName> = new Map([
+  ['uniform', 'uniform'],
+  ['range', 'range'],
+  ['org.apache.kafka.coordinator.group.assignor.UniformAssignor', 'uniform'],
+  ['org.apache.kafka.coordinator.group.assignor.RangeAssignor', 'range'],
+])
+
+function consumerGroupConfig(layers: BrokerLayers): ConsumerGroupConfig {
+  const number = numbersOf(layers)
+  const policy = brokerValue('group.consumer.migration.policy', layers)?.trim().toLowerCase()
+  const listed = listOf(brokerValue('group.consumer.assignors', layers) ?? '')
+  const [first, ...others] = listed.flatMap(name => assignorNames.get(name) ?? [])
+  return {
+    sessionTimeoutMs: {
+      value: number('group.consumer.session.timeout.ms'),
+      min: number('group.consumer.min.session.timeout.ms'),
+      max: number('group.consumer.max.session.timeout.ms'),
+    },
+    heartbeatIntervalMs: {
+      value: number('group.consumer.heartbeat.interval.ms'),
+      min: number('group.consumer.min.heartbeat.interval.ms'),
+      max: number('group.consumer.max.heartbeat.interval.ms'),
+    },
+    assignmentIntervalMs: {
+      value: number('group.consumer.assignment.interval.ms'),
+      min: number('group.consumer.min.assignment.interval.ms'),
+      max: number('group.consumer.max.assignment.interval.ms'),
+    },
+    maxSize: number('group.consumer.max.size'),
+    assignors: first === undefined ? ['uniform', 'range'] : [first, ...others],
+    mayUpgrade: policy === 'upgrade' || policy === 'bidirectional',
+    mayDowngrade: policy === 'downgrade' || policy === 'bidirectional',
   }
 }
 

@@ -3,6 +3,11 @@
 import type { ErrorName } from '@klamm/protocol'
 import type { Marker } from '../runtime/core/outcome.ts'
 import type {
+  ConsumerHeartbeatReply,
+  ConsumerHeartbeatRequest,
+  DescribedConsumerGroup,
+} from './core/consumer/types.ts'
+import type {
   DeletedGroup,
   DescribedGroup,
   HeartbeatRequest,
@@ -27,6 +32,11 @@ export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
   readonly isInProcess?: boolean
 }
 
+export interface ConsumerHeartbeatCall extends Omit<ConsumerHeartbeatRequest, 'runId'> {
+  /** As in `JoinGroupCall`. */
+  readonly isInProcess: boolean
+}
+
 /**
  * Every method runs its operation synchronously, so requests keep their order, and resolves when
  * the response may be sent, that is, after any records it appended are committed.
@@ -47,6 +57,10 @@ export interface GroupCoordinator {
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply>
   heartbeat(request: HeartbeatRequest, signal: AbortSignal): Promise<ErrorName>
   leaveGroup(request: LeaveRequest, signal: AbortSignal): Promise<LeaveReply>
+  consumerHeartbeat(
+    request: ConsumerHeartbeatCall,
+    signal: AbortSignal,
+  ): Promise<ConsumerHeartbeatReply>
   commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply>
   fetchOffsets(request: OffsetFetchRequest, signal: AbortSignal): Promise<OffsetFetchReply>
   deleteOffsets(request: OffsetDeleteRequest, signal: AbortSignal): Promise<OffsetDeleteReply>
@@ -55,6 +69,11 @@ export interface GroupCoordinator {
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedGroup[]>
+  /** The same for consumer groups (KIP-848). */
+  describeConsumerGroups(
+    groupIds: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly DescribedConsumerGroup[]>
   /** The groups that this broker coordinates. Rejects while any shard is loading. */
   listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]>
   /** One per group, in order. */

@@ -3,14 +3,15 @@
 import type { GroupReport } from '../../metrics/report.ts'
 import type { Groups } from './core/groups.ts'
 
-export function groupReports({ groups, offsets }: Groups): GroupReport[] {
-  const groupIds = new Set([...groups.keys(), ...offsets.groupIds()])
-  return [...groupIds].map(groupId => {
-    const committed: GroupReport['offsets'][number][] = []
-    offsets.visit('committed', groupId, (topic, partition, { offset }) => {
-      committed.push({ topic, partition, offset })
+export function groupReports(groups: Groups): GroupReport[] {
+  return [...groups.groupIds()].map(groupId => {
+    const offsets: GroupReport['offsets'][number][] = []
+    groups.offsets.visit('committed', groupId, (topic, partition, { offset }) => {
+      offsets.push({ topic, partition, offset })
       return true
     })
-    return { groupId, members: groups.get(groupId)?.members.size ?? 0, offsets: committed }
+    const group = groups.table.handleOf(groupId)
+    const { type, state } = group.listed()
+    return { groupId, type, state, members: group.memberCount, offsets }
   })
 }

@@ -6,6 +6,11 @@ import { maxGroupsBytes } from '../../limits.ts'
 import type { GroupReport } from '../../metrics/report.ts'
 import { type CoordinatorContext, CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
 import type { Marker, Ticket } from '../runtime/core/outcome.ts'
+import type {
+  ConsumerHeartbeatReply,
+  DescribedConsumerGroup,
+  PatternRequest,
+} from './core/consumer/types.ts'
 import type { GroupChange } from './core/effects.ts'
 import { topicKey } from './core/effects.ts'
 import { Groups } from './core/groups.ts'
@@ -33,8 +38,10 @@ import type {
 } from './core/types.ts'
 import { groupCodec } from './group-codec.ts'
 import { offsetsTopic } from './group-config.ts'
-import type { GroupCoordinator, JoinGroupCall } from './group-coordinator.ts'
+import { ImageContext } from './group-context.ts'
+import type { ConsumerHeartbeatCall, GroupCoordinator, JoinGroupCall } from './group-coordinator.ts'
 import { groupReports } from './group-reports.ts'
+import { PatternResolver } from './pattern-resolver.ts'
 
 export interface GroupServiceOptions extends CoordinatorContext {
   /** The initial configuration; see `configure`. */
@@ -44,7 +51,13 @@ export interface GroupServiceOptions extends CoordinatorContext {
 }
 
 export class GroupService implements GroupCoordinator, AsyncDisposable {
-  readonly runtime: CoordinatorRuntime<Groups, GroupOperation, GroupRecord, GroupChange>
+  readonly runtime: CoordinatorRuntime<
+    Groups,
+    GroupOperation,
+    GroupRecord,
+    GroupChange,
+    PatternRequest
+  >
   readonly #options: GroupServiceOptions
   #config: GroupConfig
 
@@ -52,11 +65,23 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     this.#options = options
     this.#config = options.config
     const topicIdOf = (topic: string) => options.image().topics.byName(topic)?.id
+    const context = new ImageContext(options.image, options.runId)
+    const patterns = new PatternResolver({
+      image: options.image,
+      metadataVersion: () => context.metadataVersion(),
+      nextTurn: () => options.pacer.nextTurn(),
+    })
     this.runtime = new CoordinatorRuntime({
       ...options,
       topic: offsetsTopic,
       codec: groupCodec,
-      createMachine: () => new Groups(this.#config, options.runId),
+      createMachine: () => new Groups(this.#config, context),
+      send: async (request, signal): Promise<GroupOperation> => {
+        const { groupId, pattern } = request
+        const resolution = await patterns.resolve(request, signal)
+        const availableBytes = this.#availableBytes
+        return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
+      },
       commitTimeoutMs: () => this.#config.commitTimeoutMs,
       // This broker knows every topic that an earlier coordinator accepted offsets for: the topic
       // precedes this election in the metadata log.
@@ -134,6 +159,19 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return this.#runNamed(request.groupId, ticket => ({ kind: 'leave', request, ticket }), signal)
   }
 
+  consumerHeartbeat(
+    { isInProcess, ...call }: ConsumerHeartbeatCall,
+    signal: AbortSignal,
+  ): Promise<ConsumerHeartbeatReply> {
+    const request = { ...call, runId: isInProcess ? this.#options.runId : undefined }
+    const availableBytes = this.#availableBytes
+    return this.#run(
+      request.groupId,
+      ticket => ({ kind: 'consumerHeartbeat', request, ticket, availableBytes }),
+      signal,
+    )
+  }
+
   commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply> {
     return this.#run(
       request.groupId,
@@ -170,6 +208,24 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         describe(groupId).catch((error: unknown): DescribedGroup => {
           const unknown = { state: '', protocolType: '', protocolName: '', members: [] } as const
           return { groupId, error: errorNameOf(error), ...unknown }
+        }),
+      ),
+    )
+  }
+
+  describeConsumerGroups(
+    groupIds: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly DescribedConsumerGroup[]> {
+    const describe = (request: string): Promise<DescribedConsumerGroup> => {
+      const kind = 'describeConsumerGroup'
+      return this.#runNamed(request, ticket => ({ kind, request, ticket }), signal)
+    }
+    return Promise.all(
+      groupIds.map(groupId =>
+        describe(groupId).catch((error: unknown): DescribedConsumerGroup => {
+          if (!(error instanceof KafkaError)) throw error
+          return { groupId, failure: { error: error.errorName, message: error.message } }
         }),
       ),
     )

@@ -3,6 +3,12 @@
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
+import type {
+  ConsumerHeartbeatReply,
+  ConsumerHeartbeatRequest,
+  DescribedConsumerGroup,
+  PatternRequest,
+} from '../group/core/consumer/types.ts'
 import type { GroupChange } from '../group/core/effects.ts'
 import { Groups } from '../group/core/groups.ts'
 import type { GroupOperation, RequestOperation } from '../group/core/operation.ts'
@@ -24,19 +30,18 @@ import {
 import type { Instant, Ticket } from '../runtime/core/outcome.ts'
 import { type Machine, Shard } from '../runtime/core/shard.ts'
 import type { DueTimer } from '../runtime/core/timers.ts'
+import { TestContext } from './test-context.ts'
+import { compacted, type TestLog } from './test-log.ts'
 
 /** Something asked of the shard, and what has become of it. */
 export class Asked<Reply> implements Ticket<Reply> {
   readonly id: number
   #reply: Reply | undefined
   #error: ErrorName | undefined
+  isAnswered = false
 
   constructor(id: number) {
     this.id = id
-  }
-
-  get isAnswered(): boolean {
-    return this.#reply !== undefined || this.#error !== undefined
   }
 
   /** The request as a whole was refused with it. */
@@ -46,29 +51,25 @@ export class Asked<Reply> implements Ticket<Reply> {
 
   get reply(): Reply {
     assert(this.#error === undefined, 'the request was not refused', () => `${this.#error}`)
-    assert(this.#reply !== undefined, 'the request has been answered')
-    return this.#reply
+    assert(this.isAnswered, 'the request has been answered')
+    return this.#reply as Reply
   }
 
   settle(reply: unknown, error: ErrorName | undefined): void {
     assert(!this.isAnswered, 'a request is answered once')
     this.#reply = reply as Reply
     this.#error = error
+    this.isAnswered = true
   }
 }
 
-/** What a log holds: batches of records, each with where it ends. */
-export interface TestLog {
-  readonly batches: { readonly records: readonly GroupRecord[]; readonly endOffset: number }[]
-  endOffset: number
-}
-
-export type GroupMachine = Machine<GroupOperation, GroupRecord, GroupChange>
+export type GroupMachine = Machine<GroupOperation, GroupRecord, GroupChange, PatternRequest>
 
 interface TestShardOptions {
   readonly config?: Partial<GroupConfig>
   readonly log?: TestLog
   readonly runId?: string
+  readonly context?: TestContext
   readonly nowMs?: number
   /** Puts a mistake around the groups, to see whether somebody notices. */
   readonly wrap?: (groups: Groups) => GroupMachine
@@ -80,20 +81,23 @@ export class TestShard {
   readonly groups: Groups
   readonly log: TestLog
   readonly config: GroupConfig
+  readonly context: TestContext
   /** False: what is appended is committed when `commit` says so. */
   commitsAtOnce = true
   /** What all groups may have kept in memory because clients have said so. */
   maxHeldBytes = Number.POSITIVE_INFINITY
   /** Set: the log takes nothing. */
   refusal: ErrorName | undefined
-  readonly #shard: Shard<GroupOperation, GroupRecord, GroupChange>
+  readonly #shard: Shard<GroupOperation, GroupRecord, GroupChange, PatternRequest>
   readonly #onAnswer: (asked: Asked<unknown>) => void
   #nowMs: number
   #askedCount = 0
 
   constructor(options: TestShardOptions = {}) {
     this.config = { ...defaultGroupConfig, initialRebalanceDelayMs: 0, ...options.config }
-    this.groups = new Groups(this.config, options.runId)
+    this.context = options.context ?? new TestContext()
+    this.context.runId = options.runId
+    this.groups = new Groups(this.config, this.context)
     this.log = options.log ?? { batches: [], endOffset: 0 }
     this.#nowMs = options.nowMs ?? 0
     this.#onAnswer = options.onAnswer ?? (() => {})
@@ -101,8 +105,9 @@ export class TestShard {
       commitTimeoutMs: this.config.commitTimeoutMs,
       appendRetryMs: 1_000,
     })
-    for (const { records } of this.log.batches) {
-      for (const record of records) this.#shard.load(record, this.at)
+    for (const { records, producer, marker } of this.log.batches) {
+      for (const record of records) this.#shard.load(record, this.at, producer)
+      if (marker !== undefined) this.#shard.loadMarker(marker, this.at)
     }
     this.#shard.loaded(this.log.endOffset, this.at)
     this.#deliver()
@@ -157,9 +162,11 @@ export class TestShard {
   }
 
   /** Another shard that has the same log, as after a fail-over. */
-  failOver(options: Omit<TestShardOptions, 'log'> = {}): TestShard {
-    const log = { batches: [...this.log.batches], endOffset: this.log.endOffset }
-    return new TestShard({ nowMs: this.#nowMs, config: this.config, ...options, log })
+  failOver(options: Omit<TestShardOptions, 'log'> & { compacts?: true } = {}): TestShard {
+    const { batches, endOffset } = this.log
+    const log = { batches: options.compacts ? compacted(batches) : [...batches], endOffset }
+    const { config, context } = this
+    return new TestShard({ nowMs: this.#nowMs, config, context, ...options, log })
   }
 
   ask<Reply>(make: (ticket: Ticket<Reply>) => RequestOperation): Asked<Reply> {
@@ -214,6 +221,43 @@ export class TestShard {
     return this.ask(ticket => ({ kind: 'commitOffsets', request: full, ticket, ...this.#room }))
   }
 
+  /** Appends the marker of the producer's transaction. */
+  endTransaction(producerId: number, isCommit: boolean): Asked<void> {
+    this.#askedCount += 1
+    const asked = new Asked<void>(this.#askedCount)
+    if (this.refusal !== undefined) {
+      asked.settle(undefined, this.refusal)
+      return asked
+    }
+    const marker = { producerId, producerEpoch: 0, coordinatorEpoch: 0, isCommit }
+    this.log.endOffset += 1
+    this.log.batches.push({ records: [], marker, endOffset: this.log.endOffset })
+    this.#shard.markerAppended(marker, asked, this.log.endOffset, this.at)
+    if (this.commitsAtOnce) this.commit()
+    return asked
+  }
+
+  consumerHeartbeat(fields: Partial<ConsumerHeartbeatRequest>): Asked<ConsumerHeartbeatReply> {
+    const request = { ...consumerHeartbeatDefaults, ...fields }
+    return this.ask(ticket => ({ kind: 'consumerHeartbeat', request, ticket, ...this.#room }))
+  }
+
+  describeConsumerGroup(request: string): DescribedConsumerGroup {
+    return this.ask<DescribedConsumerGroup>(ticket => {
+      return { kind: 'describeConsumerGroup', request, ticket }
+    }).reply
+  }
+
+  /** Resolves the patterns that the shard has requested; the caller schedules the results. */
+  takeResolutions(): GroupOperation[] {
+    return this.#shard.takeRequests().map(({ groupId, pattern, mayDescribe }) => {
+      const names = this.context.topics().map(({ name }) => name)
+      const topics = new Set(names.filter(name => name.match(`^${pattern}$`) && mayDescribe(name)))
+      const version = this.context.metadataVersion()
+      return { kind: 'patternResolved', groupId, pattern, topics, version, ...this.#room }
+    })
+  }
+
   fetch(requireStable = false, groupId = 'g'): Asked<OffsetFetchReply> {
     const request = { groupId, topics: undefined, requireStable }
     return this.ask(ticket => ({ kind: 'fetchOffsets', request, ticket }))
@@ -236,7 +280,8 @@ export class TestShard {
         return
       }
       this.log.endOffset += outcome.records.length
-      this.log.batches.push({ records: outcome.records, endOffset: this.log.endOffset })
+      const { records, producer } = outcome
+      this.log.batches.push({ records, producer, endOffset: this.log.endOffset })
     }
     this.#shard.appended(outcome, this.log.endOffset, at)
     this.groups.check()
@@ -272,6 +317,23 @@ const joinDefaults: JoinRequest = {
   clientHost: '/127.0.0.1',
   requiresKnownMemberId: false,
   supportsSkippingAssignment: true,
+}
+
+export const consumerHeartbeatDefaults: ConsumerHeartbeatRequest = {
+  groupId: 'g',
+  memberId: '',
+  memberEpoch: 0,
+  instanceId: undefined,
+  rackId: undefined,
+  rebalanceTimeoutMs: undefined,
+  topics: undefined,
+  pattern: undefined,
+  assignor: undefined,
+  owned: undefined,
+  clientId: 'client',
+  clientHost: '/127.0.0.1',
+  runId: undefined,
+  mayDescribe: () => true,
 }
 
 const syncDefaults: SyncRequest = {

@@ -130,6 +130,31 @@ export function problemWithBrokerConfigs(
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
 
+/**
+ * The group configs for which the broker configs `group.consumer.min.*` and `.max.*` set a range.
+ */
+const rangedGroupConfigs = ['session.timeout.ms', 'heartbeat.interval.ms', 'assignment.interval.ms']
+
+/** Validates the values of a group that differ from `before`. */
+export function problemWithGroupConfigs(
+  values: ReadonlyMap<string, string>,
+  before: ReadonlyMap<string, string>,
+  layers: BrokerLayers,
+): ItemResult | undefined {
+  for (const suffix of rangedGroupConfigs) {
+    const name = `consumer.${suffix}`
+    const value = values.get(name)
+    if (value === undefined || value === before.get(name)) continue
+    const [minName, maxName] = [`group.consumer.min.${suffix}`, `group.consumer.max.${suffix}`]
+    const min = numberOf(brokerValue(minName, layers) ?? '')
+    const max = numberOf(brokerValue(maxName, layers) ?? '')
+    if (numberOf(value) >= min && numberOf(value) <= max) continue
+    const range = `between ${minName} (${min}) and ${maxName} (${max})`
+    return refused('INVALID_CONFIG', `${name} must be ${range}, got ${excerpt(value)}`)
+  }
+  return undefined
+}
+
 /** Validates the resulting configs of a topic as a whole. */
 export function problemWithTopicConfigs(
   values: ReadonlyMap<string, string>,

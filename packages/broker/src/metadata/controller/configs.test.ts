@@ -182,6 +182,9 @@ test('groups take group configs', () => {
   expect(alter(c, group, [timeout])).toBe('NONE')
   expect(alter(c, group, [change('retention.ms', 'set', '5')])).toBe('INVALID_CONFIG')
   expect(alter(c, { type: 'group', name: '' }, [timeout])).toBe('INVALID_REQUEST')
+  for (const value of ['44999', '60001']) {
+    expect(alter(c, group, [{ ...timeout, value }])).toBe('INVALID_CONFIG')
+  }
 })
 
 test('nobody is locked out: no connections at all only with addresses that may have some', () => {

@@ -8,6 +8,7 @@ import {
   problemWithBrokerConfigs,
   problemWithConfigName,
   problemWithConfigValue,
+  problemWithGroupConfigs,
   problemWithListenerConfigs,
   problemWithTopicConfigs,
 } from './config-schema.ts'
@@ -81,6 +82,9 @@ function conflictWith(
   values: ReadonlyMap<string, string>,
 ): ItemResult | undefined {
   if (type === 'topic') return problemWithTopicConfigs(values, layersOf(state))
+  if (type === 'group') {
+    return problemWithGroupConfigs(values, state.image.configs.of(type, name), layersOf(state))
+  }
   if (type !== 'broker') return undefined
   return (
     problemWithBrokerConfigs(name, values, layersOf(state)) ??

@@ -4,6 +4,8 @@
 import {
   AlterConfigs,
   type ApiName,
+  ConsumerGroupDescribe,
+  ConsumerGroupHeartbeat,
   CreatePartitions,
   CreateTopics,
   DeleteGroups,
@@ -26,6 +28,7 @@ import {
   OffsetForLeaderEpoch,
   Produce,
   SyncGroup,
+  TxnOffsetCommit,
 } from '@klamm/protocol'
 import { type AccessRow, row } from './acl-rule.ts'
 import {
@@ -38,7 +41,9 @@ import {
   group,
   need,
   producerId,
+  subscription,
   topic,
+  transactionalOffsets,
 } from './required-acls.ts'
 import { filterCreated, filterGroups, filterOffsets } from './response-filters.ts'
 
@@ -112,6 +117,10 @@ export const accessTable = {
     items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
   }),
   WriteTxnMarkers: { whole: either(cluster('alter'), cluster('clusterAction')) },
+  TxnOffsetCommit: row(TxnOffsetCommit, {
+    whole: transactionalOffsets,
+    items: [{ asked: 'topics', answered: 'topics', need: topic('read') }],
+  }),
   DescribeAcls: { whole: cluster('describe') },
   CreateAcls: { whole: cluster('alter') },
   DeleteAcls: { whole: cluster('alter') },
@@ -158,6 +167,11 @@ export const accessTable = {
   BrokerHeartbeat: brokers,
   UnregisterBroker: { whole: cluster('alter') },
   AllocateProducerIds: brokers,
+  ConsumerGroupHeartbeat: row(ConsumerGroupHeartbeat, { whole: subscription }),
+  ConsumerGroupDescribe: row(ConsumerGroupDescribe, {
+    items: [{ asked: 'groupIds', answered: 'groups', need: group('describe') }],
+    inside: 'Describe Topic',
+  }),
   AssignReplicasToDirs: brokers,
   ListConfigResources: { whole: cluster('describeConfigs') },
   DescribeTopicPartitions: { inside: 'Describe Topic' },

@@ -96,6 +96,35 @@ export function group(operation: AclOperation): Need<string | { readonly groupId
   return need(operation, 'group', asked => (typeof asked === 'string' ? asked : asked.groupId))
 }
 
+const readGroup = group('read')
+const describeTopic = topic('describe')
+
+/** A member of a consumer group would otherwise learn the ids and partition counts of topics. */
+export const subscription: Need<{
+  readonly groupId: string
+  readonly subscribedTopicNames: readonly string[] | null
+}> = {
+  text: `${readGroup.text}; ${describeTopic.text}`,
+  refusal(asked, question, request) {
+    let refusal = readGroup.refusal(asked, question, request)
+    for (const name of asked.subscribedTopicNames ?? []) {
+      refusal ??= describeTopic.refusal(name, question, request)
+    }
+    return refusal
+  },
+}
+
+export const transactionalOffsets: Need<{
+  readonly transactionalId: string
+  readonly groupId: string
+}> = {
+  text: `Write TransactionalId; ${readGroup.text}`,
+  refusal(asked, question, request) {
+    const mayWrite = question.access.may('write', 'transactionalId', asked.transactionalId)
+    return mayWrite ? readGroup.refusal(asked, question, request) : refusals.transactionalId
+  },
+}
+
 /** Topic and group configs are checked against that resource, all others against the cluster. */
 export function configs(
   operation: AclOperation,

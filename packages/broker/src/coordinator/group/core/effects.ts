@@ -7,21 +7,26 @@ import {
   answer,
   type Instant,
   type Outcome,
+  type Producer,
   refusal,
   type Ticket,
 } from '../../runtime/core/outcome.ts'
 import type { ClassicGroup } from './classic/group.ts'
+import type { ConsumerGroupChange } from './consumer/group.ts'
+import type { PatternRequest } from './consumer/types.ts'
+import type { GroupContext } from './context.ts'
 import type { GroupOperation, TopicDeletedOperation } from './operation.ts'
 import type { GroupRecord } from './records.ts'
 import type { GroupConfig } from './types.ts'
 
 /** A change to in-memory state only. */
 export type GroupChange =
-  /** Replaces the group. The given object must not be modified afterwards. */
+  /** Replaces a classic group. The given object must not be modified afterwards. */
   | { readonly kind: 'groupChanged'; readonly group: ClassicGroup }
   | { readonly kind: 'groupRemoved'; readonly groupId: string }
+  | ConsumerGroupChange
 
-export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange>
+export type GroupOutcome = Outcome<GroupOperation, GroupRecord, GroupChange, PatternRequest>
 
 /** An outcome without any effect. */
 export const emptyOutcome: GroupOutcome = {
@@ -38,18 +43,42 @@ const pauseMs = 10
 export class Effects {
   readonly at: Instant
   readonly config: GroupConfig
+  readonly context: GroupContext
   readonly #records: GroupRecord[] = []
+  readonly #changes: GroupChange[] = []
+  readonly #requests: PatternRequest[] = []
   readonly #answers: Answer[] = []
   readonly #timers: TimerChange<GroupOperation>[] = []
   #waitsForAppended = false
+  #producer: Producer | undefined
 
-  constructor(at: Instant, config: GroupConfig) {
+  constructor(at: Instant, config: GroupConfig, context: GroupContext) {
     this.at = at
     this.config = config
+    this.context = context
   }
 
   append(record: GroupRecord): void {
     this.#records.push(record)
+  }
+
+  /** Makes the records part of this producer's transaction. */
+  appendAs(producer: Producer): void {
+    this.#producer = producer
+  }
+
+  change(change: GroupChange): void {
+    this.#changes.push(change)
+  }
+
+  request(request: PatternRequest): void {
+    this.#requests.push(request)
+  }
+
+  /** Drops everything collected so far, when a later step of the operation fails. */
+  discard(): void {
+    const lists = [this.#records, this.#changes, this.#requests, this.#answers, this.#timers]
+    for (const list of lists) list.length = 0
   }
 
   /** Whether the operation has appended a record so far. */
@@ -83,6 +112,15 @@ export class Effects {
     this.#cancel(sessionKey(groupId, memberId))
   }
 
+  startRebalanceTimer(groupId: string, memberId: string, timeoutMs: number): void {
+    const operation = { kind: 'rebalanceExpired', groupId, memberId } as const
+    this.#set(rebalanceKey(groupId, memberId), timeoutMs, operation)
+  }
+
+  stopRebalanceTimer(groupId: string, memberId: string): void {
+    this.#cancel(rebalanceKey(groupId, memberId))
+  }
+
   startJoinTimer(groupId: string, timeoutMs: number): void {
     this.#set(joinKey(groupId), timeoutMs, { kind: 'joinExpired', groupId })
   }
@@ -110,10 +148,13 @@ export class Effects {
     this.#set(topicKey(operation), pauseMs, operation)
   }
 
-  outcome(changes: readonly GroupChange[]): GroupOutcome {
+  outcome(): GroupOutcome {
+    const producer = this.#producer
     return {
+      ...(producer === undefined ? {} : { producer }),
       records: this.#records,
-      changes,
+      changes: this.#changes,
+      requests: this.#requests,
       answers: this.#answers,
       timers: this.#timers,
       waitsForAppended: this.#waitsForAppended,
@@ -132,6 +173,10 @@ export class Effects {
 /** The length prefix distinguishes group `a b` from group `a` with a member `b ...`. */
 function sessionKey(groupId: string, memberId: string): string {
   return `session ${groupId.length} ${groupId} ${memberId}`
+}
+
+function rebalanceKey(groupId: string, memberId: string): string {
+  return `rebalance ${groupId.length} ${groupId} ${memberId}`
 }
 
 function joinKey(groupId: string): string {

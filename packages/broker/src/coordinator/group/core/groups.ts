@@ -1,54 +1,40 @@
-// The group state machine of one shard: looks up the group of an operation, runs the operation on a
-// copy, and returns the outcome. Persisted state changes only in `replay`.
+// The group state machine of one shard: finds the group of an operation, lets the group or the
+// offset logic decide, and returns the outcome. Persisted state changes only in `replay`.
 
-import { assert, unreachable } from '@klamm/base'
-import type { Instant } from '../../runtime/core/outcome.ts'
+import { unreachable } from '@klamm/base'
+import type { Instant, Marker, Producer } from '../../runtime/core/outcome.ts'
 import type { Machine } from '../../runtime/core/shard.ts'
-import { departureRecord, loadGroup } from './classic/departures.ts'
 import { ClassicGroup } from './classic/group.ts'
-import { heartbeat } from './classic/heartbeat.ts'
-import { join, validateJoin } from './classic/join.ts'
-import { leave } from './classic/leave.ts'
-import {
-  assignmentCommitted,
-  failedJoin,
-  failedSync,
-  joinExpired,
-  sessionExpired,
-  syncExpired,
-} from './classic/rebalance.ts'
-import { sync } from './classic/sync.ts'
+import { validateJoin } from './classic/join.ts'
+import { assignmentCommitted, failedJoin } from './classic/rebalance.ts'
+import { describedConsumerGroup } from './consumer/handle.ts'
+import { failedHeartbeat, type PatternRequest } from './consumer/types.ts'
+import { validateHeartbeat } from './consumer/validate.ts'
+import type { GroupContext } from './context.ts'
 import { Effects, emptyOutcome, type GroupChange, type GroupOutcome } from './effects.ts'
+import { GroupTable } from './group-table.ts'
+import type { GroupHandle } from './handle.ts'
 import * as decisions from './offset-decisions.ts'
 import { Offsets } from './offsets.ts'
-import type { GroupOperation, JoinOperation, RequestOperation, SyncOperation } from './operation.ts'
+import type { GroupOperation, RequestOperation, TimerOperation } from './operation.ts'
 import type { GroupMetadataRecord, GroupRecord } from './records.ts'
 import type { GroupConfig } from './types.ts'
-import { describedGroup, filterOf, listedGroup } from './views.ts'
+import { describedGroup, filterOf } from './views.ts'
 
 type Operation<Kind extends GroupOperation['kind']> = Extract<
   GroupOperation,
   { readonly kind: Kind }
 >
 
-/**
- * Invariants: every group in the log is in memory; a group that is only in memory has members or
- * pending members, or has had a generation.
- */
-export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange> {
+export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange, PatternRequest> {
+  readonly table = new GroupTable()
+  readonly offsets = new Offsets()
+  readonly #context: GroupContext
   #config: GroupConfig
-  readonly #runId: string | undefined
-  readonly #groups = new Map<string, ClassicGroup>()
-  /** The latest record of each group in the log. */
-  readonly #logged = new Map<string, GroupMetadataRecord>()
-  readonly #offsets = new Offsets()
-  /** Approximate memory used by `#groups`. */
-  #groupBytes = 0
 
-  /** `runId` identifies the current run of an embedded cluster; see `JoinRequest`. */
-  constructor(config: GroupConfig, runId?: string) {
+  constructor(config: GroupConfig, context: GroupContext) {
     this.#config = config
-    this.#runId = runId
+    this.#context = context
   }
 
   /** Sets the configuration for all later operations. */
@@ -56,305 +42,223 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange>
     this.#config = config
   }
 
+  /** The classic groups. */
   get groups(): ReadonlyMap<string, ClassicGroup> {
-    return this.#groups
+    return this.table.classic
   }
 
-  get logged(): ReadonlyMap<string, GroupMetadataRecord> {
-    return this.#logged
-  }
-
-  get offsets(): Offsets {
-    return this.#offsets
-  }
-
-  /** Approximate memory used by client-supplied member data and offset metadata. */
+  /** Approximate memory used by members, offset metadata and offsets of open transactions. */
   get heldBytes(): number {
-    return this.#groupBytes + this.#offsets.metadataBytes
+    return this.table.bytes + this.offsets.heldBytes
+  }
+
+  /** Includes the groups that exist only as offsets. */
+  groupIds(): ReadonlySet<string> {
+    return new Set([...this.table.groupIds(), ...this.offsets.groupIds()])
   }
 
   decide(operation: GroupOperation, at: Instant): GroupOutcome {
-    const effects = new Effects(at, this.#config)
-    switch (operation.kind) {
-      case 'sessionExpired':
-        return this.#onGroup(operation.groupId, effects, group => {
-          sessionExpired(group, operation.memberId, effects)
-        })
-      case 'joinExpired':
-        return this.#onGroup(operation.groupId, effects, group => joinExpired(group, effects))
-      case 'syncExpired':
-        return this.#onGroup(operation.groupId, effects, group => {
-          syncExpired(group, operation.generationId, effects)
-        })
-      case 'expireOffsets':
-        return this.#expireOffsets(effects)
-      case 'topicDeleted':
-        decisions.deleteTopicOffsets(this.#offsets, operation, effects)
-        return effects.outcome([])
-      default:
-        return this.#decideRequest(operation, effects)
-    }
+    const effects = this.#effects(at)
+    if (operation.ticket === undefined) this.#decideTimer(operation, effects)
+    else this.#decideRequest(operation, effects)
+    return effects.outcome()
   }
 
-  replay(record: GroupRecord): void {
-    switch (record.kind) {
-      case 'groupMetadata':
-        this.#logged.set(record.groupId, record)
-        break
-      case 'groupTombstone':
-        this.#logged.delete(record.groupId)
-        break
-      case 'offsetCommit':
-      case 'offsetTombstone':
-        this.#offsets.replay(record)
-        break
-      default:
-        unreachable(record)
-    }
+  replay(record: GroupRecord, producer?: Producer): void {
+    if (record.kind === 'offsetCommit' && producer !== undefined) {
+      this.offsets.replayTransactional(record, producer.producerId)
+    } else if (record.kind === 'offsetCommit' || record.kind === 'offsetTombstone') {
+      this.offsets.replay(record)
+    } else this.table.replay(record)
   }
 
-  committed(record: GroupRecord, at: Instant): GroupOutcome {
-    if (record.kind === 'offsetCommit' || record.kind === 'offsetTombstone') {
-      this.#offsets.committed(record)
-      return emptyOutcome
-    }
-    const group = this.#groups.get(record.groupId)
-    if (record.kind === 'groupTombstone' || group === undefined) return emptyOutcome
-    // Discard the assignment if another rebalance has started meanwhile.
-    const isAwaited =
-      group.state === 'completingRebalance' && group.generationId === record.generationId
-    if (!isAwaited) return emptyOutcome
-    const assignments = new Map<string, Uint8Array>()
-    for (const { memberId, assignment } of record.members) assignments.set(memberId, assignment)
-    const effects = new Effects(at, this.#config)
-    const next = group.clone()
-    assignmentCommitted(next, assignments, effects)
-    return effects.outcome([{ kind: 'groupChanged', group: next }])
+  committed(record: GroupRecord, at: Instant, producer?: Producer): GroupOutcome {
+    if (record.kind === 'groupMetadata') return this.#assignmentCommitted(record, at)
+    const isPlainCommit = record.kind === 'offsetCommit' && producer === undefined
+    if (isPlainCommit || record.kind === 'offsetTombstone') this.offsets.committed(record)
+    return emptyOutcome
+  }
+
+  replayMarker({ producerId, isCommit }: Marker): void {
+    this.offsets.replayMarker(producerId, isCommit)
+  }
+
+  committedMarker(): GroupOutcome {
+    this.offsets.committedMarker()
+    return emptyOutcome
   }
 
   apply(change: GroupChange): void {
-    switch (change.kind) {
-      case 'groupChanged': {
-        const { group } = change
-        this.#groupBytes += group.bytes - (this.#groups.get(group.groupId)?.bytes ?? 0)
-        this.#groups.set(group.groupId, group)
-        break
-      }
-      case 'groupRemoved':
-        this.#groupBytes -= this.#groups.get(change.groupId)?.bytes ?? 0
-        this.#groups.delete(change.groupId)
-        break
-      default:
-        unreachable(change)
-    }
+    this.table.apply(change)
   }
 
   loaded(at: Instant): GroupOutcome {
-    const effects = new Effects(at, this.#config)
-    const changes: GroupChange[] = []
-    for (const record of this.#logged.values()) {
-      changes.push({ kind: 'groupChanged', group: loadGroup(record, this.#runId, effects) })
-    }
+    const effects = this.#effects(at)
+    this.table.loaded(effects)
     effects.startExpiryTimer(false)
-    return effects.outcome(changes)
+    return effects.outcome()
   }
 
   /** Throws InvariantError if an invariant is violated. For tests and simulation. */
   check(): void {
-    let bytes = 0
-    for (const group of this.#groups.values()) {
-      group.check()
-      bytes += group.bytes
-      assert(this.#logged.has(group.groupId) || !isUnused(group), 'an unused group must be removed')
-    }
-    assert(this.#groupBytes === bytes, 'the byte count must match the groups')
-    for (const groupId of this.#logged.keys()) {
-      assert(this.#groups.has(groupId), 'a group in the log must be in memory')
-    }
+    this.table.check()
   }
 
-  #decideRequest(operation: RequestOperation, effects: Effects): GroupOutcome {
+  #effects(at: Instant): Effects {
+    return new Effects(at, this.#config, this.#context)
+  }
+
+  #decideTimer(operation: TimerOperation, effects: Effects): void {
+    if (operation.kind === 'expireOffsets') this.#expireOffsets(effects)
+    else if (operation.kind === 'topicDeleted') {
+      decisions.deleteTopicOffsets(this.offsets, operation, effects)
+    } else this.table.handleOf(operation.groupId).decide(operation, effects)
+  }
+
+  #decideRequest(operation: RequestOperation, effects: Effects): void {
     switch (operation.kind) {
-      case 'join':
-        return this.#join(operation, effects)
+      case 'join': {
+        const error = validateJoin(operation.request, this.#config)
+        if (error === 'NONE') this.table.join(operation, effects)
+        else effects.answer(operation.ticket, failedJoin(error, operation.request.memberId))
+        break
+      }
       case 'sync':
-        return this.#sync(operation, effects)
       case 'heartbeat':
-        return this.#heartbeat(operation, effects)
       case 'leave':
-        return this.#leave(operation, effects)
+        this.table.handleOf(operation.request.groupId).decide(operation, effects)
+        break
+      case 'consumerHeartbeat':
+        this.#consumerHeartbeat(operation, effects)
+        break
       case 'commitOffsets':
-        return this.#commitOffsets(operation, effects)
+        this.#commitOffsets(operation, effects)
+        break
       case 'fetchOffsets':
-        effects.answer(operation.ticket, decisions.fetch(this.#offsets, operation.request, effects))
-        return effects.outcome([])
+        this.#fetchOffsets(operation, effects)
+        break
       case 'deleteOffsets':
-        return this.#deleteOffsets(operation, effects)
+        this.#deleteOffsets(operation, effects)
+        break
       case 'describeGroup':
-        return this.#describeGroup(operation, effects)
+        this.#describeGroup(operation, effects)
+        break
+      case 'describeConsumerGroup':
+        this.#describeConsumerGroup(operation, effects)
+        break
       case 'listGroups':
-        return this.#listGroups(operation, effects)
+        this.#listGroups(operation, effects)
+        break
       case 'deleteGroup':
-        return this.#deleteGroup(operation, effects)
+        this.#deleteGroup(operation, effects)
+        break
       default:
-        return unreachable(operation)
+        unreachable(operation)
     }
   }
 
-  #join(operation: JoinOperation, effects: Effects): GroupOutcome {
+  #consumerHeartbeat(operation: Operation<'consumerHeartbeat'>, effects: Effects): void {
+    const failure = validateHeartbeat(operation.request, this.#config.consumer)
+    const reply =
+      failure === undefined
+        ? this.table.consumerHeartbeat(operation, effects)
+        : failedHeartbeat(failure)
+    // Any news may come from records that an earlier request appended and that could still be lost.
+    const isNews = reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
+    if (isNews) effects.waitForAppended()
+    effects.answer(operation.ticket, reply)
+  }
+
+  #commitOffsets(operation: Operation<'commitOffsets'>, effects: Effects): void {
     const { request, ticket } = operation
-    const { groupId, memberId } = request
-    const error = validateJoin(request, this.#config)
-    if (error !== 'NONE') {
-      effects.answer(ticket, failedJoin(error, memberId))
-      return effects.outcome([])
-    }
-    const known = this.#groups.get(groupId)
-    if (known === undefined && memberId !== '') {
-      effects.answer(ticket, failedJoin('UNKNOWN_MEMBER_ID', memberId))
-      return effects.outcome([])
-    }
-    const group = known?.clone() ?? new ClassicGroup(groupId)
-    join(group, operation, effects)
-    return this.#changed(group, effects)
+    const group = this.#find(request.groupId)
+    const error = group?.validateCommit(request, effects) ?? decisions.validateFirstCommit(request)
+    if (error === 'NONE') decisions.commit(this.offsets, operation, effects)
+    else effects.refuse(ticket, error)
   }
 
-  #sync(operation: SyncOperation, effects: Effects): GroupOutcome {
-    const group = this.#groups.get(operation.request.groupId)?.clone()
-    if (group === undefined) {
-      effects.answer(operation.ticket, failedSync('UNKNOWN_MEMBER_ID'))
-      return effects.outcome([])
-    }
-    sync(group, operation, effects)
-    return this.#changed(group, effects)
+  #fetchOffsets({ request, ticket }: Operation<'fetchOffsets'>, effects: Effects): void {
+    const error = this.table.handleOf(request.groupId).validateFetch(request)
+    if (error === 'NONE') effects.answer(ticket, decisions.fetch(this.offsets, request, effects))
+    else effects.refuse(ticket, error)
   }
 
-  #heartbeat({ request, ticket }: Operation<'heartbeat'>, effects: Effects): GroupOutcome {
-    // No clone: a heartbeat only sets a timer, and it is the most frequent operation.
-    const group = this.#groups.get(request.groupId)
-    const isKnown = group !== undefined
-    effects.answer(ticket, isKnown ? heartbeat(group, request, effects) : 'UNKNOWN_MEMBER_ID')
-    return effects.outcome([])
+  #deleteOffsets({ request, ticket }: Operation<'deleteOffsets'>, effects: Effects): void {
+    const group = this.#find(request.groupId)
+    effects.answer(ticket, decisions.deleteOffsets(group, this.offsets, request, effects))
   }
 
-  #leave({ request, ticket }: Operation<'leave'>, effects: Effects): GroupOutcome {
-    const group = this.#groups.get(request.groupId)?.clone() ?? new ClassicGroup(request.groupId)
-    effects.answer(ticket, leave(group, request, effects))
-    // A retry gets UNKNOWN_MEMBER_ID, which clients take as success: the departure must be durable.
+  /** As in Kafka, DescribeGroups finds only classic groups. */
+  #describeGroup({ request: groupId, ticket }: Operation<'describeGroup'>, effects: Effects): void {
     effects.waitForAppended()
-    return this.#changed(group, effects)
+    const isOnlyOffsets = this.#find(groupId)?.isStored === false
+    const group = isOnlyOffsets ? new ClassicGroup(groupId) : this.table.classic.get(groupId)
+    effects.answer(ticket, describedGroup(groupId, group))
   }
 
-  #commitOffsets(operation: Operation<'commitOffsets'>, effects: Effects): GroupOutcome {
-    const { request, ticket } = operation
-    const group = this.#groups.get(request.groupId)
-    const isStore = group === undefined && this.#offsets.has('appended', request.groupId)
-    const target = isStore ? new ClassicGroup(request.groupId) : group
-    const error = decisions.validateCommit(target, request)
-    if (error === 'NONE') {
-      effects.answer(ticket, decisions.commit(group, this.#offsets, operation, effects))
-    } else effects.refuse(ticket, error)
-    return effects.outcome([])
-  }
-
-  #deleteOffsets({ request, ticket }: Operation<'deleteOffsets'>, effects: Effects): GroupOutcome {
-    const group = this.#groups.get(request.groupId)
-    effects.answer(ticket, decisions.deleteOffsets(group, this.#offsets, request, effects))
-    return effects.outcome([])
-  }
-
-  #describeGroup(
-    { request: groupId, ticket }: Operation<'describeGroup'>,
+  #describeConsumerGroup(
+    { request: groupId, ticket }: Operation<'describeConsumerGroup'>,
     effects: Effects,
-  ): GroupOutcome {
+  ): void {
     effects.waitForAppended()
-    effects.answer(ticket, describedGroup(groupId, this.#find(groupId)))
-    return effects.outcome([])
+    const group = this.table.consumer.get(groupId)
+    if (group !== undefined) effects.answer(ticket, describedConsumerGroup(group, effects))
+    else effects.answer(ticket, { groupId, failure: this.table.notFound(groupId) })
   }
 
-  #listGroups({ request, ticket }: Operation<'listGroups'>, effects: Effects): GroupOutcome {
+  #listGroups({ request, ticket }: Operation<'listGroups'>, effects: Effects): void {
     effects.waitForAppended()
-    const groups = [...this.#groups.values()]
-    for (const groupId of this.#offsets.groupIds()) {
-      const store = this.#groups.has(groupId) ? undefined : this.#find(groupId)
-      if (store !== undefined) groups.push(store)
-    }
-    const listed = groups.filter(filterOf(request)).map(listedGroup)
-    effects.answer(ticket, listed)
-    return effects.outcome([])
+    const listed = [...this.groupIds()].flatMap(groupId => this.#find(groupId)?.listed() ?? [])
+    effects.answer(ticket, listed.filter(filterOf(request)))
   }
 
-  #deleteGroup(
-    { request: groupId, ticket }: Operation<'deleteGroup'>,
-    effects: Effects,
-  ): GroupOutcome {
+  #deleteGroup({ request: groupId, ticket }: Operation<'deleteGroup'>, effects: Effects): void {
     const group = this.#find(groupId)
-    if (group === undefined || group.state !== 'empty') {
+    if (group === undefined || !group.isEmpty) {
       const error = group === undefined ? 'GROUP_ID_NOT_FOUND' : 'NON_EMPTY_GROUP'
       effects.answer(ticket, { groupId, error })
-      return effects.outcome([])
+      return
     }
-    decisions.deleteAllOffsets(this.#offsets, groupId, effects)
+    decisions.deleteAllOffsets(this.offsets, groupId, effects)
+    group.delete(effects)
     effects.answer(ticket, { groupId, error: 'NONE' })
-    return this.#forgotten(group, effects)
   }
 
   /** Runs once per interval, and again after a short pause if the tombstones filled a batch. */
-  #expireOffsets(effects: Effects): GroupOutcome {
-    const changes: GroupChange[] = []
+  #expireOffsets(effects: Effects): void {
     let left = decisions.maxTombstonesPerBatch
-    for (const groupId of new Set([...this.#groups.keys(), ...this.#offsets.groupIds()])) {
+    for (const groupId of this.groupIds()) {
       if (left <= 0) break
-      const group = this.#groups.get(groupId)
-      const isInUse =
-        group !== undefined && (group.state !== 'empty' || group.pendingJoins.size > 0)
-      if (isInUse) continue
-      const expired = decisions.expireOffsets(group, this.#offsets, groupId, left, effects)
+      const group = this.table.handleOf(groupId)
+      const sinceWallMs = group.idleSinceWallMs
+      if (sinceWallMs === undefined) continue
+      const expired = decisions.expireOffsets(this.offsets, { groupId, sinceWallMs }, left, effects)
       left -= expired.count
-      if (!expired.isNoneLeft || !this.#logged.has(groupId)) continue
-      effects.append({ kind: 'groupTombstone', groupId })
-      changes.push({ kind: 'groupRemoved', groupId })
+      if (!expired.isNoneLeft || !group.isStored) continue
+      group.delete(effects)
       left -= 1
     }
     effects.startExpiryTimer(left <= 0)
-    return effects.outcome(changes)
   }
 
-  #onGroup(groupId: string, effects: Effects, decide: (group: ClassicGroup) => void): GroupOutcome {
-    const group = this.#groups.get(groupId)?.clone()
-    if (group === undefined) return emptyOutcome
-    decide(group)
-    return this.#changed(group, effects)
+  /** Sends a classic group's assignment to its members, unless another rebalance has started. */
+  #assignmentCommitted(record: GroupMetadataRecord, at: Instant): GroupOutcome {
+    const group = this.table.classic.get(record.groupId)
+    const isAwaited =
+      group?.state === 'completingRebalance' && group.generationId === record.generationId
+    if (!isAwaited) return emptyOutcome
+    const assignments = new Map<string, Uint8Array>()
+    for (const { memberId, assignment } of record.members) assignments.set(memberId, assignment)
+    const effects = this.#effects(at)
+    const next = group.clone()
+    assignmentCommitted(next, assignments, effects)
+    effects.change({ kind: 'groupChanged', group: next })
+    return effects.outcome()
   }
 
-  #changed(group: ClassicGroup, effects: Effects): GroupOutcome {
-    const { groupId } = group
-    const logged = this.#logged.get(groupId)
-    if (logged === undefined) {
-      if (isUnused(group)) return effects.outcome([{ kind: 'groupRemoved', groupId }])
-    } else if (!effects.hasRecords) {
-      // An operation with records has already appended the group with its current members.
-      const departure = departureRecord(logged, group)
-      if (departure !== undefined) effects.append(departure)
-    }
-    return effects.outcome([{ kind: 'groupChanged', group }])
+  /** Returns undefined if there is neither a group nor an offset with this id. */
+  #find(groupId: string): GroupHandle | undefined {
+    const group = this.table.handleOf(groupId)
+    return group.isStored || this.offsets.has(groupId) ? group : undefined
   }
-
-  #forgotten(group: ClassicGroup, effects: Effects): GroupOutcome {
-    const { groupId } = group
-    if (this.#logged.has(groupId)) effects.append({ kind: 'groupTombstone', groupId })
-    return effects.outcome([{ kind: 'groupRemoved', groupId }])
-  }
-
-  /** Returns the group, or an empty group if only offsets are stored under this id. */
-  #find(groupId: string): ClassicGroup | undefined {
-    const group = this.#groups.get(groupId)
-    if (group !== undefined) return group
-    return this.#offsets.has('appended', groupId) ? new ClassicGroup(groupId) : undefined
-  }
-}
-
-/** Whether the group has never had members and has no pending ones. */
-function isUnused(group: ClassicGroup): boolean {
-  return group.state === 'empty' && group.generationId === 0 && group.pendingJoins.size === 0
 }

@@ -212,7 +212,7 @@ test('retention counts from when the group became empty, then offsets and group 
   shard.advance(10 * minuteMs)
   expect(shard.committedOffsetOf()).toBe(-1)
   expect(shard.groups.groups.size).toBe(0)
-  expect(shard.failOver().groups.logged.size).toBe(0)
+  expect(shard.failOver().groups.table.logged.size).toBe(0)
   expect([...shard.failOver().groups.offsets.groupIds()]).toEqual([])
 })
 
@@ -226,7 +226,7 @@ test('an offset committed after the group became empty is kept its whole time', 
   shard.advance(2 * dayMs)
   expect(shard.committedOffsetOf('g', 't', 0)).toBe(-1)
   expect(shard.committedOffsetOf('g', 't', 1)).toBe(2)
-  expect(shard.groups.logged.has('g')).toBe(true)
+  expect(shard.groups.table.logged.has('g')).toBe(true)
 })
 
 test('offsets under an id that never had members expire by their own commits', () => {
@@ -266,7 +266,7 @@ test('an empty group without offsets goes at the next look, one that expects mem
   shard.join({ groupId: 'h', requiresKnownMemberId: true, sessionTimeoutMs: 30 * minuteMs }, 'c')
   shard.advance(2 * minuteMs)
   expect([...shard.groups.groups.keys()]).toEqual(['h'])
-  expect([...shard.groups.logged.keys()]).toEqual(['h'])
+  expect([...shard.groups.table.logged.keys()]).toEqual(['h'])
 })
 
 test('a commit that is under way is not expired', () => {

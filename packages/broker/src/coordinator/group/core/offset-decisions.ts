@@ -2,18 +2,13 @@
 
 import { zeroUuid } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { ClassicGroup } from './classic/group.ts'
-import { extendSession } from './classic/heartbeat.ts'
-import { metadataOf } from './classic/member.ts'
-import { validateMember } from './classic/validate.ts'
 import { type Effects, topicKey } from './effects.ts'
-import { metadataBytes, type Offsets, type View } from './offsets.ts'
+import type { GroupHandle } from './handle.ts'
+import { metadataBytes, type Offsets, openOffsetBytes, type View } from './offsets.ts'
 import type { CommitOperation, TopicDeletedOperation } from './operation.ts'
 import type { CommittedOffset } from './records.ts'
-import { consumerProtocolType, subscribedTopics } from './subscription.ts'
 import type {
   FetchedOffset,
-  OffsetCommitReply,
   OffsetCommitRequest,
   OffsetDeleteReply,
   OffsetDeleteRequest,
@@ -25,47 +20,35 @@ import type {
 /** Maximum tombstones per batch; any further ones go into the next batch. */
 export const maxTombstonesPerBatch = 1_000
 
-/**
- * Validates an offset commit. While a group has members, only a member of the current generation
- * may commit; any other committer is a zombie (GRP-4).
- */
-export function validateCommit(
-  group: ClassicGroup | undefined,
-  request: OffsetCommitRequest,
-): ErrorName {
-  const { generationId, memberId, groupInstanceId } = request
-  if (group === undefined) {
-    // A consumer with manual assignment, or an admin client, uses the group only to store offsets.
-    if (generationId < 0) return 'NONE'
-    return request.knowsGroupIdNotFound ? 'GROUP_ID_NOT_FOUND' : 'ILLEGAL_GENERATION'
-  }
-  if (generationId < 0 && group.state === 'empty') return 'NONE'
-  if (generationId < 0 && memberId === '' && groupInstanceId === undefined) {
-    return 'UNKNOWN_MEMBER_ID'
-  }
-  const error = validateMember(group, request)
-  if (error !== 'NONE') return error
-  if (generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  return group.state === 'completingRebalance' ? 'REBALANCE_IN_PROGRESS' : 'NONE'
+/** Validates a commit for a group that does not exist yet. */
+export function validateFirstCommit(request: OffsetCommitRequest): ErrorName {
+  // A consumer with manual assignment, or an admin client, uses the group only to store offsets.
+  if (request.generationId < 0) return 'NONE'
+  return request.knowsGroupIdNotFound ? 'GROUP_ID_NOT_FOUND' : 'ILLEGAL_GENERATION'
 }
 
-/** Commits the offsets of a validated request. Also extends the member's session. */
-export function commit(
-  group: ClassicGroup | undefined,
-  offsets: Offsets,
-  { request, availableBytes }: Pick<CommitOperation, 'request' | 'availableBytes'>,
-  effects: Effects,
-): OffsetCommitReply {
-  const { groupId, memberId, retentionMs } = request
+/** Commits the offsets of a validated request, or adds them to the producer's transaction. */
+export function commit(offsets: Offsets, operation: CommitOperation, effects: Effects): void {
+  const { request, ticket } = operation
+  const { groupId, retentionMs, producer } = request
   const { wallMs } = effects.at
-  if (group !== undefined) extendSession(group, memberId, effects)
+  let leftBytes = operation.availableBytes
+  if (producer !== undefined) {
+    for (const { partitions } of request.topics) leftBytes -= partitions.length * openOffsetBytes
+    if (leftBytes < 0) {
+      // Retriable: other transactions end and free their memory.
+      effects.refuse(ticket, 'COORDINATOR_NOT_AVAILABLE')
+      return
+    }
+    effects.appendAs(producer)
+  }
   const expireWallMs =
     retentionMs === undefined ? undefined : Math.min(wallMs + retentionMs, Number.MAX_SAFE_INTEGER)
-  let leftBytes = availableBytes
   const topics = request.topics.map(({ topic, topicId, partitions }) => ({
     topic,
     partitions: partitions.map(({ partition, offset, leaderEpoch, metadata }) => {
-      const before = offsets.get('appended', groupId, topic, partition)
+      // An offset in a transaction is held in addition to the current one.
+      const before = producer ? undefined : offsets.get('appended', groupId, topic, partition)
       const growthBytes = metadataBytes({ metadata }) - metadataBytes(before)
       const isTooMuch = growthBytes > 0 && growthBytes > leftBytes
       if (isTooMuch || metadata.length > effects.config.offsetMetadataMaxLength) {
@@ -77,12 +60,13 @@ export function commit(
       return { partition, error: 'NONE' as const }
     }),
   }))
-  return { topics }
+  effects.answer(ticket, { topics })
 }
 
 /**
  * Handles OffsetFetch; never responds with uncommitted records. With `requireStable`, the response
- * waits for pending commits to the requested partitions.
+ * waits for the replication of commits to the requested partitions, and withholds the offsets that
+ * an open transaction may still change (KIP-447).
  */
 export function fetch(
   offsets: Offsets,
@@ -98,6 +82,10 @@ export function fetch(
     const found: FetchedOffset[] = []
     let knownId = topicId
     for (const partition of partitions) {
+      if (request.requireStable && offsets.isInTransaction(groupId, topic, partition)) {
+        found.push({ ...fetched(partition, undefined), isUnstable: true })
+        continue
+      }
       const isPending = offsets.isPending(groupId, topic, partition)
       if (request.requireStable && isPending) effects.waitForAppended()
       const value = offsets.get(view, groupId, topic, partition)
@@ -112,25 +100,20 @@ export function fetch(
 
 /** Handles OffsetDelete. Offsets of topics that the group is subscribed to are not deleted. */
 export function deleteOffsets(
-  group: ClassicGroup | undefined,
+  group: GroupHandle | undefined,
   offsets: Offsets,
   request: OffsetDeleteRequest,
   effects: Effects,
 ): OffsetDeleteReply {
   const { groupId } = request
-  if (group === undefined && !offsets.has('appended', groupId)) {
-    return { error: 'GROUP_ID_NOT_FOUND', topics: [] }
-  }
-  const isActive = group !== undefined && group.state !== 'empty'
-  if (isActive && group.protocolType !== consumerProtocolType) {
-    return { error: 'NON_EMPTY_GROUP', topics: [] }
-  }
-  const subscribed = isActive ? subscriptionsOf(group) : new Set<string>()
+  if (group === undefined) return { error: 'GROUP_ID_NOT_FOUND', topics: [] }
+  const subscribed = group.subscribedTopics()
+  if (subscribed === 'foreign') return { error: 'NON_EMPTY_GROUP', topics: [] }
   const topics = request.topics.map(({ topic, partitions }) => {
-    const isInUse = subscribed === 'unreadable' || subscribed.has(topic)
+    const isInUse = subscribed === 'all' || subscribed.has(topic)
     const error: ErrorName = isInUse ? 'GROUP_SUBSCRIBED_TO_TOPIC' : 'NONE'
     for (const partition of partitions) {
-      const isKnown = offsets.get('appended', groupId, topic, partition) !== undefined
+      const isKnown = offsets.candidates(groupId, topic, partition).length > 0
       if (error !== 'NONE' || !isKnown) continue
       effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
     }
@@ -139,36 +122,37 @@ export function deleteOffsets(
   return { error: 'NONE', topics }
 }
 
-/** Deletes all offsets of a group. */
+/** Deletes all offsets of a group, including those of open transactions. */
 export function deleteAllOffsets(offsets: Offsets, groupId: string, effects: Effects): void {
-  offsets.visit('appended', groupId, (topic, partition) => {
+  for (const { topic, partition } of offsets.partitionsOf(groupId)) {
     effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
-    return true
-  })
+  }
 }
 
 /**
- * Deletes up to `limit` expired offsets of a group without members. Returns the number deleted and
- * whether the group has no offsets left.
+ * Deletes up to `limit` expired offsets of a group that has had no members since `sinceWallMs`.
+ * Returns the number deleted and whether the group has no offsets left.
  */
 export function expireOffsets(
-  group: ClassicGroup | undefined,
   offsets: Offsets,
-  groupId: string,
+  { groupId, sinceWallMs }: { readonly groupId: string; readonly sinceWallMs: number },
   limit: number,
   effects: Effects,
 ): { readonly count: number; readonly isNoneLeft: boolean } {
   let count = 0
   let isNoneLeft = true
-  offsets.visit('appended', groupId, (topic, partition, value) => {
-    if (count < limit && isExpired(value, group, effects)) {
-      effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
-      count += 1
-    } else {
+  for (const { topic, partition, values } of offsets.partitionsOf(groupId)) {
+    if (count === limit) return { count, isNoneLeft: false }
+    const isKept =
+      offsets.isInTransaction(groupId, topic, partition) ||
+      !values.every(value => isExpired(value, sinceWallMs, effects))
+    if (isKept) {
       isNoneLeft = false
+      continue
     }
-    return count < limit || isNoneLeft
-  })
+    effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
+    count += 1
+  }
   return { count, isNoneLeft }
 }
 
@@ -182,8 +166,9 @@ export function deleteTopicOffsets(
   let count = 0
   for (const groupId of offsets.groupIds()) {
     for (const partition of offsets.partitions(groupId, topic)) {
-      const value = offsets.get('appended', groupId, topic, partition)
-      if (value === undefined || !isOfTopic(value, topicId)) continue
+      // A tombstone deletes all of them, including one for a recreated topic.
+      const values = offsets.candidates(groupId, topic, partition)
+      if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
       if (count === maxTombstonesPerBatch) {
         effects.continueSoon(operation)
         return
@@ -204,26 +189,24 @@ export function missedDeletions(
 ): Iterable<TopicDeletedOperation> {
   const missed = new Map<string, TopicDeletedOperation>()
   for (const groupId of offsets.groupIds()) {
-    offsets.visit('appended', groupId, (topic, _partition, value) => {
+    for (const { topic, values } of offsets.partitionsOf(groupId)) {
       const currentId = topicIdOf(topic)
-      if (currentId !== undefined && isOfTopic(value, currentId)) return true
-      // The zero id protects offsets of a topic that is recreated before the operation runs.
-      const operation = { kind: 'topicDeleted', topic, topicId: value.topicId ?? zeroUuid } as const
-      missed.set(topicKey(operation), operation)
-      return true
-    })
+      for (const value of values) {
+        if (currentId !== undefined && isOfTopic(value, currentId)) continue
+        // The zero id protects offsets of a topic that is recreated before the operation runs.
+        const topicId = value.topicId ?? zeroUuid
+        const operation = { kind: 'topicDeleted', topic, topicId } as const
+        missed.set(topicKey(operation), operation)
+      }
+    }
   }
   return missed.values()
 }
 
 /** Retention starts when the group became empty or at the commit, whichever is later. */
-function isExpired(
-  value: CommittedOffset,
-  group: ClassicGroup | undefined,
-  { at, config }: Effects,
-): boolean {
+function isExpired(value: CommittedOffset, idleWallMs: number, { at, config }: Effects): boolean {
   if (value.expireWallMs !== undefined) return at.wallMs >= value.expireWallMs
-  const sinceWallMs = Math.max(value.commitWallMs, group?.stateWallMs ?? 0)
+  const sinceWallMs = Math.max(value.commitWallMs, idleWallMs)
   return at.wallMs - sinceWallMs >= config.offsetsRetentionMs
 }
 
@@ -244,16 +227,4 @@ function allTopics(offsets: Offsets, groupId: string): readonly OffsetFetchTopic
     topics.push({ topic, topicId: undefined, partitions: [...offsets.partitions(groupId, topic)] })
   }
   return topics
-}
-
-/** A group with subscriptions that cannot be read counts as subscribed to everything. */
-function subscriptionsOf(group: ClassicGroup): ReadonlySet<string> | 'unreadable' {
-  const all = new Set<string>()
-  for (const member of group.members.values()) {
-    const name = group.protocolName ?? member.protocols[0]?.name
-    const topics = subscribedTopics(metadataOf(member, name))
-    if (topics === undefined) return 'unreadable'
-    for (const topic of topics) all.add(topic)
-  }
-  return all
 }

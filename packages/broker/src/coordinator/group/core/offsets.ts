@@ -1,5 +1,6 @@
 // The group offsets of one shard, in two views: the latest appended values, which operations are
-// based on, and the values below the high watermark, which are served to clients.
+// based on, and the values below the high watermark, which are served to clients. Offsets of
+// open transactions (KIP-447) are in neither view until their commit marker arrives.
 
 import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from './records.ts'
 
@@ -11,7 +12,21 @@ interface Cell {
   committed: CommittedOffset | undefined
   /** The number of appended records for this cell that are not yet committed. */
   pendingCount: number
+  /** The position in the log of the record that set `appended`. */
+  sequence: number
+  /** The offsets of open transactions, by producer id; undefined if there are none. */
+  open: Map<number, OpenOffset> | undefined
 }
+
+interface OpenOffset {
+  readonly record: OffsetCommitRecord
+  readonly sequence: number
+}
+
+/** Approximate memory used by an offset of an open transaction, without its metadata. */
+export const openOffsetBytes = 512
+
+type Key = Omit<OffsetTombstoneRecord, 'kind'>
 
 type Topics = Map<string, Map<number, Cell>>
 
@@ -19,27 +34,64 @@ type Topics = Map<string, Map<number, Cell>>
 export type View = 'appended' | 'committed'
 
 /**
- * Modified only by `replay` and `committed`, so loading and serving run the same code.
+ * Modified only by replaying and committing records and markers, so loading and serving run the
+ * same code. Of two offsets for a partition, the one whose record is later in the log wins,
+ * whatever the order of their markers: that is the one that compaction keeps.
  *
  * Invariants: without pending records both views of a cell are equal; a cell that is empty in both
- * is removed.
+ * and in no transaction is removed.
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
-  #metadataBytes = 0
+  /** Producer id → the cells for which its open transaction has an offset. */
+  readonly #transactions = new Map<number, Set<Cell>>()
+  /** For each marker that is appended but not committed, the records that it put into effect. */
+  readonly #markers: OffsetCommitRecord[][] = []
+  #sequence = 0
+  #heldBytes = 0
 
-  /** Approximate memory used by the metadata strings of the offsets. */
-  get metadataBytes(): number {
-    return this.#metadataBytes
+  /** Approximate memory used by metadata strings and by the offsets of open transactions. */
+  get heldBytes(): number {
+    return this.#heldBytes
   }
 
-  /** Applies a record to the appended view. */
+  /** Applies a record to the appended view. A tombstone also deletes offsets of transactions. */
   replay(record: OffsetCommitRecord | OffsetTombstoneRecord): void {
     const cell = this.#cell(record)
-    const value = record.kind === 'offsetCommit' ? record.value : undefined
-    this.#metadataBytes += metadataBytes(value) - metadataBytes(cell.appended)
-    cell.appended = value
-    cell.pendingCount += 1
+    this.#sequence += 1
+    this.#set(cell, record.kind === 'offsetCommit' ? record.value : undefined, this.#sequence)
+    if (record.kind === 'offsetCommit') return
+    for (const producerId of [...(cell.open?.keys() ?? [])]) this.#close(cell, producerId)
+  }
+
+  /** Holds the record until the marker of its producer. */
+  replayTransactional(record: OffsetCommitRecord, producerId: number): void {
+    const cell = this.#cell(record)
+    this.#close(cell, producerId)
+    this.#sequence += 1
+    cell.open ??= new Map()
+    cell.open.set(producerId, { record, sequence: this.#sequence })
+    this.#transactions.set(producerId, (this.#transactions.get(producerId) ?? new Set()).add(cell))
+    this.#heldBytes += openOffsetBytes + metadataBytes(record.value)
+  }
+
+  /** Ends the producer's transaction in the appended view. */
+  replayMarker(producerId: number, isCommit: boolean): void {
+    const effective: OffsetCommitRecord[] = []
+    for (const cell of [...(this.#transactions.get(producerId) ?? [])]) {
+      const open = this.#close(cell, producerId)
+      if (open === undefined) continue
+      if (isCommit && open.sequence > cell.sequence) {
+        this.#set(cell, open.record.value, open.sequence)
+        effective.push(open.record)
+      } else this.#removeIfEmpty(cell, open.record)
+    }
+    this.#markers.push(effective)
+  }
+
+  /** Applies the oldest replayed marker to the committed view. */
+  committedMarker(): void {
+    for (const record of this.#markers.shift() ?? []) this.committed(record)
   }
 
   /** Applies a previously replayed record to the committed view. */
@@ -47,8 +99,7 @@ export class Offsets {
     const cell = this.#cell(record)
     cell.committed = record.kind === 'offsetCommit' ? record.value : undefined
     cell.pendingCount -= 1
-    const isGone = cell.pendingCount === 0 && cell.committed === undefined
-    if (isGone) this.#remove(record.groupId, record.topic, record.partition)
+    this.#removeIfEmpty(cell, record)
   }
 
   get(view: View, groupId: string, topic: string, partition: number): CommittedOffset | undefined {
@@ -61,22 +112,49 @@ export class Offsets {
     return cell !== undefined && cell.pendingCount > 0
   }
 
-  /** Whether the group has any offset. */
-  has(view: View, groupId: string): boolean {
-    return !this.visit(view, groupId, () => false)
+  isInTransaction(groupId: string, topic: string, partition: number): boolean {
+    return this.#groups.get(groupId)?.get(topic)?.get(partition)?.open !== undefined
   }
 
-  /** The topics with an offset in either view, in no particular order. */
+  /**
+   * The offsets that the partition may end up with: the appended one, and those of transactions.
+   */
+  candidates(groupId: string, topic: string, partition: number): CommittedOffset[] {
+    const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)
+    const values = cell?.appended === undefined ? [] : [cell.appended]
+    for (const { record } of cell?.open?.values() ?? []) values.push(record.value)
+    return values
+  }
+
+  /** The group's partitions that have `candidates`. */
+  *partitionsOf(
+    groupId: string,
+  ): Iterable<{ topic: string; partition: number; values: readonly CommittedOffset[] }> {
+    for (const [topic, partitions] of this.#groups.get(groupId) ?? []) {
+      for (const partition of partitions.keys()) {
+        const values = this.candidates(groupId, topic, partition)
+        if (values.length > 0) yield { topic, partition, values }
+      }
+    }
+  }
+
+  /** Whether any partition of the group has `candidates`. */
+  has(groupId: string): boolean {
+    const [first] = this.partitionsOf(groupId)
+    return first !== undefined
+  }
+
+  /** The topics with an offset in either view or in a transaction, in no particular order. */
   topics(groupId: string): Iterable<string> {
     return this.#groups.get(groupId)?.keys() ?? []
   }
 
-  /** The partitions of a topic with an offset in either view. */
+  /** The partitions of a topic with an offset in either view or in a transaction. */
   partitions(groupId: string, topic: string): Iterable<number> {
     return this.#groups.get(groupId)?.get(topic)?.keys() ?? []
   }
 
-  /** The groups with an offset in either view. */
+  /** The groups with an offset in either view or in a transaction. */
   groupIds(): Iterable<string> {
     return this.#groups.keys()
   }
@@ -96,11 +174,7 @@ export class Offsets {
     return true
   }
 
-  #cell(at: {
-    readonly groupId: string
-    readonly topic: string
-    readonly partition: number
-  }): Cell {
+  #cell(at: Key): Cell {
     let topics = this.#groups.get(at.groupId)
     if (topics === undefined) {
       topics = new Map()
@@ -113,13 +187,40 @@ export class Offsets {
     }
     let cell = partitions.get(at.partition)
     if (cell === undefined) {
-      cell = { appended: undefined, committed: undefined, pendingCount: 0 }
+      cell = {
+        appended: undefined,
+        committed: undefined,
+        pendingCount: 0,
+        sequence: 0,
+        open: undefined,
+      }
       partitions.set(at.partition, cell)
     }
     return cell
   }
 
-  #remove(groupId: string, topic: string, partition: number): void {
+  #set(cell: Cell, value: CommittedOffset | undefined, sequence: number): void {
+    this.#heldBytes += metadataBytes(value) - metadataBytes(cell.appended)
+    cell.appended = value
+    cell.sequence = sequence
+    cell.pendingCount += 1
+  }
+
+  /** Removes and returns the offset that the producer's transaction has for the cell. */
+  #close(cell: Cell, producerId: number): OpenOffset | undefined {
+    const open = cell.open?.get(producerId)
+    if (open === undefined) return undefined
+    cell.open?.delete(producerId)
+    if (cell.open?.size === 0) cell.open = undefined
+    const cells = this.#transactions.get(producerId)
+    cells?.delete(cell)
+    if (cells?.size === 0) this.#transactions.delete(producerId)
+    this.#heldBytes -= openOffsetBytes + metadataBytes(open.record.value)
+    return open
+  }
+
+  #removeIfEmpty(cell: Cell, { groupId, topic, partition }: Key): void {
+    if (cell.pendingCount > 0 || cell.committed !== undefined || cell.open !== undefined) return
     const topics = this.#groups.get(groupId)
     const partitions = topics?.get(topic)
     partitions?.delete(partition)

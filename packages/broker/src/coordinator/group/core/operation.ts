@@ -3,6 +3,11 @@
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Ticket } from '../../runtime/core/outcome.ts'
 import type {
+  ConsumerHeartbeatReply,
+  ConsumerHeartbeatRequest,
+  DescribedConsumerGroup,
+} from './consumer/types.ts'
+import type {
   DeletedGroup,
   DescribedGroup,
   HeartbeatRequest,
@@ -46,7 +51,12 @@ export interface CommitOperation
   extends Request<'commitOffsets', OffsetCommitRequest, OffsetCommitReply>,
     MemoryBounded {}
 
+export interface ConsumerHeartbeatOperation
+  extends Request<'consumerHeartbeat', ConsumerHeartbeatRequest, ConsumerHeartbeatReply>,
+    MemoryBounded {}
+
 export type RequestOperation =
+  | ConsumerHeartbeatOperation
   | JoinOperation
   | SyncOperation
   | Request<'heartbeat', HeartbeatRequest, ErrorName>
@@ -55,6 +65,7 @@ export type RequestOperation =
   | Request<'fetchOffsets', OffsetFetchRequest, OffsetFetchReply>
   | Request<'deleteOffsets', OffsetDeleteRequest, OffsetDeleteReply>
   | Request<'describeGroup', string, DescribedGroup>
+  | Request<'describeConsumerGroup', string, DescribedConsumerGroup>
   | Request<'listGroups', ListGroupsRequest, readonly ListedGroup[]>
   | Request<'deleteGroup', string, DeletedGroup>
 
@@ -81,10 +92,29 @@ export type TimerOperation =
       readonly generationId: number
       readonly ticket?: undefined
     }
+  /** A member of a consumer group has not revoked partitions, rejoined or synced in time. */
+  | {
+      readonly kind: 'rebalanceExpired'
+      readonly groupId: string
+      readonly memberId: string
+      readonly ticket?: undefined
+    }
+  | PatternResolvedOperation
   /** The periodic check for expired offsets. */
   | { readonly kind: 'expireOffsets'; readonly ticket?: undefined }
   /** A topic was deleted, so its offsets must be deleted too. */
   | TopicDeletedOperation
+
+/** The result of a `PatternRequest`. */
+export interface PatternResolvedOperation extends MemoryBounded {
+  readonly kind: 'patternResolved'
+  readonly groupId: string
+  readonly pattern: string
+  readonly topics: ReadonlySet<string>
+  /** The metadata version that `topics` reflects. */
+  readonly version: number
+  readonly ticket?: undefined
+}
 
 export interface TopicDeletedOperation {
   readonly kind: 'topicDeleted'
@@ -95,3 +125,9 @@ export interface TopicDeletedOperation {
 }
 
 export type GroupOperation = RequestOperation | TimerOperation
+
+/** The operations that every type of group decides in its own way. */
+export type MemberOperation = Extract<
+  GroupOperation,
+  { readonly groupId: string } | { readonly kind: 'join' | 'sync' | 'heartbeat' | 'leave' }
+>

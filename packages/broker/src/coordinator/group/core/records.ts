@@ -1,9 +1,10 @@
 // The records that a group shard appends to and replays from __consumer_offsets, as plain values.
 // The driver serializes them.
 
+import type { ConsumerGroupRecord } from './consumer/records.ts'
 import type { MemberProtocol } from './types.ts'
 
-/** A group's state after an assignment, or on becoming empty; see also departures.ts. */
+/** A classic group's state after an assignment, or on becoming empty; see also departures.ts. */
 export interface GroupMetadataRecord {
   readonly kind: 'groupMetadata'
   readonly groupId: string
@@ -33,7 +34,7 @@ export interface GroupMetadataMember {
   readonly assignment: Uint8Array
 }
 
-/** Deletes the group. */
+/** Deletes a classic group. */
 export interface GroupTombstoneRecord {
   readonly kind: 'groupTombstone'
   readonly groupId: string
@@ -71,3 +72,4 @@ export type GroupRecord =
   | GroupTombstoneRecord
   | OffsetCommitRecord
   | OffsetTombstoneRecord
+  | ConsumerGroupRecord

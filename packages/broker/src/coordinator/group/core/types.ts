@@ -2,7 +2,13 @@
 // `undefined`, and version-dependent behavior is a named flag.
 
 import type { ErrorName } from '@klamm/protocol/errors'
+import type { Producer } from '../../runtime/core/outcome.ts'
 import type { GroupStateName } from './classic/state.ts'
+import {
+  type ConsumerGroupConfig,
+  type ConsumerGroupState,
+  defaultConsumerGroupConfig,
+} from './consumer/types.ts'
 
 /** Settings of the group coordinator, by the names of Kafka's broker configs. */
 export interface GroupConfig {
@@ -24,6 +30,7 @@ export interface GroupConfig {
   readonly offsetsRetentionCheckIntervalMs: number
   /** `offsets.commit.timeout.ms`: how long a response may wait for its records to be committed. */
   readonly commitTimeoutMs: number
+  readonly consumer: ConsumerGroupConfig
 }
 
 export const defaultGroupConfig: GroupConfig = {
@@ -36,6 +43,7 @@ export const defaultGroupConfig: GroupConfig = {
   offsetsRetentionMs: 7 * 24 * 60 * 60 * 1_000,
   offsetsRetentionCheckIntervalMs: 600_000,
   commitTimeoutMs: 5_000,
+  consumer: defaultConsumerGroupConfig,
 }
 
 /** One assignment strategy a member supports, with its opaque subscription. */
@@ -134,14 +142,22 @@ export interface LeaveReply {
 
 export interface OffsetCommitRequest {
   readonly groupId: string
-  /** -1 for a commit from a non-member, which is accepted only while the group is empty. */
+  /**
+   * The generation or member epoch. -1 for a commit from a non-member, which outside a transaction
+   * is accepted only while the group is empty.
+   */
   readonly generationId: number
   readonly memberId: string
   readonly groupInstanceId: string | undefined
   /** How long to retain the offsets (versions 2 to 4); undefined uses the broker's config. */
   readonly retentionMs: number | undefined
-  /** An unknown group is GROUP_ID_NOT_FOUND (version 9 and later), not ILLEGAL_GENERATION. */
+  /**
+   * The client knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (OffsetCommit v9, TxnOffsetCommit
+   * v6). Others get ILLEGAL_GENERATION.
+   */
   readonly knowsGroupIdNotFound: boolean
+  /** Set for a commit in this producer's transaction, which the caller must have verified. */
+  readonly producer?: Producer | undefined
   readonly topics: readonly {
     readonly topic: string
     /** The current topic id, so that a recreated topic does not inherit the offsets. */
@@ -172,6 +188,8 @@ export interface OffsetFetchRequest {
   readonly topics: readonly OffsetFetchTopic[] | undefined
   /** Whether to wait for pending offset commits (KIP-447; version 7 and later). */
   readonly requireStable: boolean
+  /** Set by a member of a consumer group (KIP-848; version 9 and later). */
+  readonly member?: { readonly memberId: string; readonly memberEpoch: number } | undefined
 }
 
 export interface OffsetFetchTopic {
@@ -196,6 +214,10 @@ export interface FetchedOffset {
   readonly offset: number
   readonly leaderEpoch: number
   readonly metadata: string
+  /**
+   * With `requireStable`: an open transaction has an offset for the partition, so none is given.
+   */
+  readonly isUnstable?: true
 }
 
 export interface OffsetDeleteRequest {
@@ -236,8 +258,8 @@ export interface DescribedMember {
 export interface ListedGroup {
   readonly groupId: string
   readonly protocolType: string
-  readonly state: GroupStateName
-  readonly type: 'classic'
+  readonly state: GroupStateName | ConsumerGroupState
+  readonly type: 'classic' | 'consumer'
 }
 
 export interface ListGroupsRequest {

@@ -35,23 +35,16 @@ export function describedGroup(groupId: string, group: ClassicGroup | undefined)
   }
 }
 
-export function listedGroup(group: ClassicGroup): ListedGroup {
-  return {
-    groupId: group.groupId,
-    protocolType: group.protocolType ?? '',
-    state: groupStateNames[group.state],
-    type: 'classic',
-  }
-}
-
 /**
  * The predicate for a ListGroups request. Filters are case-insensitive; an unknown value matches no
  * group.
  */
-export function filterOf({ states, types }: ListGroupsRequest): (group: ClassicGroup) => boolean {
-  const wanted = new Set(states.map(name => name.trim().toLowerCase()))
-  const isType = types.length === 0 || types.some(name => name.toLowerCase() === 'classic')
-  return ({ state }) => {
-    return isType && (wanted.size === 0 || wanted.has(groupStateNames[state].toLowerCase()))
-  }
+export function filterOf({ states, types }: ListGroupsRequest): (group: ListedGroup) => boolean {
+  const [isState, isType] = [anyOf(states), anyOf(types)]
+  return ({ state, type }) => isState(state) && isType(type)
+}
+
+function anyOf(names: readonly string[]): (name: string) => boolean {
+  const wanted = new Set(names.map(name => name.trim().toLowerCase()))
+  return name => wanted.size === 0 || wanted.has(name.toLowerCase())
 }

@@ -1,23 +1,38 @@
-// How the simulated consumers tell each other what they own and assign partitions: in the clear,
-// one byte per partition.
+// The subscriptions and the client-side assignors of simulated classic members, for topic `t`.
 
+import {
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+} from '@klamm/protocol'
 import type { JoinedMember } from '../../group/core/types.ts'
-import { subscription } from '../form-group.ts'
+
+/** Checkers read the same assignments after every event. */
+const decoded = new WeakMap<Uint8Array, readonly number[]>()
 
 export function partitionsOf(bytes: Uint8Array): readonly number[] {
-  return [...bytes]
+  if (bytes.length === 0) return []
+  const partitions =
+    decoded.get(bytes) ?? decodeAssignment(bytes).assignedPartitions[0]?.partitions ?? []
+  decoded.set(bytes, partitions)
+  return partitions
 }
 
-/** A subscription to topic `t` that tells what its sender owns, and since which generation. */
+/** A subscription that lists the partitions that its sender owns, and since which generation. */
 export function claim(generationId: number, owned: Iterable<number>): Uint8Array {
-  return subscription(['t'], [generationId & 0xff, (generationId >> 8) & 0xff, ...owned])
+  const ownedPartitions = [{ topic: 't', partitions: [...owned] }]
+  const empty = { userData: null, rackId: null }
+  return encodeSubscription({ topics: ['t'], ownedPartitions, generationId, ...empty })
 }
-
-const headerBytes = subscription(['t']).length
 
 function claimOf(metadata: Uint8Array): { generationId: number; owned: readonly number[] } {
-  const [low = 0, high = 0, ...owned] = metadata.subarray(headerBytes)
-  return { generationId: low | (high << 8), owned }
+  const { generationId, ownedPartitions } = decodeSubscription(metadata)
+  return { generationId, owned: ownedPartitions[0]?.partitions ?? [] }
+}
+
+function bytesOf(partitions: readonly number[]): Uint8Array {
+  return encodeAssignment({ assignedPartitions: [{ topic: 't', partitions }], userData: null })
 }
 
 /** Everybody gets its share at once: whoever owned something has given it up before joining. */
@@ -29,7 +44,7 @@ export function assignEagerly(
   for (let partition = 0; partition < partitionCount; partition++) {
     shares[partition % shares.length]?.partitions.push(partition)
   }
-  return new Map(shares.map(({ memberId, partitions }) => [memberId, new Uint8Array(partitions)]))
+  return new Map(shares.map(({ memberId, partitions }) => [memberId, bytesOf(partitions)]))
 }
 
 /**
@@ -64,5 +79,5 @@ export function assignCooperatively(
     const poorest = shares.reduce((a, b) => (b.kept.length < a.kept.length ? b : a))
     poorest.kept.push(partition)
   }
-  return new Map(shares.map(({ memberId, kept }) => [memberId, new Uint8Array(kept)]))
+  return new Map(shares.map(({ memberId, kept }) => [memberId, bytesOf(kept)]))
 }

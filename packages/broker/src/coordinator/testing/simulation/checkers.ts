@@ -1,12 +1,16 @@
-// The rules of consumer groups (GRP-1 to GRP-7) as programs that watch a simulation: each is told
-// what happens and throws Violation when its rule is broken.
+// Checkers for the invariants of groups. Each is notified of events in a simulation, and throws
+// Violation if its invariant is violated.
 
 import type { ClassicGroup } from '../../group/core/classic/group.ts'
+import type { ConsumerGroup } from '../../group/core/consumer/group.ts'
+import { entriesOf } from '../../group/core/consumer/partitions.ts'
+import type { GroupTable } from '../../group/core/group-table.ts'
 import type { OffsetCommitRequest } from '../../group/core/types.ts'
 import { partitionsOf } from './assignment.ts'
-import type { Client } from './client.ts'
+import { partitionCount } from './settings.ts'
+import type { SimulatedMember } from './world.ts'
 
-export type Rule = 'GRP-1' | 'GRP-2' | 'GRP-3' | 'GRP-4' | 'GRP-5' | 'GRP-6' | 'GRP-7'
+export type Rule = `GRP-${1 | 2 | 3 | 4 | 5 | 6 | 7 | 10}` | 'TXN-8'
 
 export class Violation extends Error {
   override readonly name = 'Violation'
@@ -18,7 +22,7 @@ export class Violation extends Error {
   }
 }
 
-function demand(condition: boolean, rule: Rule, message: () => string): void {
+export function demand(condition: boolean, rule: Rule, message: () => string): void {
   if (!condition) throw new Violation(rule, message())
 }
 
@@ -53,7 +57,7 @@ export class AssignmentChecker {
   }
 
   /** Of a stable group the assignments are disjoint, and complete unless some are being moved. */
-  stable(group: ClassicGroup, partitionCount: number, isComplete: boolean): void {
+  stable(group: ClassicGroup, isComplete: boolean): void {
     const all: number[] = []
     for (const { assignment } of group.members.values()) all.push(...partitionsOf(assignment))
     const distinct = new Set(all)
@@ -64,44 +68,69 @@ export class AssignmentChecker {
   }
 }
 
-/** GRP-2: no two current members hold a partition at once. */
-export class OwnershipChecker {
-  /** `client` has just taken `partitions`; `group` is as its coordinator sees it. */
-  taken(client: Client, clients: readonly Client[], group: ClassicGroup | undefined): void {
-    if (group?.member(client.memberId) === undefined) return
-    for (const other of clients) {
-      const isMember = other.isRunning && group.member(other.memberId) !== undefined
-      // A static member that missed the rebalance keeps its place, but it is fenced by generation.
-      const isFenced =
-        other.options.groupInstanceId !== undefined && other.generationId !== group.generationId
-      if (other === client || !isMember || isFenced) continue
-      const common = [...client.owned].filter(partition => other.owned.has(partition))
-      demand(common.length === 0, 'GRP-2', () => {
-        const [a, b] = [client, other].map(each => `${each.name} (${each.generationId})`)
-        return `${a} takes ${common} that ${b} still holds`
-      })
-    }
+/** GRP-1: a target assignment gives each partition to at most one member. */
+export function checkTarget(group: ConsumerGroup): void {
+  const all = [...group.members.keys()].flatMap(id =>
+    [...entriesOf(group.targetOf(id))].map(String),
+  )
+  demand(
+    new Set(all).size === all.length,
+    'GRP-1',
+    () => `${group.groupId} assigns ${all.join(' ')}`,
+  )
+}
+
+/** The member's generation or epoch according to the coordinator; undefined for a non-member. */
+function epochOf(table: GroupTable, groupId: string, memberId: string): number | undefined {
+  const consumer = table.consumer.get(groupId)
+  if (consumer?.members.has(memberId)) return consumer.assignmentOf(memberId).epoch
+  const classic = table.classic.get(groupId)
+  return classic?.members.has(memberId) ? classic.generationId : undefined
+}
+
+/** GRP-2: no two current members hold a partition at once. `member` has just taken its own. */
+export function checkOwnership(
+  member: SimulatedMember,
+  members: readonly SimulatedMember[],
+  table: GroupTable,
+): void {
+  const { groupId } = member.options
+  if (epochOf(table, groupId, member.memberId) === undefined) return
+  for (const other of members) {
+    const epoch = other.isRunning ? epochOf(table, groupId, other.memberId) : undefined
+    // A classic static member that missed a rebalance stays a member, but its generation fences it.
+    const isStatic = other.options.groupInstanceId !== undefined && groupId !== 'consumer'
+    if (other === member || epoch === undefined) continue
+    if (isStatic && other.generationId !== epoch) continue
+    const common = [...member.owned].filter(partition => other.owned.has(partition))
+    demand(common.length === 0, 'GRP-2', () => {
+      const [a, b] = [member, other].map(each => `${each.name} (${each.generationId})`)
+      return `${a} takes ${common} that ${b} still holds`
+    })
   }
 }
 
-/** GRP-4: whoever is not a member of the generation commits nothing. */
-export class ZombieChecker {
-  /** The commit was accepted while the group was so. */
-  accepted(request: OffsetCommitRequest, group: ClassicGroup | undefined): void {
-    const { memberId, generationId, groupInstanceId } = request
-    const isEmpty = group === undefined || group.state === 'empty'
-    if (generationId < 0 && isEmpty) return
-    const who = `${groupInstanceId ?? memberId} of generation ${generationId}`
-    const isMember = group?.member(memberId) !== undefined
-    demand(isMember, 'GRP-4', () => `${who} commits and is no member`)
-    demand(generationId === group?.generationId, 'GRP-4', () => {
-      return `${who} commits in generation ${group?.generationId}`
-    })
-    const owner = group?.staticMemberId(groupInstanceId ?? '')
-    demand(groupInstanceId === undefined || owner === memberId, 'GRP-4', () => {
-      return `${who} commits and is fenced by ${owner}`
-    })
-  }
+/**
+ * GRP-4: while a group has members, only they commit: with their current generation or epoch, or in
+ * a consumer group with an older one for partitions that they have held ever since.
+ */
+export function checkAcceptedCommit(request: OffsetCommitRequest, table: GroupTable): void {
+  const { groupId, memberId, generationId, groupInstanceId } = request
+  if (generationId < 0 && table.handleOf(groupId).isEmpty) return
+  const who = `${groupInstanceId ?? memberId} of generation ${generationId}`
+  const epoch = epochOf(table, groupId, memberId)
+  demand(epoch !== undefined, 'GRP-4', () => `${who} commits and is no member`)
+  const consumer = table.consumer.get(groupId)
+  const { assigned, revoking } = consumer?.assignmentOf(memberId) ?? {}
+  const held = new Map([...(assigned?.get('t') ?? []), ...(revoking?.get('t') ?? [])])
+  const isHeld = request.topics[0]?.partitions.every(({ partition }) => {
+    return (held.get(partition) ?? Infinity) <= generationId && generationId < (epoch ?? 0)
+  })
+  demand(generationId === epoch || isHeld === true, 'GRP-4', () => `${who} commits in ${epoch}`)
+  const owner = (consumer ?? table.classic.get(groupId))?.staticMemberId(groupInstanceId ?? '')
+  demand(groupInstanceId === undefined || owner === memberId, 'GRP-4', () => {
+    return `${who} commits and is fenced by ${owner}`
+  })
 }
 
 /**

@@ -1,45 +1,24 @@
-// A simulated consumer: joins, asks for its assignment, sends heartbeats, commits, and does all
-// that real ones do wrong: it is paused, killed, restarted, and goes on after it was given up.
+// A simulated classic member: joins, asks for its assignment, sends heartbeats, commits, and does
+// all that real ones do wrong: it is paused, killed, restarted, and goes on after it was given up.
 
-import type { Random } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { JoinReply, OffsetCommitReply, SyncReply } from '../../group/core/types.ts'
+import type { JoinReply, SyncReply } from '../../group/core/types.ts'
 import { assignCooperatively, assignEagerly, claim, partitionsOf } from './assignment.ts'
+import type { Answered } from './coordinator.ts'
+import { partitionCount, rebalanceTimeoutMs } from './settings.ts'
+import type { SimulatedMember, World } from './world.ts'
 
 interface ClientOptions {
   readonly name: string
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** Keeps what it owns through a rebalance. */
+  /** Keeps its partitions through a rebalance. */
   readonly isCooperative: boolean
-  readonly partitionCount: number
-  readonly sessionTimeoutMs: number
-  readonly rebalanceTimeoutMs: number
-  readonly random: Random
+  /** As the leader, it assumes that no member is cooperative. */
+  readonly assignsEagerly: boolean
 }
 
-/** What a client can do with the world. Answers arrive later, or never. */
-export interface World {
-  readonly nowMs: number
-  after(delayMs: number, run: () => void): void
-  join(client: Client, owned: Uint8Array, done: (reply: Answered<JoinReply>) => void): void
-  sync(
-    client: Client,
-    assignments: ReadonlyMap<string, Uint8Array>,
-    done: (reply: Answered<SyncReply>) => void,
-  ): void
-  heartbeat(client: Client, done: (reply: Answered<ErrorName>) => void): void
-  commit(client: Client, done: (reply: Answered<OffsetCommitReply>) => void): void
-  leave(client: Client): void
-  /** The client has taken what it owns now. */
-  taken(client: Client): void
-}
-
-export type Answered<Reply> =
-  | { readonly error: ErrorName; readonly reply: undefined }
-  | { readonly error: undefined; readonly reply: Reply }
-
-export class Client {
+export class Client implements SimulatedMember {
   readonly options: ClientOptions
   memberId = ''
   generationId = -1
@@ -120,10 +99,10 @@ export class Client {
       if (this.isPaused) this.#waiting.push(loop)
       else {
         run()
-        this.#world.after(periodMs + this.options.random.below(200), loop)
+        this.#world.coordinator.after(periodMs + this.#world.coordinator.random.below(200), loop)
       }
     }
-    this.#world.after(this.options.random.below(periodMs), loop)
+    this.#world.coordinator.after(this.#world.coordinator.random.below(periodMs), loop)
   }
 
   #join(): void {
@@ -136,7 +115,7 @@ export class Client {
     this.#world.join(this, metadata, answer => {
       this.#then(attempt, () => this.#joined(answer))
     })
-    this.#retryAfter(attempt, this.options.rebalanceTimeoutMs + 5_000)
+    this.#retryAfter(attempt, rebalanceTimeoutMs + 5_000)
   }
 
   #joined({ reply, error }: Answered<JoinReply>): void {
@@ -165,8 +144,7 @@ export class Client {
   }
 
   #sync(joined: JoinReply | undefined): void {
-    const { isCooperative, partitionCount } = this.options
-    const assign = isCooperative ? assignCooperatively : assignEagerly
+    const assign = this.options.assignsEagerly ? assignEagerly : assignCooperatively
     const isAssigning = joined !== undefined && joined.members.length > 0 && !joined.skipAssignment
     const assignments = isAssigning ? assign(joined.members, partitionCount) : new Map()
     const attempt = this.#attempt
@@ -236,7 +214,7 @@ export class Client {
 
   #commit(): void {
     if (this.owned.size === 0) return
-    this.#world.commit(this, () => {})
+    this.#world.commit(this)
   }
 
   #lose(): void {
@@ -247,12 +225,12 @@ export class Client {
   #joinSoon(): void {
     this.#attempt += 1
     const attempt = this.#attempt
-    this.#world.after(100, () => this.#then(attempt, () => this.#join()))
+    this.#world.coordinator.after(100, () => this.#then(attempt, () => this.#join()))
   }
 
   /** When nothing has been heard by then, begins again. */
   #retryAfter(attempt: number, delayMs: number): void {
-    this.#world.after(delayMs, () => {
+    this.#world.coordinator.after(delayMs, () => {
       this.#then(attempt, () => this.#join())
     })
   }

@@ -1,48 +1,75 @@
-// What must be true of a simulation at its end, when nothing goes wrong any more.
+// What must be true at the end of a simulation, when the faults have stopped.
 
-import type { ClassicGroup } from '../../group/core/classic/group.ts'
+import type { Groups } from '../../group/core/groups.ts'
 import type { TestShard } from '../test-shard.ts'
-import { Violation } from './checkers.ts'
-import type { Client } from './client.ts'
+import { demand } from './checkers.ts'
+import { ConsumerClient } from './consumer-client.ts'
+import { partitionCount } from './settings.ts'
+import type { SimulatedMember } from './world.ts'
 
-/** GRP-6: with nobody coming or going the group is stable, and its members own everything. */
+/**
+ * GRP-6: without membership changes the group is stable, and its members own every partition. It is
+ * a consumer group exactly if a member uses that protocol.
+ */
 export function demandStable(
-  clients: readonly Client[],
-  group: ClassicGroup | undefined,
-  partitionCount: number,
+  clients: readonly SimulatedMember[],
+  { groups: { table }, context }: TestShard,
+  groupId: string,
   when: string,
 ): void {
   const running = clients.filter(({ isRunning }) => isRunning)
-  const memberIds = new Set(running.map(({ memberId }) => memberId))
-  const members = new Set(group?.members.keys())
+  const consumer = table.consumer.get(groupId)
+  const { state, type } = table.handleOf(groupId).listed()
+  const memberIds = running.map(({ memberId }) => memberId).sort()
+  const members = [...((consumer ?? table.classic.get(groupId))?.members.keys() ?? [])].sort()
   const owned = running.flatMap(client => [...client.owned])
-  const isComplete = owned.length === partitionCount && new Set(owned).size === partitionCount
-  const isSame = members.symmetricDifference(memberIds).size === 0
-  if (group?.state === 'stable' && isSame && isComplete) return
-  const what = `${group?.state} with ${[...members]}, running are ${[...memberIds]}, owned ${owned}`
-  throw new Violation('GRP-6', `${group?.groupId} is ${what} ${when}`)
+  const wantsU = running.some(each => each instanceof ConsumerClient && each.wantsU)
+  const subscribed = wantsU ? context.topicByName('u') : undefined
+  const count = partitionCount + (subscribed?.partitionCount ?? 0)
+  const isComplete = owned.length === count && new Set(owned).size === count
+  const isOfType = (type === 'consumer') === running.some(each => each instanceof ConsumerClient)
+  const isStable = state === 'Stable' && `${members}` === `${memberIds}` && isComplete && isOfType
+  demand(isStable, 'GRP-6', () => {
+    const actual = `${state} (${type}) with ${members}; running: ${memberIds}; owned: ${owned}`
+    return `${groupId} is ${actual} ${when}`
+  })
 }
 
-/** Loading the log gives what serving it has made. */
-export function demandSameAfterLoading(
-  shard: TestShard,
-  groupId: string,
-  partitionCount: number,
-): void {
-  const loaded = shard.failOver()
-  const [a, b] = [shard, loaded].map(({ groups }) => {
-    return textOf(groups.groups.get(groupId)?.toRecord())
-  })
-  if (a !== b) throw new Violation('GRP-3', `${groupId} is ${a} and is loaded as ${b}`)
-  for (let partition = 0; partition < partitionCount; partition++) {
-    const [before, after] = [shard, loaded].map(each => {
-      return each.committedOffsetOf(groupId, 't', partition)
-    })
-    if (before === after) continue
-    throw new Violation('GRP-3', `${groupId} ${partition}: ${before} is loaded as ${after}`)
+/** Loading the log, also once it is compacted, gives the state that serving has produced. */
+export function demandSameAfterLoading(shard: TestShard, groupIds: readonly string[]): void {
+  for (const loaded of [shard.failOver(), shard.failOver({ compacts: true })]) {
+    for (const groupId of groupIds) {
+      const [before, after] = [shard, loaded].map(({ groups }) => textOf(groups, groupId))
+      demand(before === after, 'GRP-3', () => `${groupId} is ${before} and is loaded as ${after}`)
+    }
   }
 }
 
-function textOf(record: object | undefined): string {
-  return JSON.stringify(record, (key, value) => (key === 'stateWallMs' ? undefined : value))
+function textOf({ table, offsets }: Groups, groupId: string): string {
+  const group = table.consumer.get(groupId)
+  const members = [...(group?.members ?? [])].map(([memberId, member]) => {
+    return JSON.stringify(
+      [memberId, member, group?.targetOf(memberId), group?.assignmentOf(memberId)],
+      plain,
+    )
+  })
+  const partitions = Array.from({ length: partitionCount }, (_, partition) => [
+    offsets.get('committed', groupId, 't', partition)?.offset,
+    offsets.isInTransaction(groupId, 't', partition),
+  ])
+  const classic = table.classic.get(groupId)?.toRecord()
+  const state = [
+    classic,
+    group?.epoch,
+    group?.targetEpoch,
+    group?.patterns,
+    members.sort(),
+    partitions,
+  ]
+  return JSON.stringify(state, plain)
+}
+
+function plain(key: string, value: unknown): unknown {
+  if (value instanceof Map || value instanceof Set) return [...value]
+  return key === 'stateWallMs' ? undefined : value
 }

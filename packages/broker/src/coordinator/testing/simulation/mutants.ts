@@ -10,7 +10,7 @@ import type { Answer, Instant } from '../../runtime/core/outcome.ts'
 import type { GroupMachine } from '../test-shard.ts'
 import { claim } from './assignment.ts'
 import type { Rule } from './checkers.ts'
-import type { SimulationOptions } from './simulation.ts'
+import type { SimulationOptions } from './coordinator.ts'
 
 export interface Mutant {
   readonly name: string
@@ -22,7 +22,7 @@ export interface Mutant {
 type Decide = (operation: GroupOperation, at: Instant) => GroupOutcome
 
 /** Groups whose decisions go through `mutate`. */
-function deciding(mutate: (groups: Groups, decide: Decide) => Decide): Mutant['options'] {
+export function deciding(mutate: (groups: Groups, decide: Decide) => Decide): Mutant['options'] {
   return {
     wrap: groups => ({
       ...machineOf(groups),
@@ -31,11 +31,13 @@ function deciding(mutate: (groups: Groups, decide: Decide) => Decide): Mutant['o
   }
 }
 
-function machineOf(groups: Groups): GroupMachine {
+export function machineOf(groups: Groups): GroupMachine {
   return {
     decide: (operation, at) => groups.decide(operation, at),
-    replay: record => groups.replay(record),
-    committed: (record, at) => groups.committed(record, at),
+    replay: (record, producer) => groups.replay(record, producer),
+    committed: (record, at, producer) => groups.committed(record, at, producer),
+    replayMarker: marker => groups.replayMarker(marker),
+    committedMarker: () => groups.committedMarker(),
     apply: change => groups.apply(change),
     loaded: at => groups.loaded(at),
   }

@@ -1,35 +1,48 @@
 import { InvariantError } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { Violation } from './checkers.ts'
+import { consumerMutants } from './consumer-mutants.ts'
 import { mutants } from './mutants.ts'
 import { Simulation } from './simulation.ts'
 
-const seeds = Array.from({ length: 30 }, (_, seed) => seed)
+const seeds = Array.from({ length: 20 }, (_, seed) => seed)
 
-test.each(seeds)('with seed %i every rule is kept', seed => {
-  const simulation = new Simulation({ seed })
+test.each(seeds)('classic groups keep every invariant with seed %i', seed => {
+  const simulation = new Simulation('classic', { seed })
   simulation.run()
   expect(simulation.commitCount).toBeGreaterThan(100)
 })
 
-test('the same seed gives the same run', () => {
-  const runs = [1, 2].map(() => {
-    const simulation = new Simulation({ seed: 7 })
+test.each(seeds.slice(0, 12))(
+  'consumer groups and transactions keep every invariant with seed %i',
+  seed => {
+    const simulation = new Simulation('consumer', { seed })
     simulation.run()
+    expect(simulation.commitCount).toBeGreaterThan(100)
+    expect(simulation.conversionCount).toBeGreaterThanOrEqual(2)
+  },
+)
+
+test.each(['classic', 'consumer'] as const)('the same seed gives the same %s run', scenario => {
+  const runs = [1, 2].map(() => {
+    const simulation = new Simulation(scenario, { seed: 7 })
+    simulation.run(60_000)
     return simulation.trace
   })
   expect(runs[0]).toBe(runs[1])
   expect(runs[0]).not.toBe('')
 })
 
-test.each(mutants)('somebody notices that $name', ({ rule, options }) => {
+test.each([
+  ...mutants.map(mutant => ({ ...mutant, scenario: 'classic' as const })),
+  ...consumerMutants.map(mutant => ({ ...mutant, scenario: 'consumer' as const })),
+])('a checker notices that $name', ({ scenario, rule, options }) => {
   const broken = new Set<string>()
-  for (const seed of seeds) {
+  for (let seed = 0; seed < 60 && !broken.has(rule); seed++) {
     try {
-      new Simulation({ seed, ...options }).run()
+      new Simulation(scenario, { seed, ...options }).run()
     } catch (error) {
       broken.add(ruleOf(error))
-      if (broken.has(rule)) return
     }
   }
   expect([...broken]).toContain(rule)

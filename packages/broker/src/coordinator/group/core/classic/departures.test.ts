@@ -45,7 +45,7 @@ test('a leave and its retry are answered only when the departure is committed', 
 test('a departure is stored as a session timeout of zero, which any coordinator expires', () => {
   const shard = groupOf('a', 'b')
   shard.leave([{ memberId: 'b' }])
-  const stored = shard.groups.logged.get('g')?.members
+  const stored = shard.groups.table.logged.get('g')?.members
   expect(stored?.map(({ sessionTimeoutMs }) => sessionTimeoutMs)).toEqual([10_000, 0])
 })
 
@@ -84,7 +84,7 @@ test('the group becomes empty when its last stored member has left during a reba
   const next = shard.failOver()
   next.advance(0)
   expect(summary(next)).toBe('empty')
-  expect(next.groups.logged.get('g')?.members).toEqual([])
+  expect(next.groups.table.logged.get('g')?.members).toEqual([])
 })
 
 test('in-process members survive a fail-over within their run, and only that', () => {

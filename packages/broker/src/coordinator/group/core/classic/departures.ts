@@ -34,11 +34,8 @@ export function departureRecord(
  * an earlier run keeps its partitions for its restarted instance (KIP-345), until a rebalance
  * starts.
  */
-export function loadGroup(
-  record: GroupMetadataRecord,
-  runId: string | undefined,
-  effects: Effects,
-): ClassicGroup {
+export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
+  const { runId } = effects.context
   const group = ClassicGroup.fromRecord(record)
   let hasLostMembers = false
   for (const member of [...group.members.values()]) {

@@ -88,7 +88,7 @@ test('an expiry that empties the group is tried again until it can be logged', (
   shard.refusal = undefined
   shard.advance(1_000)
   expect(shard.groups.groups.get('g')).toMatchObject({ state: 'empty', generationId: 2 })
-  expect(shard.groups.logged.get('g')?.members).toEqual([])
+  expect(shard.groups.table.logged.get('g')?.members).toEqual([])
 })
 
 test('a heartbeat of who has never been in a generation does not cut its wait short', () => {

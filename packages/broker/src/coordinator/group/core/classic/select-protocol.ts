@@ -3,7 +3,7 @@
 import type { Member } from './member.ts'
 
 /** The names of the protocols that every member supports. */
-export function commonProtocols(members: Iterable<Member>): ReadonlySet<string> {
+export function commonProtocols(members: Iterable<Pick<Member, 'protocols'>>): ReadonlySet<string> {
   let common: Set<string> | undefined
   for (const { protocols } of members) {
     const names = new Set<string>()

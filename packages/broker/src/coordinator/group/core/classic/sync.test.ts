@@ -82,7 +82,7 @@ test('members the leader forgot get nothing, strangers it names are ignored', ()
   const assignments = ['a', 'x'].map(memberId => ({ memberId, assignment: new Uint8Array([1]) }))
   shard.sync({ memberId: 'a', assignments })
   expect(b.reply).toMatchObject({ error: 'NONE', assignment: new Uint8Array(0) })
-  const record = shard.groups.logged.get('g')
+  const record = shard.groups.table.logged.get('g')
   expect(record?.members.map(({ memberId }) => memberId)).toEqual(['a', 'b'])
 })
 

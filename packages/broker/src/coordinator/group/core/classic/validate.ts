@@ -1,6 +1,7 @@
-// Validates the member id and group instance id; shared by all requests from members.
+// Validates the senders of requests to a classic group.
 
 import type { ErrorName } from '@klamm/protocol/errors'
+import type { OffsetCommitRequest } from '../types.ts'
 import type { ClassicGroup } from './group.ts'
 
 export interface Identity {
@@ -20,4 +21,24 @@ export function validateMember(group: ClassicGroup, identity: Identity): ErrorNa
     if (owner !== memberId) return 'FENCED_INSTANCE_ID'
   }
   return group.member(memberId) === undefined ? 'UNKNOWN_MEMBER_ID' : 'NONE'
+}
+
+/**
+ * While a group has members, only a member of the current generation may commit; any other
+ * committer is a zombie (GRP-4). A transactional producer need not name a member, because its
+ * producer epoch fences it.
+ */
+export function validateCommit(group: ClassicGroup, request: OffsetCommitRequest): ErrorName {
+  const { generationId, memberId, groupInstanceId } = request
+  const isTransactional = request.producer !== undefined
+  if (generationId < 0 && group.state === 'empty') return 'NONE'
+  if (generationId < 0 && memberId === '' && groupInstanceId === undefined) {
+    return isTransactional ? 'NONE' : 'UNKNOWN_MEMBER_ID'
+  }
+  const error = validateMember(group, request)
+  if (error !== 'NONE') return error
+  if (generationId !== group.generationId) return 'ILLEGAL_GENERATION'
+  // Producers do not handle REBALANCE_IN_PROGRESS.
+  const isRebalancing = group.state === 'completingRebalance' && !isTransactional
+  return isRebalancing ? 'REBALANCE_IN_PROGRESS' : 'NONE'
 }

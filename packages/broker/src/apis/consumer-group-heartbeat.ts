@@ -1,0 +1,88 @@
+// ConsumerGroupHeartbeat (68, KIP-848): a member of a consumer group joins, renews its session,
+// confirms and receives assignments, and leaves. v1 subscribes by regular expression, and the
+// member generates its own id (KIP-1082).
+
+import { uuidFrom } from '@klamm/base'
+import {
+  ConsumerGroupHeartbeat,
+  type ConsumerGroupHeartbeatRequest,
+  type ConsumerGroupHeartbeatResponse,
+  errorCodes,
+} from '@klamm/protocol'
+import { joinEpoch } from '../coordinator/group/core/consumer/types.ts'
+import { compilePattern } from '../coordinator/group/topic-pattern.ts'
+import { consumerGroupsEnabled } from '../metadata/index.ts'
+import { handler } from '../request/handler.ts'
+import { owner } from '../security/principal.ts'
+import { hostOf } from '../security/remote-host.ts'
+import type { BrokerServices } from './services.ts'
+
+type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp' | 'random'>
+
+export const consumerGroupsDisabled =
+  'group.protocol=consumer needs the feature group.version 1. Run `klamm cluster upgrade` once ' +
+  'all brokers have this release, or use group.protocol=classic.'
+
+export const consumerGroupHeartbeat = handler({
+  schema: ConsumerGroupHeartbeat,
+  versions: [0, 1],
+  async handle(
+    { groups, metadata, hasCaughtUp, random }: Needs,
+    context,
+    request: ConsumerGroupHeartbeatRequest,
+  ): Promise<ConsumerGroupHeartbeatResponse> {
+    // With stale metadata, the feature would seem disabled and topics would seem deleted.
+    if (!hasCaughtUp()) return refused(errorCodes.NOT_COORDINATOR)
+    if (!consumerGroupsEnabled(metadata.image)) {
+      return refused(errorCodes.UNSUPPORTED_VERSION, consumerGroupsDisabled)
+    }
+    const { groupId, memberId, memberEpoch, rebalanceTimeoutMs } = request
+    const pattern = request.subscribedTopicRegex ?? undefined
+    const compiled = pattern ? compilePattern(pattern) : undefined
+    if (typeof compiled === 'string')
+      return refused(errorCodes.INVALID_REGULAR_EXPRESSION, compiled)
+    const { access } = context
+    const needsId = context.apiVersion === 0 && memberId === '' && memberEpoch === joinEpoch
+    const reply = await groups.consumerHeartbeat(
+      {
+        groupId,
+        memberId: needsId ? uuidFrom(random) : memberId,
+        memberEpoch,
+        instanceId: request.instanceId ?? undefined,
+        rackId: request.rackId ?? undefined,
+        rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? undefined : rebalanceTimeoutMs,
+        topics: request.subscribedTopicNames ?? undefined,
+        pattern,
+        assignor: request.serverAssignor ?? undefined,
+        owned: request.topicPartitions ?? undefined,
+        clientId: context.clientId ?? '',
+        clientHost: `/${hostOf(context.remoteAddress)}`,
+        isInProcess: context.principal === owner,
+        mayDescribe: topic => access.may('describe', 'topic', topic),
+      },
+      context.signal,
+    )
+    return {
+      throttleTimeMs: 0,
+      errorCode: errorCodes[reply.error],
+      errorMessage: reply.message ?? null,
+      memberId: reply.memberId ?? null,
+      memberEpoch: reply.memberEpoch,
+      heartbeatIntervalMs: reply.heartbeatIntervalMs,
+      assignment: reply.assignment === undefined ? null : { topicPartitions: reply.assignment },
+    }
+  },
+  refuse: (_request, errorCode) => refused(errorCode),
+})
+
+function refused(errorCode: number, message?: string): ConsumerGroupHeartbeatResponse {
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: message ?? null,
+    memberId: null,
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
+    assignment: null,
+  }
+}

@@ -1,0 +1,76 @@
+// TxnOffsetCommit (28): a transactional producer adds a group's offsets to its transaction. They
+// take effect with its commit marker. v2 leader epoch (KIP-320), v3 flexible and names the group
+// member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 adds the offsets partition to the transaction
+// (KIP-890), v6 topic ids, STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
+
+import {
+  type ErrorName,
+  KafkaError,
+  TxnOffsetCommit,
+  type TxnOffsetCommitRequest,
+  type TxnOffsetCommitResponse,
+} from '@klamm/protocol'
+import { offsetsTopic } from '../coordinator/group/group-config.ts'
+import { transactionsEnabled } from '../metadata/index.ts'
+import { handler } from '../request/handler.ts'
+import { commitResponse, commitTopics } from './commit-topics.ts'
+import type { BrokerServices } from './services.ts'
+
+type Needs = Pick<
+  BrokerServices,
+  'groups' | 'metadata' | 'hasCaughtUp' | 'partitions' | 'transactionVerifier'
+>
+
+export const txnOffsetCommit = handler({
+  schema: TxnOffsetCommit,
+  versions: [0, 6],
+  async handle(
+    { groups, metadata, hasCaughtUp, partitions, transactionVerifier }: Needs,
+    { apiVersion, signal },
+    request: TxnOffsetCommitRequest,
+  ): Promise<TxnOffsetCommitResponse> {
+    // With stale metadata, clients would conclude that existing topics do not exist.
+    if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
+    if (!transactionsEnabled(metadata.image)) {
+      throw new KafkaError('UNSUPPORTED_VERSION', 'transactions need transaction.version 1')
+    }
+    const { transactionalId, groupId, producerId, producerEpoch } = request
+    if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group id must not be empty')
+    const { partition } = partitions.find(undefined, offsetsTopic, groups.partitionFor(groupId))
+    if (partition?.leader === undefined) {
+      throw new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator of the group')
+    }
+    const producer = { producerId, producerEpoch }
+    const transactionVersion = apiVersion >= 5 ? 2 : 1
+    const claim = { transactionalId, ...producer, transactionVersion } as const
+    const verified = await transactionVerifier.verify(partition, claim)
+    // No await from here to the append: offsets after the marker would stay pending for ever.
+    const error = verified.error === 'NONE' && !verified.holds() ? retriable : verified.error
+    if (error !== 'NONE') {
+      throw new KafkaError(errorFor(error, apiVersion), 'the transaction could not be verified')
+    }
+    const naming = { image: metadata.image, isById: apiVersion >= 6 }
+    return commitTopics(request.topics, naming, topics => {
+      const commit = {
+        groupId,
+        generationId: request.generationIdOrMemberEpoch,
+        memberId: request.memberId,
+        groupInstanceId: request.groupInstanceId ?? undefined,
+        retentionMs: undefined,
+        knowsGroupIdNotFound: apiVersion >= 6,
+        producer,
+        topics,
+      }
+      return groups.commitOffsets(commit, signal)
+    })
+  },
+  refuse: (request, errorCode) => commitResponse(request.topics, () => errorCode),
+})
+
+/** Every client retries after this error, without looking for another group coordinator. */
+const retriable = 'COORDINATOR_LOAD_IN_PROGRESS'
+
+function errorFor(error: ErrorName, apiVersion: number): ErrorName {
+  if (error === 'COORDINATOR_NOT_AVAILABLE' || error === 'CONCURRENT_TRANSACTIONS') return retriable
+  return error === 'TRANSACTION_ABORTABLE' && apiVersion < 4 ? 'INVALID_TXN_STATE' : error
+}

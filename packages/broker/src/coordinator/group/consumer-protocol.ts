@@ -1,0 +1,39 @@
+// Reads and writes the subscriptions and assignments of classic members for the pure core, which
+// needs them when such members are in a consumer group.
+
+import {
+  DecodeError,
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+} from '@klamm/protocol'
+import type { ConsumerProtocol } from './core/context.ts'
+
+const latestVersion = 3
+
+export const consumerProtocol: ConsumerProtocol = {
+  decodeSubscription: bytes =>
+    unlessMalformed(() => {
+      const { topics, ownedPartitions, rackId } = decodeSubscription(bytes)
+      const version = Math.min(((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0), latestVersion)
+      return { version, topics, owned: ownedPartitions, rackId: rackId || undefined }
+    }),
+
+  decodeAssignment: bytes =>
+    unlessMalformed(() => {
+      const { assignedPartitions, userData } = decodeAssignment(bytes)
+      return { assigned: assignedPartitions, hasUserData: (userData?.length ?? 0) > 0 }
+    }),
+
+  encodeAssignment: (assignedPartitions, version) =>
+    encodeAssignment({ assignedPartitions, userData: null }, version),
+}
+
+function unlessMalformed<T>(decode: () => T): T | undefined {
+  try {
+    return decode()
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,143 @@
+// A classic group as the shard sees it: runs each operation on a copy of the group, which replaces
+// the group once the operation's records are appended. A group id that has only offsets, or is
+// unknown, is handled as an empty classic group.
+
+import { unreachable } from '@klamm/base'
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { Effects } from '../effects.ts'
+import type { GroupHandle } from '../handle.ts'
+import type { MemberOperation } from '../operation.ts'
+import type { GroupMetadataRecord } from '../records.ts'
+import { consumerProtocolType, subscribedTopics } from '../subscription.ts'
+import type { ListedGroup, OffsetCommitRequest } from '../types.ts'
+import { departureRecord } from './departures.ts'
+import { ClassicGroup } from './group.ts'
+import { extendSession, heartbeat } from './heartbeat.ts'
+import { join } from './join.ts'
+import { leave } from './leave.ts'
+import { metadataOf } from './member.ts'
+import { failedJoin, joinExpired, sessionExpired, syncExpired } from './rebalance.ts'
+import { groupStateNames } from './state.ts'
+import { sync } from './sync.ts'
+import { validateCommit } from './validate.ts'
+
+export class ClassicGroupHandle implements GroupHandle {
+  readonly isStored: boolean
+  readonly group: ClassicGroup
+  readonly #logged: GroupMetadataRecord | undefined
+
+  /** `logged` is the group's latest record in the log. */
+  constructor(groupId: string, group?: ClassicGroup, logged?: GroupMetadataRecord) {
+    this.isStored = group !== undefined
+    this.group = group ?? new ClassicGroup(groupId)
+    this.#logged = logged
+  }
+
+  get memberCount(): number {
+    return this.group.members.size
+  }
+
+  get isEmpty(): boolean {
+    return this.group.state === 'empty'
+  }
+
+  get idleSinceWallMs(): number | undefined {
+    const { pendingJoins, stateWallMs = 0 } = this.group
+    return this.isEmpty && pendingJoins.size === 0 ? stateWallMs : undefined
+  }
+
+  decide(operation: MemberOperation, effects: Effects): void {
+    if (operation.kind === 'heartbeat') {
+      // No copy: a heartbeat only sets a timer, and it is the most frequent operation.
+      effects.answer(operation.ticket, heartbeat(this.group, operation.request, effects))
+      return
+    }
+    const group = this.group.clone()
+    switch (operation.kind) {
+      case 'join': {
+        const { memberId } = operation.request
+        if (this.isStored || memberId === '') join(group, operation, effects)
+        else effects.answer(operation.ticket, failedJoin('UNKNOWN_MEMBER_ID', memberId))
+        break
+      }
+      case 'sync':
+        sync(group, operation, effects)
+        break
+      case 'leave':
+        effects.answer(operation.ticket, leave(group, operation.request, effects))
+        // A retry gets UNKNOWN_MEMBER_ID, which clients take as success: the departure must be
+        // durable.
+        effects.waitForAppended()
+        break
+      case 'sessionExpired':
+        sessionExpired(group, operation.memberId, effects)
+        break
+      case 'joinExpired':
+        joinExpired(group, effects)
+        break
+      case 'syncExpired':
+        syncExpired(group, operation.generationId, effects)
+        break
+      case 'rebalanceExpired':
+      case 'patternResolved':
+        // Left over from when the group was a consumer group.
+        return
+      default:
+        unreachable(operation)
+    }
+    this.#store(group, effects)
+  }
+
+  /** A valid commit outside a transaction also extends the member's session. */
+  validateCommit(request: OffsetCommitRequest, effects: Effects): ErrorName {
+    const error = validateCommit(this.group, request)
+    const isAlive = error === 'NONE' && request.producer === undefined
+    if (isAlive) extendSession(this.group, request.memberId, effects)
+    return error
+  }
+
+  validateFetch(): ErrorName {
+    return 'NONE'
+  }
+
+  subscribedTopics(): ReadonlySet<string> | 'all' | 'foreign' {
+    const { members, protocolType, protocolName } = this.group
+    if (!this.isEmpty && protocolType !== consumerProtocolType) return 'foreign'
+    const all = new Set<string>()
+    for (const member of members.values()) {
+      const topics = subscribedTopics(metadataOf(member, protocolName ?? member.protocols[0]?.name))
+      if (topics === undefined) return 'all'
+      for (const topic of topics) all.add(topic)
+    }
+    return all
+  }
+
+  listed(): ListedGroup {
+    const { groupId, protocolType = '', state } = this.group
+    return { groupId, protocolType, state: groupStateNames[state], type: 'classic' }
+  }
+
+  delete(effects: Effects): void {
+    const { groupId } = this.group
+    if (this.#logged !== undefined) effects.append({ kind: 'groupTombstone', groupId })
+    effects.change({ kind: 'groupRemoved', groupId })
+  }
+
+  #store(group: ClassicGroup, effects: Effects): void {
+    if (this.#logged === undefined && isUnused(group)) {
+      effects.change({ kind: 'groupRemoved', groupId: group.groupId })
+      return
+    }
+    // An operation with records has already appended the group with its current members.
+    if (this.#logged !== undefined && !effects.hasRecords) {
+      const departure = departureRecord(this.#logged, group)
+      if (departure !== undefined) effects.append(departure)
+    }
+    effects.change({ kind: 'groupChanged', group })
+  }
+}
+
+/** Whether the group has never had members and has no pending ones. */
+export function isUnused(group: ClassicGroup): boolean {
+  return group.state === 'empty' && group.generationId === 0 && group.pendingJoins.size === 0
+}

@@ -1,0 +1,51 @@
+// The input of an assignor, and its grouping by subscription. Most groups have one or a few
+// distinct subscriptions, so assignors work on those rather than on single members.
+
+import type { Topic } from '../../context.ts'
+import type { PartitionSet } from '../partitions.ts'
+
+export interface Subscriber {
+  readonly memberId: string
+  /** The subscribed topics that exist, sorted by name. */
+  readonly topics: readonly Topic[]
+  /** The member's previous target assignment. */
+  readonly previous: PartitionSet
+}
+
+/** Gives every partition of the subscribed topics to one subscriber. Returns all members. */
+export type Assignor = (subscribers: readonly Subscriber[]) => ReadonlyMap<string, PartitionSet>
+
+/** The members that have the same subscription. */
+export interface Cohort {
+  readonly index: number
+  readonly members: Subscriber[]
+  readonly topicIds: ReadonlySet<string>
+}
+
+export interface SubscribedTopic extends Topic {
+  readonly cohorts: Cohort[]
+}
+
+export function groupBySubscription(subscribers: readonly Subscriber[]): {
+  readonly cohorts: readonly Cohort[]
+  readonly topics: readonly SubscribedTopic[]
+} {
+  const cohorts = new Map<string, Cohort>()
+  const topics = new Map<string, SubscribedTopic>()
+  for (const subscriber of subscribers) {
+    const topicIds = subscriber.topics.map(({ id }) => id)
+    const key = topicIds.join()
+    let cohort = cohorts.get(key)
+    if (cohort === undefined) {
+      cohort = { index: cohorts.size, members: [], topicIds: new Set(topicIds) }
+      cohorts.set(key, cohort)
+      for (const topic of subscriber.topics) {
+        const subscribed = topics.get(topic.id) ?? { ...topic, cohorts: [] }
+        subscribed.cohorts.push(cohort)
+        topics.set(topic.id, subscribed)
+      }
+    }
+    cohort.members.push(subscriber)
+  }
+  return { cohorts: [...cohorts.values()], topics: [...topics.values()] }
+}

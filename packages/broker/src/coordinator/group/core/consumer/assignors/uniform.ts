@@ -1,0 +1,157 @@
+// The `uniform` assignor. Members keep their partitions, free partitions go to the subscriber with
+// the fewest, and partitions then move from the member with the most until no subscriber of a
+// partition has two fewer than its owner. With equal subscriptions, that moves as few as possible.
+
+import { Heap, present } from '@klamm/base'
+import { add, has, type PartitionSet } from '../partitions.ts'
+import {
+  type Cohort,
+  groupBySubscription,
+  type SubscribedTopic,
+  type Subscriber,
+} from './subscribers.ts'
+
+/** How many of a member's topics are compared to choose the partition that it gives away. */
+const maxCandidates = 16
+
+export function assignUniformly(subscribers: readonly Subscriber[]): Map<string, PartitionSet> {
+  const { cohorts, topics } = groupBySubscription(subscribers)
+  const pools = cohorts.map(cohort => new Pool(cohort))
+  const holders = pools.flatMap(pool => pool.holders)
+  const taken = keepPrevious(holders)
+  // Topics with few subscribers first, while those subscribers are not yet filled with others.
+  const sorted = topics
+    .map(topic => ({ topic, count: subscriberCount(topic) }))
+    .sort((a, b) => a.count - b.count)
+  for (const { topic } of sorted) {
+    const eligible = topic.cohorts.flatMap(({ index }) => pools[index] ?? [])
+    for (let partition = 0; partition < topic.partitionCount; partition++) {
+      if (has(taken, topic.id, partition)) continue
+      const poorest = eligible.map(pool => pool.poorest).reduce((a, b) => (b.load < a.load ? b : a))
+      poorest.give(topic.id, partition)
+    }
+  }
+  // Every move lowers the sum of the squared loads, so this ends.
+  while (balance(holders, pools) > 0);
+  return new Map(
+    holders.map(({ subscriber, partitions }) => [
+      subscriber.memberId,
+      new Map([...partitions].map(([topicId, list]) => [topicId, new Set(list)])),
+    ]),
+  )
+}
+
+/** A member and the partitions that it has so far. */
+class Holder {
+  readonly subscriber: Subscriber
+  readonly partitions = new Map<string, number[]>()
+  readonly pool: Pool
+  load = 0
+
+  constructor(subscriber: Subscriber, pool: Pool) {
+    this.subscriber = subscriber
+    this.pool = pool
+  }
+
+  give(topicId: string, partition: number): void {
+    const list = this.partitions.get(topicId) ?? []
+    list.push(partition)
+    this.partitions.set(topicId, list)
+    this.load += 1
+    this.pool.loadChanged(this)
+  }
+
+  /** Removes the partition that was given last, and moves its topic behind the others. */
+  take(topicId: string): number {
+    const list = this.partitions.get(topicId) ?? []
+    const partition = present(list.pop(), 'a member gives away only partitions that it has')
+    this.partitions.delete(topicId)
+    if (list.length > 0) this.partitions.set(topicId, list)
+    this.load -= 1
+    this.pool.loadChanged(this)
+    return partition
+  }
+}
+
+/** The members of a cohort, ordered by load. */
+class Pool {
+  readonly topicIds: ReadonlySet<string>
+  readonly holders: readonly Holder[]
+  /** Also contains outdated entries, which `poorest` drops. */
+  readonly #byLoad = new Heap<{ readonly holder: Holder; readonly load: number }>()
+
+  constructor({ topicIds, members }: Cohort) {
+    this.topicIds = topicIds
+    this.holders = members.map(member => new Holder(member, this))
+    for (const holder of this.holders) this.loadChanged(holder)
+  }
+
+  get poorest(): Holder {
+    for (;;) {
+      const { holder, load } = present(this.#byLoad.peek(), 'a cohort must have members')
+      if (holder.load === load) return holder
+      this.#byLoad.pop()
+    }
+  }
+
+  loadChanged(holder: Holder): void {
+    this.#byLoad.push(holder.load, { holder, load: holder.load })
+  }
+}
+
+function subscriberCount({ cohorts }: SubscribedTopic): number {
+  return cohorts.reduce((sum, { members }) => sum + members.length, 0)
+}
+
+/** Returns the partitions that stay where they are for now. */
+function keepPrevious(holders: readonly Holder[]): PartitionSet {
+  const taken = new Map<string, Set<number>>()
+  for (const holder of holders) {
+    const { topics, previous } = holder.subscriber
+    for (const { id, partitionCount } of topics) {
+      for (const partition of previous.get(id) ?? []) {
+        if (partition >= partitionCount || has(taken, id, partition)) continue
+        add(taken, id, partition)
+        holder.give(id, partition)
+      }
+    }
+  }
+  return taken
+}
+
+/** Lets the members give away partitions, the most loaded first. Returns the number of moves. */
+function balance(holders: readonly Holder[], pools: readonly Pool[]): number {
+  const donors = new Heap<Holder>()
+  for (const holder of holders) donors.push(-holder.load, holder)
+  let moves = 0
+  for (let donor = donors.pop(); donor !== undefined; donor = donors.pop()) {
+    let best: { readonly recipient: Holder; readonly topicId: string } | undefined
+    for (const { poorest: recipient } of pools) {
+      if (recipient.load >= (best?.recipient.load ?? donor.load - 1)) continue
+      const topicId = topicToMove(donor, recipient)
+      if (topicId !== undefined) best = { recipient, topicId }
+    }
+    if (best === undefined) continue
+    best.recipient.give(best.topicId, donor.take(best.topicId))
+    donors.push(-donor.load, donor)
+    moves += 1
+  }
+  return moves
+}
+
+/**
+ * Prefers the topic that is spread least evenly between the two, since topics differ in traffic.
+ */
+function topicToMove(donor: Holder, recipient: Holder): string | undefined {
+  let best: string | undefined
+  let bestSurplus = Number.NEGATIVE_INFINITY
+  let candidates = 0
+  for (const [topicId, { length }] of donor.partitions) {
+    if (!recipient.pool.topicIds.has(topicId)) continue
+    const surplus = length - (recipient.partitions.get(topicId)?.length ?? 0)
+    if (surplus > bestSurplus) [best, bestSurplus] = [topicId, surplus]
+    candidates += 1
+    if (candidates === maxCandidates) break
+  }
+  return best
+}

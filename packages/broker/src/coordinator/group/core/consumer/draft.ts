@@ -1,0 +1,32 @@
+// Lets an operation read its own records. Each record is applied to the group when it is written
+// and undone when the operation ends, so that deciding changes nothing, and the cost of an
+// operation depends on its records rather than on the size of the group.
+
+import type { Effects } from '../effects.ts'
+import type { ConsumerGroup } from './group.ts'
+import type { ConsumerGroupRecord } from './records.ts'
+
+/** A record without its group id. */
+type Written<R = ConsumerGroupRecord> = R extends unknown ? Omit<R, 'groupId'> : never
+
+export class Draft implements Disposable {
+  /** Includes the records written so far. */
+  readonly group: ConsumerGroup
+  readonly effects: Effects
+  readonly #undo: ConsumerGroupRecord[] = []
+
+  constructor(group: ConsumerGroup, effects: Effects) {
+    this.group = group
+    this.effects = effects
+  }
+
+  write(written: Written): void {
+    const record = { ...written, groupId: this.group.groupId }
+    this.#undo.push(this.group.replay(record))
+    this.effects.append(record)
+  }
+
+  [Symbol.dispose](): void {
+    for (const record of this.#undo.reverse()) this.group.replay(record)
+  }
+}

@@ -1,0 +1,196 @@
+// Admits, updates, replaces and removes the members of a consumer group, whichever protocol they
+// use, and runs their timers.
+
+import type { Effects } from '../effects.ts'
+import type { Draft } from './draft.ts'
+import { type ConsumerGroup, memberBytes, partitionBytes } from './group.ts'
+import { noPartitions } from './partitions.ts'
+import type { MemberMetadata } from './records.ts'
+import { settingsOf } from './settings.ts'
+import { type Failure, joinEpoch } from './types.ts'
+
+/** Checks that a member exists and, if it names an instance id, that it holds that id. */
+export function validateIdentity(
+  group: ConsumerGroup,
+  memberId: string,
+  instanceId: string | undefined,
+): Failure | undefined {
+  const holder = instanceId === undefined ? memberId : group.staticMemberId(instanceId)
+  if (holder === undefined || !group.members.has(holder)) return unknownMember(memberId)
+  if (holder === memberId) return undefined
+  return {
+    error: 'FENCED_INSTANCE_ID',
+    message: 'Another member has taken over this group.instance.id. Give each instance its own id.',
+  }
+}
+
+export function unknownMember(memberId: string): Failure {
+  const message = `Member ${memberId.slice(0, 200)} is not in the group. It must join again.`
+  return { error: 'UNKNOWN_MEMBER_ID', message }
+}
+
+/** A member's new metadata, and the member that it updates or replaces, if there is one. */
+export interface Admission {
+  readonly memberId: string
+  readonly member: MemberMetadata
+  readonly formerId: string | undefined
+}
+
+/** Checks the limits on size and memory. A member that needs no more memory always passes. */
+export function validateAdmission(
+  { group, effects }: Draft,
+  { memberId, member, formerId }: Admission,
+  availableBytes: number,
+): Failure | undefined {
+  const { maxSize } = effects.config.consumer
+  const former = formerId === undefined ? undefined : group.members.get(formerId)
+  if (former === undefined && group.members.size >= maxSize) {
+    const message = `The group has reached group.consumer.max.size (${maxSize} members).`
+    return { error: 'GROUP_MAX_SIZE_REACHED', message }
+  }
+  const formerBytes = former === undefined ? 0 : memberBytes(formerId ?? '', former)
+  const growthBytes =
+    memberBytes(memberId, member) - formerBytes + addedTopicsBytes(group, member.topics, effects)
+  return validateGrowth(group, growthBytes, availableBytes, effects)
+}
+
+export function validateGrowth(
+  group: ConsumerGroup,
+  growthBytes: number,
+  availableBytes: number,
+  { config: { maxBytes } }: Effects,
+): Failure | undefined {
+  if (growthBytes <= 0) return undefined
+  if (group.bytes + growthBytes > maxBytes) {
+    const message =
+      `The members and subscriptions of a group may use ${maxBytes} bytes, ` +
+      `but would use ${group.bytes + growthBytes}. Split the group.`
+    return { error: 'GROUP_MAX_SIZE_REACHED', message }
+  }
+  if (growthBytes <= availableBytes) return undefined
+  const message = 'The groups of this coordinator have used up their memory. Try again later.'
+  return { error: 'COORDINATOR_NOT_AVAILABLE', message }
+}
+
+/** The memory for assigning those of the topics that the group does not consume yet. */
+export function addedTopicsBytes(
+  group: ConsumerGroup,
+  names: ReadonlySet<string>,
+  { context }: Effects,
+): number {
+  const subscribed = group.subscribedTopics()
+  let count = 0
+  for (const name of names) {
+    if (!subscribed.has(name)) count += context.topicByName(name)?.partitionCount ?? 0
+  }
+  return count * partitionBytes
+}
+
+/**
+ * Stores the member. A successor of a static member takes over its partitions. Returns whether the
+ * group needs a new target assignment.
+ */
+export function admit(draft: Draft, { memberId, member, formerId }: Admission): boolean {
+  const { group } = draft
+  const former = formerId === undefined ? undefined : group.members.get(formerId)
+  if (formerId !== undefined && formerId !== memberId) {
+    const target = group.targetOf(formerId)
+    const { assigned } = group.assignmentOf(formerId)
+    eraseMember(draft, formerId)
+    draft.effects.endSession(group.groupId, formerId)
+    draft.write({ kind: 'memberMetadata', memberId, value: member })
+    draft.write({ kind: 'memberTarget', memberId, value: target })
+    const epochs = { epoch: joinEpoch, previousEpoch: joinEpoch }
+    const value = { ...epochs, state: 'stable', assigned, revoking: noPartitions } as const
+    draft.write({ kind: 'memberAssignment', memberId, value })
+  } else {
+    draft.write({ kind: 'memberMetadata', memberId, value: member })
+  }
+  if (former === undefined) return true
+  dropPatternIfUnused(draft, former.pattern)
+  const isSameSubscription = isSameSet(former.topics, member.topics)
+  return (
+    !isSameSubscription || former.pattern !== member.pattern || former.assignor !== member.assignor
+  )
+}
+
+/** Removes a member, which frees its partitions. The caller must advance the group epoch. */
+export function removeMember(draft: Draft, memberId: string): void {
+  const pattern = draft.group.members.get(memberId)?.pattern
+  eraseMember(draft, memberId)
+  draft.effects.endSession(draft.group.groupId, memberId)
+  dropPatternIfUnused(draft, pattern)
+}
+
+/** Deletes all records of the group. Session timers keep running. */
+export function eraseGroup(draft: Draft): void {
+  const { group } = draft
+  for (const memberId of [...group.members.keys()]) eraseMember(draft, memberId)
+  for (const pattern of [...group.patterns.keys()]) dropPatternIfUnused(draft, pattern)
+  draft.write({ kind: 'targetEpoch', value: undefined })
+  draft.write({ kind: 'groupEpoch', value: undefined })
+}
+
+/** Whether the member's process ended with an earlier run of the embedded cluster. */
+export function isOrphaned({ runId }: MemberMetadata, { context }: Effects): boolean {
+  return runId !== undefined && runId !== context.runId
+}
+
+export function extendSession(group: ConsumerGroup, memberId: string, effects: Effects): void {
+  const { groupId } = group
+  const { sessionTimeoutMs } = group.members.get(memberId)?.classic ?? settingsOf(groupId, effects)
+  effects.startSession(groupId, memberId, sessionTimeoutMs)
+}
+
+/** Starts or restarts the time in which the member must revoke partitions, rejoin or sync. */
+export function startRebalanceTimer(
+  group: ConsumerGroup,
+  memberId: string,
+  effects: Effects,
+): void {
+  const { groupId } = group
+  const timeoutMs = group.members.get(memberId)?.rebalanceTimeoutMs ?? 0
+  effects.startRebalanceTimer(groupId, memberId, timeoutMs)
+  effects.change({ kind: 'rebalanceTimerSet', groupId, memberId, isRunning: true })
+}
+
+export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effects: Effects): void {
+  if (!group.hasRebalanceTimer(memberId)) return
+  const { groupId } = group
+  effects.stopRebalanceTimer(groupId, memberId)
+  effects.change({ kind: 'rebalanceTimerSet', groupId, memberId, isRunning: false })
+}
+
+/**
+ * Starts the timers on a new coordinator. A static member of an earlier run keeps its partitions
+ * for its restarted instance, until the next target assignment.
+ */
+export function startTimers(group: ConsumerGroup, effects: Effects): void {
+  for (const [memberId, member] of group.members) {
+    const isGone = isOrphaned(member, effects) && member.instanceId === undefined
+    if (isGone) effects.startSession(group.groupId, memberId, 0)
+    else extendSession(group, memberId, effects)
+    const isRevoking = group.assignmentOf(memberId).state === 'unrevoked'
+    if (isRevoking) startRebalanceTimer(group, memberId, effects)
+  }
+}
+
+export function isSameSet(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  return a === b || (a.size === b.size && [...a].every(name => b.has(name)))
+}
+
+/** In the order that Kafka's coordinator requires when it replays them. */
+function eraseMember(draft: Draft, memberId: string): void {
+  draft.write({ kind: 'memberAssignment', memberId, value: undefined })
+  draft.write({ kind: 'memberTarget', memberId, value: undefined })
+  draft.write({ kind: 'memberMetadata', memberId, value: undefined })
+  stopRebalanceTimer(draft.group, memberId, draft.effects)
+}
+
+function dropPatternIfUnused(draft: Draft, pattern: string | undefined): void {
+  const { group, effects } = draft
+  if (pattern === undefined || group.isPatternUsed(pattern)) return
+  if (group.patterns.has(pattern))
+    draft.write({ kind: 'resolvedPattern', pattern, value: undefined })
+  effects.change({ kind: 'patternChecked', groupId: group.groupId, pattern, version: undefined })
+}

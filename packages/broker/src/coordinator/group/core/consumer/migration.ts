@@ -1,0 +1,184 @@
+// Converts a classic group into a consumer group and back, while its members keep consuming. Each
+// conversion is one batch that deletes the records of one type and writes those of the other.
+// Committed offsets are not affected.
+
+import { loadGroup } from '../classic/departures.ts'
+import { ClassicGroup } from '../classic/group.ts'
+import { type Member, metadataOf, noBytes } from '../classic/member.ts'
+import { answerWaiting } from '../classic/rebalance.ts'
+import { commonProtocols } from '../classic/select-protocol.ts'
+import type { Effects } from '../effects.ts'
+import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
+import { consumerProtocolType } from '../subscription.ts'
+import { assignmentBytes, classicMember, partitionsByName } from './classic-format.ts'
+import type { Draft } from './draft.ts'
+import type { ConsumerGroup } from './group.ts'
+import { eraseGroup, extendSession } from './members.ts'
+import { addAt, atEpoch, entriesOf, has, type PartitionSet } from './partitions.ts'
+import type { MemberMetadata } from './records.ts'
+import { advanceEpoch, hashTopics } from './target.ts'
+import type { Failure } from './types.ts'
+
+interface ConvertedMember {
+  readonly memberId: string
+  readonly metadata: MemberMetadata
+  readonly assigned: PartitionSet
+  /** The partitions that it owned when it last joined. */
+  readonly claimed: PartitionSet
+}
+
+/**
+ * Writes the records of `classic` as a consumer group into an empty draft, or returns why the group
+ * cannot be converted. Members keep their partitions, and their generation becomes their epoch.
+ */
+export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefined {
+  const { group, effects } = draft
+  const members = convertedMembers(classic, effects)
+  if (typeof members === 'string') {
+    const message = `The group is a classic group and cannot become a consumer group: ${members}.`
+    return { error: 'GROUP_ID_NOT_FOUND', message }
+  }
+  const epoch = classic.generationId
+  for (const { memberId, metadata, assigned, claimed } of members) {
+    // A cooperative member may still be consuming partitions that its assignment no longer lists.
+    const revoking = new Map<string, Map<number, number>>()
+    for (const [topicId, partition] of entriesOf(claimed)) {
+      if (!has(assigned, topicId, partition)) addAt(revoking, topicId, partition, 0)
+    }
+    const state = revoking.size > 0 ? 'unrevoked' : 'stable'
+    const held = { assigned: atEpoch(assigned, epoch), revoking }
+    draft.write({ kind: 'memberMetadata', memberId, value: metadata })
+    draft.write({ kind: 'memberTarget', memberId, value: assigned })
+    const value = { epoch, previousEpoch: epoch, state, ...held } as const
+    draft.write({ kind: 'memberAssignment', memberId, value })
+    extendSession(group, memberId, effects)
+  }
+  const topicsHash = hashTopics(group, effects.context)
+  draft.write({ kind: 'groupEpoch', value: { epoch, topicsHash, wallMs: effects.at.wallMs } })
+  draft.write({ kind: 'targetEpoch', value: { epoch, wallMs: 0 } })
+  // The classic group may have been rebalancing, so its assignment may be incomplete.
+  if (members.length > 0) advanceEpoch(draft)
+  for (const member of classic.members.values()) {
+    answerWaiting(member, 'REBALANCE_IN_PROGRESS', effects)
+  }
+  effects.stopJoinTimer(group.groupId)
+  effects.stopSyncTimer(group.groupId)
+  return undefined
+}
+
+/** Call after members have left or were fenced. */
+export function afterRemoval(draft: Draft): void {
+  if (!downgradeIfReady(draft)) advanceEpoch(draft)
+}
+
+/**
+ * Converts a group that has only classic members, once they all have the latest epoch: a classic
+ * group has one generation, and a member with another one would lose its partitions without being
+ * able to commit. Returns whether the group was converted.
+ */
+export function downgradeIfReady(draft: Draft): boolean {
+  const { group, effects } = draft
+  const { size } = group.members
+  if (size === 0 || group.classicCount < size) return false
+  if (!effects.config.consumer.mayDowngrade || size > effects.config.maxSize) return false
+  const generationId = group.targetEpoch.epoch
+  for (const memberId of group.members.keys()) {
+    if (group.assignmentOf(memberId).epoch !== generationId) return false
+  }
+  const members = classicMembers(group, effects)
+  const [first] = members
+  if (first === undefined) return false
+  const [protocolName] = commonProtocols(members)
+  // A departed member makes the group rebalance, also on a coordinator that loads this record.
+  const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
+  const record: GroupMetadataRecord = {
+    ...emptyRecord(group),
+    generationId,
+    protocolName,
+    leaderId: first.memberId,
+    stateWallMs: effects.at.wallMs,
+    members: [...members, { ...first, ...departed, assignment: noBytes }],
+  }
+  eraseGroup(draft)
+  effects.append(record)
+  effects.change({ kind: 'groupChanged', group: loadGroup(record, effects) })
+  return true
+}
+
+/** Converts a group without members, and returns the classic group with its record. */
+export function downgradeEmpty(draft: Draft): [ClassicGroup, GroupMetadataRecord] {
+  const record = emptyRecord(draft.group)
+  eraseGroup(draft)
+  draft.effects.append(record)
+  return [ClassicGroup.fromRecord(record), record]
+}
+
+function emptyRecord({ groupId, epoch }: ConsumerGroup): GroupMetadataRecord {
+  return {
+    kind: 'groupMetadata',
+    groupId,
+    protocolType: consumerProtocolType,
+    generationId: epoch.epoch,
+    protocolName: undefined,
+    leaderId: undefined,
+    stateWallMs: epoch.wallMs,
+    members: [],
+  }
+}
+
+function classicMembers(group: ConsumerGroup, { context }: Effects): GroupMetadataMember[] {
+  return [...group.members].flatMap(([memberId, member]) => {
+    const { instanceId, clientId, clientHost, runId, rebalanceTimeoutMs, classic } = member
+    if (classic === undefined) return []
+    const { assigned } = group.assignmentOf(memberId)
+    const assignment = assignmentBytes(assigned, classic.protocols, context)
+    const client = { memberId, groupInstanceId: instanceId, clientId, clientHost, runId }
+    return [{ ...client, ...classic, rebalanceTimeoutMs, assignment }]
+  })
+}
+
+/** Returns the members, or the reason why they cannot be converted. */
+function convertedMembers(classic: ClassicGroup, effects: Effects): ConvertedMember[] | string {
+  if (classic.members.size === 0) return []
+  const { mayUpgrade, maxSize } = effects.config.consumer
+  if (!mayUpgrade) return 'group.consumer.migration.policy allows this only for an empty group'
+  if (classic.protocolType !== consumerProtocolType) return 'its members are not consumers'
+  if (classic.members.size >= maxSize) return `it has reached group.consumer.max.size (${maxSize})`
+  const members: ConvertedMember[] = []
+  for (const member of classic.members.values()) {
+    // A member that still awaits its first generation owns nothing, and joins again.
+    if (member.isNew) continue
+    const converted = convertedMember(member, classic, effects)
+    if (typeof converted === 'string') return converted
+    members.push(converted)
+  }
+  return members
+}
+
+function convertedMember(
+  member: Member,
+  { protocolName }: ClassicGroup,
+  { context }: Effects,
+): ConvertedMember | string {
+  const { consumerProtocol } = context
+  const metadata = metadataOf(member, protocolName)
+  const subscription = consumerProtocol.decodeSubscription(
+    metadata.length > 0 ? metadata : (member.protocols[0]?.metadata ?? noBytes),
+  )
+  const assignment =
+    member.assignment.length === 0
+      ? { assigned: [], hasUserData: false }
+      : consumerProtocol.decodeAssignment(member.assignment)
+  if (subscription === undefined || assignment === undefined) {
+    return 'the subscription or assignment of a member is malformed'
+  }
+  if (assignment.hasUserData) {
+    return 'its assignor sends user data, which would be lost. Stop its members first'
+  }
+  return {
+    memberId: member.memberId,
+    metadata: classicMember(member, subscription),
+    assigned: partitionsByName(assignment.assigned, context),
+    claimed: partitionsByName(subscription.owned, context),
+  }
+}

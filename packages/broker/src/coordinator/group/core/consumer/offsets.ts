@@ -1,0 +1,40 @@
+// Decides which senders may commit and fetch the offsets of a consumer group (GRP-4).
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { OffsetCommitRequest, OffsetFetchRequest } from '../types.ts'
+import type { ConsumerGroup } from './group.ts'
+import { validateIdentity } from './members.ts'
+
+/**
+ * An older member epoch is accepted for partitions that the member has held since that epoch.
+ * Otherwise every heartbeat that overtakes a commit would fail it, and abort its transaction.
+ */
+export function validateCommit(group: ConsumerGroup, request: OffsetCommitRequest): ErrorName {
+  const { memberId, groupInstanceId, generationId, knowsGroupIdNotFound, producer } = request
+  if (generationId < 0 && group.members.size === 0) return 'NONE'
+  const isAnonymous = generationId < 0 && memberId === '' && groupInstanceId === undefined
+  if (isAnonymous && producer !== undefined) return 'NONE'
+  const failure = validateIdentity(group, memberId, groupInstanceId)
+  if (failure !== undefined) return failure.error
+  const isClassic = group.members.get(memberId)?.classic !== undefined
+  if (!isClassic && !knowsGroupIdNotFound && producer === undefined) return 'UNSUPPORTED_VERSION'
+  const { epoch, assigned, revoking } = group.assignmentOf(memberId)
+  if (generationId === epoch && epoch > 0) return 'NONE'
+  const isStillHeld = request.topics.every(({ topicId = '', partitions }) => {
+    return partitions.every(({ partition }) => {
+      const since = assigned.get(topicId)?.get(partition) ?? revoking.get(topicId)?.get(partition)
+      return since !== undefined && since <= generationId
+    })
+  })
+  if (isStillHeld && generationId < epoch) return 'NONE'
+  return isClassic || !knowsGroupIdNotFound ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH'
+}
+
+/** Only a sender that identifies itself as a member is checked. */
+export function validateFetch(group: ConsumerGroup, { member }: OffsetFetchRequest): ErrorName {
+  if (member === undefined) return 'NONE'
+  const known = group.members.get(member.memberId)
+  if (known === undefined) return 'UNKNOWN_MEMBER_ID'
+  if (member.memberEpoch === group.assignmentOf(member.memberId).epoch) return 'NONE'
+  return known.classic === undefined ? 'STALE_MEMBER_EPOCH' : 'ILLEGAL_GENERATION'
+}

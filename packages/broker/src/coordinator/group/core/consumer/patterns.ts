@@ -1,0 +1,36 @@
+// Subscriptions by regular expression. A heartbeat only notices that its member's pattern is out of
+// date; the driver matches it against the topic names and reports the result as an operation.
+
+import type { PatternResolvedOperation } from '../operation.ts'
+import type { Draft } from './draft.ts'
+import { namesBytes } from './group.ts'
+import { addedTopicsBytes, isSameSet, validateGrowth } from './members.ts'
+import { advanceEpoch } from './target.ts'
+import type { PatternRequest } from './types.ts'
+
+/** Requests a resolution if one is due. Returns whether the pattern is being resolved. */
+export function refreshPattern({ group, effects }: Draft, request: PatternRequest): boolean {
+  const { groupId, pattern } = request
+  const version = group.patternVersion(pattern)
+  if (version === effects.context.metadataVersion()) return false
+  if (version === 'resolving') return true
+  effects.change({ kind: 'patternChecked', groupId, pattern, version: 'resolving' })
+  effects.request(request)
+  return true
+}
+
+export function patternResolved(draft: Draft, operation: PatternResolvedOperation): void {
+  const { group, effects } = draft
+  const { groupId, pattern, topics, version, availableBytes } = operation
+  if (!group.isPatternUsed(pattern)) return
+  const known = group.patterns.get(pattern)?.topics
+  const growthBytes =
+    namesBytes(topics) - namesBytes(known ?? []) + addedTopicsBytes(group, topics, effects)
+  const failure = validateGrowth(group, growthBytes, availableBytes, effects)
+  // Past a memory limit the previous topics stay, and the next heartbeat tries again.
+  const checked = failure === undefined ? version : undefined
+  effects.change({ kind: 'patternChecked', groupId, pattern, version: checked })
+  if (failure !== undefined || (known !== undefined && isSameSet(known, topics))) return
+  draft.write({ kind: 'resolvedPattern', pattern, value: { topics, wallMs: effects.at.wallMs } })
+  advanceEpoch(draft)
+}

@@ -1,0 +1,34 @@
+// The timing of one consumer group: its own configs, or else the broker's.
+
+import type { Effects } from '../effects.ts'
+import type { Overridable } from './types.ts'
+
+export interface GroupSettings {
+  readonly sessionTimeoutMs: number
+  readonly heartbeatIntervalMs: number
+  readonly assignmentIntervalMs: number
+}
+
+export function settingsOf(groupId: string, { config, context }: Effects): GroupSettings {
+  const overrides = context.overridesOf(groupId)
+  const { consumer } = config
+  const session = effective(overrides.get('consumer.session.timeout.ms'), consumer.sessionTimeoutMs)
+  const heartbeat = effective(
+    overrides.get('consumer.heartbeat.interval.ms'),
+    consumer.heartbeatIntervalMs,
+  )
+  return {
+    sessionTimeoutMs: session,
+    // The two can be set independently, and no session may expire between two heartbeats.
+    heartbeatIntervalMs: heartbeat < session ? heartbeat : Math.ceil(session / 3),
+    assignmentIntervalMs: effective(
+      overrides.get('consumer.assignment.interval.ms'),
+      consumer.assignmentIntervalMs,
+    ),
+  }
+}
+
+/** An override is clamped, because the broker's range may have changed since it was set. */
+function effective(override: string | undefined, { value, min, max }: Overridable): number {
+  return override === undefined ? value : Math.min(Math.max(Number(override), min), max)
+}

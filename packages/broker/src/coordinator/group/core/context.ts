@@ -1,0 +1,45 @@
+// The inputs of a group shard that are not in its log: cluster metadata, per-group configs, and the
+// codec of the classic consumer protocol, which pure code cannot import.
+
+export interface Topic {
+  readonly id: string
+  readonly name: string
+  readonly partitionCount: number
+}
+
+export interface NamedPartitions {
+  readonly topic: string
+  readonly partitions: readonly number[]
+}
+
+export interface ClassicSubscription {
+  /** The version of the format, which the member's assignment must not exceed. */
+  readonly version: number
+  readonly topics: readonly string[]
+  readonly owned: readonly NamedPartitions[]
+  readonly rackId: string | undefined
+}
+
+export interface ClassicAssignment {
+  readonly assigned: readonly NamedPartitions[]
+  readonly hasUserData: boolean
+}
+
+/** The payloads of JoinGroup and SyncGroup. Decoding returns undefined for malformed bytes. */
+export interface ConsumerProtocol {
+  decodeSubscription(bytes: Uint8Array): ClassicSubscription | undefined
+  decodeAssignment(bytes: Uint8Array): ClassicAssignment | undefined
+  encodeAssignment(assigned: readonly NamedPartitions[], version: number): Uint8Array
+}
+
+export interface GroupContext {
+  /** The current run of an embedded cluster; see `JoinRequest`. */
+  readonly runId: string | undefined
+  readonly consumerProtocol: ConsumerProtocol
+  /** A number that changes whenever topic names, partition counts or permissions may have. */
+  metadataVersion(): number
+  topicByName(name: string): Topic | undefined
+  topicById(topicId: string): Topic | undefined
+  /** The configs that were set for one group, by name. */
+  overridesOf(groupId: string): ReadonlyMap<string, string>
+}

@@ -1,0 +1,167 @@
+// The groups of one shard, of all types. This is the only place that finds out a group's type: an
+// operation gets the handle of its group from here, or converts the group to the type it needs.
+
+import { assert, unreachable } from '@klamm/base'
+import { loadGroup } from './classic/departures.ts'
+import type { ClassicGroup } from './classic/group.ts'
+import { ClassicGroupHandle, isUnused } from './classic/handle.ts'
+import { Draft } from './consumer/draft.ts'
+import { ConsumerGroup } from './consumer/group.ts'
+import { ConsumerGroupHandle } from './consumer/handle.ts'
+import { consumerHeartbeat } from './consumer/heartbeat.ts'
+import { startTimers, unknownMember } from './consumer/members.ts'
+import { downgradeEmpty, upgrade } from './consumer/migration.ts'
+import type { ConsumerGroupRecord } from './consumer/records.ts'
+import { type ConsumerHeartbeatReply, failedHeartbeat, joinEpoch } from './consumer/types.ts'
+import type { Effects, GroupChange } from './effects.ts'
+import type { GroupHandle } from './handle.ts'
+import type { ConsumerHeartbeatOperation, JoinOperation } from './operation.ts'
+import type { GroupMetadataRecord, GroupTombstoneRecord } from './records.ts'
+import { consumerProtocolType } from './subscription.ts'
+
+/**
+ * Invariants: a group id has one type; every group in the log is in memory; a classic group that is
+ * only in memory has members or pending members, or has had a generation.
+ */
+export class GroupTable {
+  readonly #classic = new Map<string, ClassicGroup>()
+  /** The latest record of each classic group in the log. */
+  readonly #logged = new Map<string, GroupMetadataRecord>()
+  readonly #consumer = new Map<string, ConsumerGroup>()
+  #bytes = 0
+
+  get classic(): ReadonlyMap<string, ClassicGroup> {
+    return this.#classic
+  }
+
+  get logged(): ReadonlyMap<string, GroupMetadataRecord> {
+    return this.#logged
+  }
+
+  get consumer(): ReadonlyMap<string, ConsumerGroup> {
+    return this.#consumer
+  }
+
+  /** Approximate memory used by the groups. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  groupIds(): string[] {
+    return [...this.#classic.keys(), ...this.#consumer.keys()]
+  }
+
+  handleOf(groupId: string): GroupHandle {
+    const group = this.#consumer.get(groupId)
+    return group === undefined ? this.#classicHandle(groupId) : new ConsumerGroupHandle(group)
+  }
+
+  /** JoinGroup turns an empty consumer group into a classic group. */
+  join(operation: JoinOperation, effects: Effects): void {
+    const { groupId } = operation.request
+    const group = this.#consumer.get(groupId)
+    if (group === undefined || group.members.size > 0) {
+      this.handleOf(groupId).decide(operation, effects)
+      return
+    }
+    using draft = new Draft(group, effects)
+    new ClassicGroupHandle(groupId, ...downgradeEmpty(draft)).decide(operation, effects)
+  }
+
+  /** A member that joins creates the consumer group, or converts a classic group into one. */
+  consumerHeartbeat(
+    operation: ConsumerHeartbeatOperation,
+    effects: Effects,
+  ): ConsumerHeartbeatReply {
+    const { groupId, memberId, memberEpoch } = operation.request
+    const known = this.#consumer.get(groupId)
+    using draft = new Draft(known ?? new ConsumerGroup(groupId), effects)
+    if (known !== undefined) return consumerHeartbeat(draft, operation)
+    const classic = this.#classicHandle(groupId)
+    if (memberEpoch !== joinEpoch) {
+      // Removing the sender may have made its group classic. Clients rejoin after
+      // UNKNOWN_MEMBER_ID, but stop after GROUP_ID_NOT_FOUND.
+      const mayRejoin = classic.group.protocolType === consumerProtocolType
+      return failedHeartbeat(mayRejoin ? unknownMember(memberId) : this.notFound(groupId))
+    }
+    classic.delete(effects)
+    const failure = classic.isStored ? upgrade(draft, classic.group) : undefined
+    const reply = failure ? failedHeartbeat(failure) : consumerHeartbeat(draft, operation)
+    if (reply.error !== 'NONE') effects.discard()
+    return reply
+  }
+
+  /** The error for a request that needs a consumer group. */
+  notFound(groupId: string) {
+    const what = this.#classic.has(groupId) ? 'is not a consumer group' : 'not found'
+    return {
+      error: 'GROUP_ID_NOT_FOUND',
+      message: `Group ${groupId.slice(0, 200)} ${what}.`,
+    } as const
+  }
+
+  replay(record: GroupMetadataRecord | GroupTombstoneRecord | ConsumerGroupRecord): void {
+    const { groupId } = record
+    if (record.kind === 'groupMetadata') this.#logged.set(groupId, record)
+    else if (record.kind === 'groupTombstone') this.#logged.delete(groupId)
+    else {
+      const group = this.#consumer.get(groupId) ?? new ConsumerGroup(groupId)
+      this.#bytes -= group.bytes
+      group.replay(record)
+      this.#bytes += group.bytes
+      if (group.isDeleted) this.#consumer.delete(groupId)
+      else this.#consumer.set(groupId, group)
+    }
+  }
+
+  apply(change: GroupChange): void {
+    switch (change.kind) {
+      case 'groupChanged': {
+        const { group } = change
+        this.#bytes += group.bytes - (this.#classic.get(group.groupId)?.bytes ?? 0)
+        this.#classic.set(group.groupId, group)
+        break
+      }
+      case 'groupRemoved':
+        this.#bytes -= this.#classic.get(change.groupId)?.bytes ?? 0
+        this.#classic.delete(change.groupId)
+        break
+      case 'topicsChecked':
+      case 'patternChecked':
+      case 'rebalanceTimerSet':
+        this.#consumer.get(change.groupId)?.apply(change)
+        break
+      default:
+        unreachable(change)
+    }
+  }
+
+  /** Restores the groups and their timers at the end of the log. */
+  loaded(effects: Effects): void {
+    for (const record of this.#logged.values()) {
+      effects.change({ kind: 'groupChanged', group: loadGroup(record, effects) })
+    }
+    for (const group of this.#consumer.values()) startTimers(group, effects)
+  }
+
+  /** Throws InvariantError if an invariant is violated. */
+  check(): void {
+    let bytes = 0
+    for (const group of [...this.#classic.values(), ...this.#consumer.values()]) {
+      group.check()
+      bytes += group.bytes
+    }
+    assert(this.#bytes === bytes, 'the byte count must match the groups')
+    for (const [groupId, group] of this.#classic) {
+      assert(this.#logged.has(groupId) || !isUnused(group), 'an unused group must be removed')
+      assert(!this.#consumer.has(groupId), 'a group must have one type')
+    }
+    for (const groupId of this.#logged.keys()) {
+      assert(this.#classic.has(groupId), 'a group in the log must be in memory')
+    }
+  }
+
+  #classicHandle(groupId: string): ClassicGroupHandle {
+    return new ClassicGroupHandle(groupId, this.#classic.get(groupId), this.#logged.get(groupId))
+  }
+}

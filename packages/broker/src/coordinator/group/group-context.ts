@@ -1,0 +1,53 @@
+// Gives the group shards of a broker their view of the cluster's metadata.
+
+import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
+import { consumerProtocol } from './consumer-protocol.ts'
+import type { GroupContext, Topic } from './core/context.ts'
+
+export class ImageContext implements GroupContext {
+  readonly runId: string | undefined
+  readonly consumerProtocol = consumerProtocol
+  readonly #image: () => MetadataImage
+  /** The image that `#version` was last compared with. */
+  #seen: MetadataImage | undefined
+  #version = 0
+
+  constructor(image: () => MetadataImage, runId: string | undefined) {
+    this.#image = image
+    this.runId = runId
+  }
+
+  /** Leader and ISR changes, which are the most frequent, do not change the version. */
+  metadataVersion(): number {
+    const image = this.#image()
+    if (image === this.#seen) return this.#version
+    if (this.#seen === undefined || affectsSubscriptions(this.#seen, image)) this.#version += 1
+    this.#seen = image
+    return this.#version
+  }
+
+  topicByName(name: string): Topic | undefined {
+    return topicOf(this.#image().topics.byName(name))
+  }
+
+  topicById(topicId: string): Topic | undefined {
+    return topicOf(this.#image().topics.byId(topicId))
+  }
+
+  overridesOf(groupId: string): ReadonlyMap<string, string> {
+    return this.#image().configs.of('group', groupId)
+  }
+}
+
+function affectsSubscriptions(before: MetadataImage, after: MetadataImage): boolean {
+  // Users and configs such as super.users also decide which topics a client may describe.
+  const aspects = ['acls', 'users', 'configs'] as const
+  if (aspects.some(aspect => before[aspect] !== after[aspect])) return true
+  return before.topics
+    .differences(after.topics)
+    .some(topic => topic.before?.partitions.length !== topic.after?.partitions.length)
+}
+
+function topicOf(topic: TopicImage | undefined): Topic | undefined {
+  return topic && { id: topic.id, name: topic.name, partitionCount: topic.partitions.length }
+}

@@ -1,0 +1,61 @@
+// Matches subscription patterns against all topic names, outside any request: one pattern at a
+// time, and a limited amount of work per event loop iteration.
+
+import type { MetadataImage } from '../../metadata/index.ts'
+import type { PatternRequest } from './core/consumer/types.ts'
+import { compilePattern } from './topic-pattern.ts'
+
+/** Pattern size times name length, per event loop iteration: a few ms at worst. */
+const stepsPerTurn = 200_000
+
+export interface PatternResolverOptions {
+  readonly image: () => MetadataImage
+  /** See `GroupContext`. */
+  readonly metadataVersion: () => number
+  /** Resolves in a later event loop iteration. */
+  readonly nextTurn: () => Promise<void>
+}
+
+export interface Resolution {
+  readonly topics: ReadonlySet<string>
+  /** The metadata version that `topics` reflects. */
+  readonly version: number
+}
+
+/** The queue has at most one entry for each pattern of each group. */
+export class PatternResolver {
+  readonly #options: PatternResolverOptions
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(options: PatternResolverOptions) {
+    this.#options = options
+  }
+
+  /** Rejects with `signal.reason`. */
+  resolve(request: PatternRequest, signal: AbortSignal): Promise<Resolution> {
+    const resolution = this.#last.then(() => this.#match(request, signal))
+    this.#last = resolution.catch(() => {})
+    return resolution
+  }
+
+  async #match({ pattern, mayDescribe }: PatternRequest, signal: AbortSignal): Promise<Resolution> {
+    const { image, metadataVersion, nextTurn } = this.#options
+    signal.throwIfAborted()
+    await nextTurn()
+    const version = metadataVersion()
+    const topics = new Set<string>()
+    const compiled = compilePattern(pattern)
+    // A pattern that another release accepted may exceed this one's limits.
+    if (typeof compiled === 'string') return { topics, version }
+    let steps = 0
+    for (const { name } of image().topics.values()) {
+      if (compiled.matches(name) && mayDescribe(name)) topics.add(name)
+      steps += compiled.size * name.length
+      if (steps < stepsPerTurn) continue
+      steps = 0
+      signal.throwIfAborted()
+      await nextTurn()
+    }
+    return { topics, version }
+  }
+}

@@ -1,0 +1,74 @@
+// Compiles the regular expression of a subscription. RE2 never backtracks, but its cost grows with
+// the size of the pattern after counted repetitions are expanded, so that size is limited first.
+
+import { RE2JS, RE2JSException } from 're2js'
+import { excerpt } from '../../config/definition.ts'
+import { maxPatternSize } from '../../limits.ts'
+
+export interface TopicPattern {
+  /** An estimate of the steps needed for each character of a name. */
+  readonly size: number
+  /** Whether the pattern matches the whole name. */
+  matches(name: string): boolean
+}
+
+/** Returns the pattern, or an error message. */
+export function compilePattern(pattern: string): TopicPattern | string {
+  const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
+  // Case folding over a wide range of code points takes milliseconds per range.
+  if (/[^ -~]|\\x\{/.test(pattern)) {
+    return invalid('it must consist of printable ASCII without \\x{...}, as topic names do')
+  }
+  const size = expandedSize(pattern)
+  if (size > maxPatternSize) {
+    return invalid(`with repetitions expanded it must have at most ${maxPatternSize} characters`)
+  }
+  try {
+    const compiled = RE2JS.compile(pattern)
+    return { size, matches: name => compiled.testExact(name) }
+  } catch (error) {
+    if (!(error instanceof RE2JSException)) throw error
+    return invalid(excerpt(error.message))
+  }
+}
+
+const token = new RegExp(
+  [
+    /\\Q\\E|\(\?[imsU-]*\)/, // nothing: a repetition after it applies to the operand before it
+    /\\Q.*?(?:\\E|$)/, // quoted text
+    /\\[pP]\{\^?\w*\}|\\./, // an escape
+    /\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]?/, // a character class
+    /\{(\d+)(?:,(\d*))?\}/, // a counted repetition
+    /./,
+  ]
+    .map(({ source }, i) => (i === 0 ? `(${source})` : source))
+    .join('|'),
+  'g',
+)
+
+/** The length of the pattern if each `x{n,m}` were m copies of `x`. */
+function expandedSize(pattern: string): number {
+  if (pattern.length > maxPatternSize) return pattern.length
+  const outer: number[] = []
+  let size = 0
+  let lastSize = 0
+  for (const [text, nothing, min, max] of pattern.matchAll(token)) {
+    if (nothing !== undefined) continue
+    if (min !== undefined) {
+      const count = Math.max(Number(min), Number(max ?? 0), 1)
+      size += lastSize * (count - 1)
+      lastSize *= count
+    } else if (text === '(') {
+      outer.push(size)
+      size += 1
+    } else {
+      // A character class is one step, however long it is.
+      const added = text.startsWith('[') ? 1 : text.length
+      size += added
+      if (text === ')') lastSize = size - (outer.pop() ?? 0)
+      else lastSize = '?*+'.includes(text) ? lastSize + 1 : added
+    }
+    if (size > maxPatternSize) break
+  }
+  return size
+}
