@@ -19,6 +19,7 @@ export const exitCodes = {
 const missing: ReadonlySet<KafkaErrorCode> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
   'GROUP_ID_NOT_FOUND',
+  'TRANSACTIONAL_ID_NOT_FOUND',
   'BROKER_ID_NOT_REGISTERED',
 ])
 

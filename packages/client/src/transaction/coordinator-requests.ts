@@ -142,6 +142,7 @@ function partitionsReply(
 const advice: Readonly<Record<string, string>> = {
   INVALID_TRANSACTION_TIMEOUT:
     "; transactionTimeoutMs must not exceed the brokers' transaction.max.timeout.ms",
+  INVALID_TXN_STATE: '; the coordinator may have aborted the transaction after its timeout',
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: '; the user needs Write on this transactional id',
 }
 
