@@ -1,0 +1,83 @@
+// Runs Java programs with small heaps, each with a properties file and a log file.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
+import { eventually } from '../../eventually.ts'
+
+export type Properties = Readonly<Record<string, string | number | boolean>>
+
+/** A start, a rebalance or a failover takes this long at most, on a busy machine. */
+const progressLimitMs = 300_000
+
+const flags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx384m']
+
+export class Jvms implements AsyncDisposable {
+  /** For properties, logs, compiled classes and state. */
+  readonly directory: string
+  readonly #classPath: string
+  readonly #running = new Map<string, ChildProcess>()
+
+  constructor(libs: string, directory: string) {
+    this.directory = directory
+    this.#classPath = [join(libs, '*'), join(directory, 'classes')].join(delimiter)
+  }
+
+  /** Compiles a source file of this folder. */
+  async compile(file: string): Promise<void> {
+    const output = ['-d', join(this.directory, 'classes'), join(import.meta.dirname, file)]
+    await run('javac', [...flags.map(flag => `-J${flag}`), '-cp', this.#classPath, ...output])
+  }
+
+  /** `before` is the text of a properties file that `properties` add to or override. */
+  start(name: string, mainClass: string, properties: Properties, before = ''): void {
+    const file = join(this.directory, `${name}.properties`)
+    const lines = Object.entries(properties).map(([key, value]) => `${key}=${value}\n`)
+    writeFileSync(file, before + lines.join(''))
+    const log = openSync(join(this.directory, `${name}.log`), 'a')
+    const settings = [
+      `-Djava.io.tmpdir=${this.directory}`,
+      '-Dorg.slf4j.simpleLogger.showDateTime=true',
+    ]
+    const args = [...flags, ...settings, '-cp', this.#classPath, mainClass, file]
+    this.#running.set(name, spawn('java', args, { stdio: ['ignore', log, log] }))
+    closeSync(log)
+  }
+
+  /** Ends the process with SIGKILL. */
+  async kill(name: string): Promise<void> {
+    const child = this.#running.get(name)
+    this.#running.delete(name)
+    if (child === undefined || hasExited(child)) return
+    child.kill('SIGKILL')
+    await once(child, 'exit')
+  }
+
+  /** Polls twice a second until the condition holds. Rejects if a program exits by itself. */
+  async until(what: string, condition: () => Promise<boolean>): Promise<void> {
+    const attempt = async (): Promise<true | undefined> => {
+      for (const [name, child] of this.#running) {
+        if (hasExited(child)) throw new Error(`${name} exited while waiting for ${what}`)
+      }
+      if (await condition()) return true
+      await new Promise(resolve => setTimeout(resolve, 500))
+      return undefined
+    }
+    await eventually(attempt, what, progressLimitMs)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#running.keys()].map(name => this.kill(name)))
+  }
+}
+
+function hasExited(child: ChildProcess): boolean {
+  return child.exitCode !== null || child.signalCode !== null
+}
+
+/** Runs a command to its end. Rejects unless it succeeds. */
+export async function run(command: string, args: readonly string[]): Promise<void> {
+  const [code] = await once(spawn(command, args, { stdio: 'inherit' }), 'exit')
+  if (code !== 0) throw new Error(`${command} ${args.join(' ')} exited with code ${code}`)
+}

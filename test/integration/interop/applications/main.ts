@@ -1,0 +1,87 @@
+// npm run interop:apps: Kafka Streams, Kafka Connect and MirrorMaker 2 on three Klamm brokers,
+// while brokers and the applications are killed. Needs a JDK, and Maven for the jars.
+
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { startCluster } from '@klamm/cluster'
+import { Command, Option } from 'commander'
+import { Site } from '../site.ts'
+import { connect } from './connect.ts'
+import { Jvms, run } from './jvm.ts'
+import { mirror } from './mirror.ts'
+import { streams } from './streams.ts'
+import type { Trial } from './trial.ts'
+
+interface Options {
+  readonly app: readonly ('streams' | 'connect' | 'mirror')[]
+  readonly source?: string
+  readonly bootstrap?: string
+  readonly libs?: string
+}
+
+const program = new Command('interop:apps')
+  .description('runs Kafka Streams, Kafka Connect and MirrorMaker 2 while brokers are killed')
+  .addOption(
+    new Option('--app <names...>', 'the applications to run; mirror needs --source')
+      .choices(['streams', 'connect', 'mirror'])
+      .default(['streams', 'connect']),
+  )
+  .option('--source <servers>', 'the cluster that MirrorMaker copies from')
+  .option('--bootstrap <servers>', 'use this cluster instead of starting one; no broker is killed')
+  .option('--libs <directory>', "use these jars, such as a Kafka distribution's, instead of Maven")
+  .parse()
+const options = program.opts<Options>()
+if (options.app.includes('mirror') && options.source === undefined) {
+  program.error('--app mirror needs --source, the bootstrap servers of the cluster to copy from')
+}
+
+const directory = mkdtempSync(join(tmpdir(), 'klamm-apps-'))
+try {
+  await runAll(options.libs ?? (await fetchJars()))
+  rmSync(directory, { recursive: true })
+} catch (error) {
+  console.error(error)
+  console.error(`FAILED; the logs are in ${directory}`)
+  process.exit(1)
+}
+
+async function fetchJars(): Promise<string> {
+  const profile = options.app.includes('mirror') ? ['-Pmirror'] : []
+  const libs = join(import.meta.dirname, '../../../../.cache', `interop-jars${profile.length}`)
+  if (existsSync(libs)) return libs
+  const pom = ['-q', '-B', '-f', join(import.meta.dirname, 'pom.xml'), ...profile]
+  await run('mvn', [...pom, 'dependency:copy-dependencies', `-DoutputDirectory=${libs}`])
+  return libs
+}
+
+async function runAll(libs: string): Promise<void> {
+  await using cluster = options.bootstrap === undefined ? await startOwnCluster() : undefined
+  await cluster?.ready()
+  await using site = new Site(cluster?.bootstrapServers ?? `${options.bootstrap}`.split(','))
+  for (const name of options.app) {
+    const log = (line: string): void => console.log(`${name}: ${line}`)
+    await using jvms = new Jvms(libs, directory)
+    const trial: Trial = { site, jvms, cluster, log }
+    log(`ok, ${await { streams, connect, mirror: mirrorFromSource }[name](trial)}`)
+  }
+  if (cluster === undefined) await site.cleanUp()
+}
+
+async function mirrorFromSource(trial: Trial): Promise<string> {
+  await using source = new Site(`${options.source}`.split(','))
+  try {
+    return await mirror(trial, source)
+  } finally {
+    await source.cleanUp()
+  }
+}
+
+function startOwnCluster() {
+  return startCluster({
+    mode: 'process',
+    dataDirectory: join(directory, 'cluster'),
+    logLevel: 'error',
+    config: { 'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 3 },
+  })
+}
