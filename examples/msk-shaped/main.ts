@@ -5,6 +5,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ProvisionedCluster, parseProvision } from '@klamm/cluster/provision'
 import { Kafka, logLevel } from 'kafkajs'
 import { makeCertificate } from './certificate.ts'
@@ -45,11 +46,12 @@ try {
       // Without keys a retry of KafkaJS may go to another partition, and the next order gets lost.
       const key = `${sent}`
       await producer.send({ topic: 'orders', messages: [{ key, value: key.padEnd(valueBytes) }] })
+      await sleep(50)
     }
   })()
 
   for (let grown = 0; grown < 2; ) {
-    await new Promise(resolve => setTimeout(resolve, 200))
+    await sleep(200)
     const { operations = [] } = (await cluster.status()) ?? {}
     grown = operations.filter(({ kind, state }) => kind === 'expand' && state === 'done').length
   }

@@ -1,24 +1,23 @@
-// 100,000 frames, half of them with a meaning: the broker lives, answers and serves the honest.
+// 10,000 frames, half of them well-formed: the broker keeps running, responds to them, and serves a
+// well-behaved client. `npm run fuzz` sends more.
 
 import { expect, test } from 'vitest'
 import { RequestMeter } from '../../packages/broker/src/metrics/request-meter.ts'
 import { method } from '../simulation/mutations/mutation.ts'
 import { fuzz } from './fuzz.ts'
 
-const frames = Number(process.env.FUZZ_FRAMES ?? 100_000)
-const seeds = [1, 2, 3, 4]
+const frames = Number(process.env.FUZZ_FRAMES ?? 10_000)
 
-test.each(seeds)('a broker among attackers serves the honest (seed %d)', async seed => {
-  const count = Math.ceil(frames / seeds.length)
-  const { violations, answers, refused, served } = await fuzz(seed, count)
+test('a broker that receives malformed frames keeps serving a well-behaved client', async () => {
+  const { violations, answers, refused, served } = await fuzz(1, frames)
   expect(violations).toEqual([])
   // Otherwise it would not have been an attack, or nobody would have been there to be harmed.
-  expect(answers).toBeGreaterThan(count / 3)
-  expect(refused).toBeGreaterThan(count / 50)
-  expect(served).toBeGreaterThan(count / 50)
+  expect(answers).toBeGreaterThan(frames / 3)
+  expect(refused).toBeGreaterThan(frames / 50)
+  expect(served).toBeGreaterThan(frames / 50)
 })
 
-test('a broker that keeps the frames it was sent is found out', async () => {
+test('a broker that leaks request frames is caught', async () => {
   const kept: Uint8Array[] = []
   const undo = method(RequestMeter.prototype, 'begin', original => {
     return function (frame, ...more) {

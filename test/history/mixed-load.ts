@@ -14,6 +14,8 @@ export interface MixedLoadOptions extends Place {
   readonly random: Random
   /** Of each call, to one partition. */
   readonly recordsPerCall: number
+  /** After each call; 0 by default, which is full load. */
+  readonly sendPauseMs?: number
   /** How long a member of a group lives, at most, in ms. */
   readonly maxLifeMs: number
   /** Whether members go without a word: their group waits until their sessions end. */
@@ -123,11 +125,12 @@ export class MixedLoad {
     producer: RecordedProducer,
     partition: number,
   ): Promise<string | undefined> {
-    const { recordsPerCall, onAcked } = this.#options
+    const { recordsPerCall, sendPauseMs = 0, onAcked } = this.#options
     const failure = await producer.send(partition, recordsPerCall)
     if (failure !== undefined) return failure.error
     this.ackedCount += recordsPerCall
     onAcked?.(partition, name)
+    if (sendPauseMs > 0) await this.#pause(sendPauseMs)
     return undefined
   }
 

@@ -2,6 +2,9 @@
 // standard error, and how it ends.
 
 import { spawn } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import type { Cluster } from '@klamm/cluster'
@@ -12,17 +15,24 @@ import { testCluster } from './test-cluster.ts'
 
 const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 
+const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-cli-'))
+
 let cluster: Cluster
 
 beforeAll(async () => {
-  cluster = await testCluster()
+  // On disk: the health test needs a finite amount of free space.
+  cluster = await testCluster({ dataDirectory, durability: 'os' })
   await using producer = cluster.client().producer()
   await klamm('topic', 'create', 'letters', '-p', '2', '-c', 'retention.ms=100000')
   const messages = ['a', 'b', 'c'].map(value => ({ key: 'k', value }))
   await producer.send({ topic: 'letters', messages })
 })
 
-afterAll(() => cluster?.close())
+afterAll(async () => {
+  await cluster?.close()
+  rmSync(dataDirectory, { recursive: true })
+})
+
 afterEach(() => vi.restoreAllMocks())
 
 function klamm(...args: string[]) {
@@ -57,7 +67,7 @@ test('topics are listed, described, changed, given partitions and deleted', asyn
   expect(await json('topic', 'ls')).toMatchObject([{ topic: 'letters' }])
 })
 
-test('records are read to the end, and groups remember, lag and go elsewhere', async () => {
+test('consume reads to the end; groups commit, report lag, seek and are deleted', async () => {
   const all = ['consume', 'letters', '--from', 'start', '--exit']
   expect(await klamm(...all)).toEqual({ code: 0, out: 'a\nb\nc\n', err: '' })
   expect((await klamm(...all, '-n', '1', '--print', 'key')).out).toBe('k\ta\n')
@@ -91,7 +101,7 @@ test('the oldest records of a topic are deleted, by time or all', async () => {
   expect((await trim('--yes', '--before', 'end', '-p', '7')).code).toBe(3)
 })
 
-test('it ends when nobody reads its results any more', async () => {
+test('consume exits when its standard output is closed', async () => {
   const args = ['-b', cluster.bootstrapServers.join(','), 'consume', 'letters', '--from', 'start']
   const child = spawn(process.execPath, [main, ...args])
   child.stdout.destroy()
@@ -100,7 +110,7 @@ test('it ends when nobody reads its results any more', async () => {
   expect(await ended).toBe(0)
 })
 
-test('a record that is refused ends it, though more lines could come', async () => {
+test('produce exits at a rejected record, although its input is still open', async () => {
   const args = ['-b', cluster.bootstrapServers.join(','), 'produce', 'letters', '-p', '7']
   const child = spawn(process.execPath, [main, ...args])
   child.stdin.write('a\n')
@@ -113,7 +123,7 @@ test('a record that is refused ends it, though more lines could come', async () 
   child.stdin.destroy()
 })
 
-test('quotas are listed, set and taken away', async () => {
+test('quotas are listed, set and deleted', async () => {
   expect((await klamm('quota', 'set', 'producer_byte_rate=5')).code).toBe(2)
   const batch = ['--client-id', 'batch']
   await klamm('quota', 'set', ...batch, 'producer_byte_rate=5000000', 'request_percentage=50')
@@ -130,7 +140,7 @@ test('quotas are listed, set and taken away', async () => {
   expect(await json('quota', 'ls')).toEqual([])
 })
 
-test('a cluster tells how it is, and says so by how the command ends', async () => {
+test('cluster commands report state, and the exit code of cluster health reflects it', async () => {
   // The default health page may belong to any other program on this machine.
   vi.spyOn(globalThis, 'fetch').mockRejectedValue(new Error('no health page'))
   const { clusterId, brokers } = await json('cluster', 'info')
@@ -171,7 +181,7 @@ test('a cluster tells how it is, and says so by how the command ends', async () 
   expect((await klamm('cluster', 'health', '--wait')).code).toBe(0)
 })
 
-test('what does not exist or is misspelt has its own exit code', async () => {
+test('missing resources and usage errors have their own exit codes', async () => {
   expect((await klamm('topic', 'describe', 'nothing')).code).toBe(3)
   expect((await klamm('broker', 'drain', '9')).code).toBe(3)
   expect((await klamm('user', 'delete', 'nobody')).code).toBe(3)

@@ -79,7 +79,7 @@ test('acks 0, acks 1 and all reach the log in the order of the calls', async () 
   expect(read.map(({ value }) => value)).toEqual(['0', '1', '2', '3', '4', '5'])
 })
 
-test('a topic is created on the first send, a mistake is told', async () => {
+test('the first send creates the topic; an invalid name or an oversized record is rejected', async () => {
   const kafka = new Kafka({ brokers: cluster.bootstrapServers })
   await using producer = kafka.producer()
   const [result] = await producer.send({ topic: 'made-by-send', messages: [{ value: '0' }] })
@@ -97,7 +97,7 @@ test('a topic is created on the first send, a mistake is told', async () => {
 
 test('while brokers are killed and come back, each record is stored once and in order', async () => {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-producer-'))
-  const brokers = await testCluster({ dataDirectory })
+  const brokers = await testCluster({ dataDirectory, mode: 'worker' })
   try {
     const topic = await newTopic(brokers, 'ledger', 6)
     const kafka = new Kafka({ brokers: brokers.bootstrapServers, requestTimeoutMs: 5_000 })

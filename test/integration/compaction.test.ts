@@ -101,10 +101,10 @@ async function readByKafkaJs(topic: string, lastOffset: number): Promise<Read[]>
   return read
 }
 
-test('of every key the last value stays, at its offset; deleted keys go', async () => {
+test('the last value of every key stays at its offset, and deleted keys are removed', async () => {
   await makeTopic('profiles', { 'cleanup.policy': 'compact', 'delete.retention.ms': '1' })
   const versions = Array.from({ length: 30 }, (_, i) => [`user ${i % 3}`, `version ${i}`] as const)
-  await send('profiles', [...versions, ['user 1', null], ['last', 'stays']])
+  await send('profiles', [...versions, ['user 1', null], ['last', 'again']])
   // The deletion itself is deleted when the log is compacted another time.
   await eventually(async () => {
     await send('profiles', [['last', 'again']])
@@ -126,7 +126,7 @@ test('of every key the last value stays, at its offset; deleted keys go', async 
   expect(await readByKafkaJs('profiles', end - 1)).toEqual(expected)
 })
 
-test('with compact,delete old records go as well, though they are the last of their key', async () => {
+test('with compact,delete an old record is removed although it is the last of its key', async () => {
   const hourMs = 3_600_000
   const configs = { 'cleanup.policy': 'compact,delete', 'retention.ms': `${2 * hourMs}` }
   await makeTopic('sessions', configs)
@@ -192,7 +192,7 @@ test('gzip batches of 1,500 similar JSON values of 4 kB are stored, read and com
   expect(read).toEqual(expected)
 })
 
-test('groups are where they were when their offsets were compacted and another broker loads them', async () => {
+test('committed offsets survive compaction and a change of coordinator', async () => {
   await makeTopic('orders', {})
   const groups = ['billing', 'shipping', 'archive', 'search', 'audit']
   await using own = cluster.client().admin()

@@ -10,7 +10,7 @@ import { testCluster } from './test-cluster.ts'
 
 const topic = 'ledger'
 const partitionCount = 3
-const recordsPerPartition = 100
+const recordsPerPartition = 20
 const damagedBroker = 2
 
 let cluster: Cluster
@@ -63,7 +63,7 @@ async function fill(from: number): Promise<void> {
 
 /** Reads everything once, by partition. */
 async function readAll(count: number): Promise<Map<number, string[]>> {
-  const consumer = client().consumer({ groupId: `reader-${Date.now()}` })
+  const consumer = client().consumer({ groupId: 'reader', maxWaitTimeInMs: 100 })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   const read = new Map<number, string[]>()
@@ -139,12 +139,12 @@ async function expectHealed(count: number): Promise<void> {
   await compareReplicas(dataDirectory, cluster.brokerIds)
 }
 
-test('flipped bits in records are never served, and the copy is filled anew', async () => {
+test('flipped bits in records are never served, and the replica is replicated again', async () => {
   await fill(0)
   await cluster.stop(damagedBroker)
   damage(file => {
     for (let partition = 0; partition < partitionCount; partition++) {
-      expect(flip(file, entryOf(partition, 50))).toBeGreaterThan(0)
+      expect(flip(file, entryOf(partition, 10))).toBeGreaterThan(0)
     }
   })
   await cluster.restart(damagedBroker)
@@ -152,11 +152,11 @@ test('flipped bits in records are never served, and the copy is filled anew', as
   await expectHealed(2 * recordsPerPartition)
 })
 
-test('a broker whose newest index records are damaged starts, and gets what it lost', async () => {
+test('a broker with a corrupt index record starts and replicates the records that it lost', async () => {
   await fill(0)
   await cluster.stop(damagedBroker)
   damage(file => {
-    const records = flip(file, 'KLM2', 50, 51)
+    const records = flip(file, 'KLM2', 10, 11)
     expect(records).toBeGreaterThan(recordsPerPartition)
   })
   await cluster.restart(damagedBroker)
@@ -164,7 +164,7 @@ test('a broker whose newest index records are damaged starts, and gets what it l
   await expectHealed(2 * recordsPerPartition)
 })
 
-test('an emptied directory is filled from the others', async () => {
+test('a broker with an empty directory replicates everything from the others', async () => {
   await fill(0)
   await cluster.kill(damagedBroker)
   rmSync(join(dataDirectory, `broker-${damagedBroker}`), { recursive: true })

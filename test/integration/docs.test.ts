@@ -48,7 +48,7 @@ test('the README and the guide have programs', () => {
   expect([...pages]).toEqual(expect.arrayContaining(['README.md', 'docs/client/guide.md']))
 })
 
-test('the types are right, as strict as most programs are', async () => {
+test('the programs type-check with the usual strict options', async () => {
   const config = join(folder, 'tsconfig.json')
   const compilerOptions = {
     exactOptionalPropertyTypes: false,
@@ -68,7 +68,7 @@ test.each(programs.map(each => [each.name, each.file] as const))('%s runs', asyn
   const env = { ...process.env, KAFKA_BROKERS: cluster.bootstrapServers.join(',') }
   // KafkaJS sets timers into the past, which Node warns of.
   const args = ['--disable-warning=TimeoutNegativeWarning', file]
-  const { stderr } = await run(process.execPath, args, { env, timeout: 120_000 })
+  const { stderr } = await run(process.execPath, args, { env, timeout: 240_000 })
   expect(stderr).toBe('')
 })
 

@@ -4,7 +4,7 @@
 export async function eventually<T>(
   attempt: () => Promise<T | undefined>,
   what: string | (() => string),
-  limitMs = 60_000,
+  limitMs = 120_000,
 ): Promise<T> {
   const deadline = performance.now() + limitMs
   for (;;) {

@@ -1,13 +1,14 @@
 // The programs in examples/, started as their readers start them.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, expect, test } from 'vitest'
+import { ProvisionedCluster } from '@klamm/cluster/provision'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
 
 const running: Program[] = []
@@ -99,7 +100,7 @@ function outcome(service: string, path: string): Promise<object> {
   }, `the end of ${path}`)
 }
 
-test('background tasks: done, done at the third attempt, refused, given up', async () => {
+test('background tasks: a webhook is delivered, retried, rejected or abandoned', async () => {
   await using receiver = await startReceiver((path, count) => {
     if (path === '/late') return count < 3 ? 503 : 200
     return { '/well': 200, '/gone': 410 }[path] ?? 500
@@ -121,7 +122,7 @@ test('background tasks: done, done at the third attempt, refused, given up', asy
   await program.stop()
 })
 
-test('background tasks: service and workers are killed at work, and nothing is lost', async () => {
+test('background tasks: service and workers are killed while busy, and nothing is lost', async () => {
   const isOpen = Promise.withResolvers<number>()
   await using receiver = await startReceiver(() => isOpen.promise)
   const program = new Program('background-tasks')
@@ -155,10 +156,18 @@ test('one topic, three readers: it prints what its README says', async () => {
 })
 
 /** Nine brokers take their time on a busy machine. */
-const timeout = 400_000
+const timeout = 600_000
 
-test('msk-shaped: a cluster lives as its README says, and loses nothing', { timeout }, async () => {
-  const program = new Program('msk-shaped')
+test('msk-shaped: the output matches its README, and no record is lost', { timeout }, async () => {
+  const TMPDIR = mkdtempSync(join(tmpdir(), 'klamm-msk-'))
+  // A provisioned cluster outlives a killed program, and would keep its ports from later runs.
+  onTestFinished(async () => {
+    for (const home of readdirSync(TMPDIR).filter(name => /^klamm-\w{6}$/.test(name))) {
+      await new ProvisionedCluster(join(TMPDIR, home), 'shop').destroy()
+    }
+    rmSync(TMPDIR, { recursive: true })
+  })
+  const program = new Program('msk-shaped', { TMPDIR })
   // KafkaJS has Node warn of its timers.
   expect([
     await program.ended,

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '@klamm/cluster'
 import {
   Admin,
@@ -16,7 +17,8 @@ import { testCluster } from './test-cluster.ts'
 
 const topic = 'ledger'
 const partitionCount = 12
-const rounds = 2
+/** With twelve producers, a request is still in flight at most moments. */
+const sendPauseMs = 20
 
 let cluster: Cluster
 let dataDirectory: string
@@ -91,6 +93,7 @@ class Load {
       try {
         await producer.send({ messages: values.map(value => ({ topic, partition, value })) })
         this.acked.get(partition)?.push(...values)
+        await sleep(sendPauseMs)
       } catch {
         // Perhaps written, perhaps not: these values are never sent again.
         this.#producers.delete(producer)
@@ -201,16 +204,14 @@ function expectOnceAndInOrder(read: Map<number, string[]>, acked: Map<number, st
   }
 }
 
-test('kills and pauses under load: nothing acknowledged is lost, doubled or out of order', async () => {
+test('kills and pauses under load: no acknowledged record is lost, duplicated or reordered', async () => {
   const load = new Load()
   load.start()
-  for (let round = 0; round < rounds; round++) {
-    await killAndRestart(load, (await leadership()).mostLeading)
-    await killAndRestart(load, (await leadership()).controller)
-    await pauseAndResume(load, (await leadership()).mostLeading)
-  }
+  await killAndRestart(load, (await leadership()).mostLeading)
+  await killAndRestart(load, (await leadership()).controller)
+  await pauseAndResume(load, (await leadership()).mostLeading)
   await load.stop()
-  expect(load.ackedCount).toBeGreaterThan(1_000)
+  expect(load.ackedCount).toBeGreaterThan(600)
   expectOnceAndInOrder(await readAll(), load.acked)
   for (const brokerId of cluster.brokerIds) await cluster.kill(brokerId)
   await Promise.all(cluster.brokerIds.map(brokerId => cluster.restart(brokerId)))

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto'
 import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Cluster } from '@klamm/cluster'
+import type { Cluster, ClusterMode } from '@klamm/cluster'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
@@ -21,9 +21,9 @@ function directoryIn(parent: string): Disposable & { readonly path: string } {
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) }
 }
 
-async function clusterIn(directory: string): Promise<Cluster> {
+async function clusterIn(dataDirectory: string, mode: ClusterMode = 'inline'): Promise<Cluster> {
   const config = { [reserve]: 250 * mebibyte }
-  return testCluster({ dataDirectory: directory, metricsPort: 0, logLevel: 'silent', config })
+  return testCluster({ dataDirectory, mode, metricsPort: 0, logLevel: 'silent', config })
 }
 
 /** `retries`: 0 shows what the broker answers. */
@@ -47,7 +47,7 @@ async function send(cluster: Cluster, topic: string, value: string | Buffer): Pr
 
 /** What a new consumer gets, after the group has taken note of it. */
 async function consume(cluster: Cluster, topic: string, groupId: string): Promise<string> {
-  const consumer = kafkaJs(cluster).consumer({ groupId })
+  const consumer = kafkaJs(cluster).consumer({ groupId, maxWaitTimeInMs: 100 })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
   const { promise, resolve } = Promise.withResolvers<string>()
@@ -71,7 +71,7 @@ async function health(cluster: Cluster): Promise<Health> {
   return (await (await fetch(`${cluster.metricsUrl}/healthz`)).json()) as Health
 }
 
-test('the reserve is a config: raised it makes producers wait, lowered it lets them go on', async () => {
+test('raising the reserve blocks producers, and lowering it lets them continue', async () => {
   using directory = directoryIn(tmpdir())
   await using cluster = await clusterIn(directory.path)
   await using admin = cluster.client().admin()
@@ -95,7 +95,7 @@ test('the reserve is a config: raised it makes producers wait, lowered it lets t
   await sent
 })
 
-test('a broker takes no more of its disk than its volume has, which may grow at any time', async () => {
+test('a broker uses no more disk space than its volume has, and the volume can grow', async () => {
   using directory = directoryIn(tmpdir())
   await using cluster = await clusterIn(directory.path)
   await using admin = cluster.client().admin()
@@ -103,22 +103,22 @@ test('a broker takes no more of its disk than its volume has, which may grow at 
     admin.alterConfigs({
       resources: [{ type: 'broker', name: '', configs: { 'log.dir.max.bytes': `${bytes}` } }],
     })
-  await setVolume(60 * mebibyte)
+  await setVolume(30 * mebibyte)
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })
   await untilRefused(cluster, 'orders', randomBytes(mebibyte - 1_000))
   const sizes = await admin.describeLogDirs()
   for (const { totalBytes, usableBytes } of sizes.flatMap(({ logDirs }) => logDirs)) {
-    expect(totalBytes).toBe(60 * mebibyte)
+    expect(totalBytes).toBe(30 * mebibyte)
     expect(usableBytes).toBeGreaterThan(0)
   }
   await using patient = cluster.client().producer()
   const sent = patient.send({ topic: 'orders', messages: [{ value: 'patient' }] })
-  await setVolume(120 * mebibyte)
+  await setVolume(60 * mebibyte)
   await sent
   expect(cluster.failures).toEqual([])
 })
 
-test('a broker without room is not waited for, and comes back when it has some', async () => {
+test('a broker with a full disk leaves the ISR, and rejoins when it has free space', async () => {
   using directory = directoryIn(tmpdir())
   // Else who falls behind is left alone after a while, whatever the reason.
   const config = { 'replica.lag.time.max.ms': 86_400_000 }
@@ -156,7 +156,7 @@ const disk = mountSmallDisk(400)
 afterAll(() => disk?.[Symbol.dispose]())
 
 test.skipIf(disk === undefined)(
-  'producers that fill the disk are refused in time, and go on when a topic is deleted',
+  'producers that fill the disk are rejected in time, and continue when a topic is deleted',
   async () => {
     using directory = directoryIn(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path)
@@ -182,7 +182,7 @@ test.skipIf(disk === undefined)(
 )
 
 test.skipIf(disk === undefined)(
-  'a topic that may only be so large makes room by itself, long before its next check is due',
+  'a full disk triggers size-based retention before its next check is due',
   async () => {
     using directory = directoryIn(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path)
@@ -197,10 +197,10 @@ test.skipIf(disk === undefined)(
 )
 
 test.skipIf(disk === undefined)(
-  'a disk that others fill to the last byte ends no broker',
+  'no broker crashes when another program fills the disk to the last byte',
   async () => {
     using directory = directoryIn(disk?.path ?? '')
-    await using cluster = await clusterIn(directory.path)
+    await using cluster = await clusterIn(directory.path, 'worker')
     await using admin = cluster.client().admin()
     await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })
     await send(cluster, 'orders', 'first')

@@ -21,6 +21,7 @@ import { testCluster } from './test-cluster.ts'
 const topic = 'orders'
 const partitionCount = 2
 const recordsPerCall = 5
+const clients = ['klamm', 'kafkajs', 'platformatic']
 /** Of each group, before its members have met all that there is. */
 const enoughCommits = 10
 
@@ -36,7 +37,7 @@ let checkCount = 0
 
 const harms: readonly Harm[] = [
   {
-    what: 'some batches are acknowledged and thrown away',
+    what: 'some batches are acknowledged and discarded',
     rule: 'lost-write',
     apply: () =>
       method(ProducerStates.prototype, 'check', () => {
@@ -48,7 +49,7 @@ const harms: readonly Harm[] = [
       }),
   },
   {
-    what: 'a retry is stored once more',
+    what: 'a retry is stored twice',
     rule: 'duplicate',
     fault: { api: 'Produce', loses: 'answer', times: 5 },
     apply: () =>
@@ -57,7 +58,7 @@ const harms: readonly Harm[] = [
       }),
   },
   {
-    what: 'the end that clients are told lies before what they were told once',
+    what: 'the reported end offset moves backwards',
     rule: 'end-regress',
     apply: () => {
       const firstTold = new Map<string, number>()
@@ -134,26 +135,24 @@ async function run(options: RunOptions = {}): Promise<readonly HistoryEvent[]> {
     ...place,
     random,
     recordsPerCall,
+    sendPauseMs: 50,
     maxLifeMs: 3_000,
     membersVanish: false,
     isCompacted,
   })
   load.start()
   if (fault !== undefined) await cluster.faults.answer(fault)
-  const hasCommitted = async () => {
+  const commitCounts = (): number[] => {
     const commits = history.flatMap(each => {
       return each.event === 'invoke' && each.commits !== undefined ? each.process : []
     })
-    return (
-      ['klamm', 'kafkajs', 'platformatic'].every(client => {
-        return commits.filter(name => name.startsWith(client)).length >= enoughCommits
-      }) || undefined
-    )
+    return clients.map(client => commits.filter(name => name.startsWith(client)).length)
   }
+  const hasCommitted = async () => Math.min(...commitCounts()) >= enoughCommits || undefined
   const questionCount = () => {
     return history.filter(each => each.event === 'invoke' && each.asksEnds).length
   }
-  await eventually(hasCommitted, 'commits of every group')
+  await eventually(hasCommitted, () => `commits of ${clients}, not only ${commitCounts()}`)
   const isShorter = async () => (await firstOffset(cluster)) > 0 || undefined
   if (isCompacted) await eventually(isShorter, 'the first record is compacted away')
   // From now on there are records: who asks where partitions end is told so at least twice.
@@ -211,7 +210,7 @@ function damaged(
   })
 }
 
-test('what three clients are told by good brokers fits together, and any damage shows', async () => {
+test('the history of three clients is consistent, and the checker notices each change to it', async () => {
   const history = await run()
   const { explanations } = await verdictOf(() => history)
   expect(explanations).toEqual([])
@@ -221,7 +220,7 @@ test('what three clients are told by good brokers fits together, and any damage 
   }
 })
 
-test('of a compacted topic the last value of every key is there, and it shows if not', async () => {
+test('a compacted topic keeps the last value of every key, and the checker notices a lost one', async () => {
   const history = await run({ isCompacted: true })
   const { explanations } = await verdictOf(() => history)
   expect(explanations).toEqual([])

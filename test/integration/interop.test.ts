@@ -1,5 +1,5 @@
-// Each client does what each behaviour says, against Klamm in every mode. Against any other
-// cluster: `npm run interop:kafka -- --bootstrap HOST:PORT`.
+// Every behaviour of every client against an inline cluster, and a few against the other modes.
+// `npm run interop:kafka -- --bootstrap HOST:PORT` runs all of them against any cluster.
 
 import type { ClusterMode } from '@klamm/cluster'
 import { afterAll, expect, test } from 'vitest'
@@ -18,8 +18,14 @@ const lacking: Readonly<Record<string, string>> = {
 
 const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
 
-// Started here, for the tests are made of what the clients say of themselves. All at once: most of
-// the time they wait.
+/**
+ * The modes differ in how brokers are started and connected, not in how they handle a request.
+ * These behaviours cover replication, the group coordinator and forwarding to the controller.
+ */
+const inEveryMode = /: zstd$|^an idempotent producer|^a group goes on|^topics are created/
+
+// The clusters start before the tests are defined, because the list depends on what the clients
+// support. The tests run concurrently: they mostly wait.
 const clusters = await Promise.all(
   modes.map(async mode => {
     const cluster = await testCluster({ mode })
@@ -36,7 +42,9 @@ afterAll(async () => {
 
 const cells = clusters.flatMap(({ mode, site }) => {
   const opened = [...clients.values()].map(open => open(site.brokers))
-  return cellsOf(site, opened).map(cell => ({ ...cell, mode }))
+  return cellsOf(site, opened)
+    .filter(({ behaviour }) => mode === 'inline' || inEveryMode.test(behaviour))
+    .map(cell => ({ ...cell, mode }))
 })
 
 test.concurrent.for(cells)('$mode, $client: $behaviour', async (cell, { skip }) => {

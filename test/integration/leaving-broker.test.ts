@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
-test('a broker is forgotten once it is stopped, and once nothing is on it alone', async () => {
-  await using cluster = await testCluster({ mode: 'inline', durability: 'memory', zones: 4 })
+test('a broker can be removed once it is stopped and holds the only replica of no partition', async () => {
+  await using cluster = await testCluster({ durability: 'memory', zones: 4, metricsPort: 0 })
   const run = (...args: string[]) => klamm('-b', cluster.bootstrapServers[0] ?? '', ...args)
   await using admin = cluster.client().admin()
   const on = (topic: string, ...replicas: number[]) => {
@@ -24,7 +24,8 @@ test('a broker is forgotten once it is stopped, and once nothing is on it alone'
   expect(shared?.partitions[0]?.replicas.toSorted()).toEqual([1, 2, 3])
   expect((await run('topic', 'delete', 'lonely', '--yes')).code).toBe(0)
   expect((await run('broker', 'remove', '4')).code).toBe(0)
-  expect((await run('cluster', 'health', '--wait')).code).toBe(0)
+  const page = ['--page', `${cluster.metricsUrl}/healthz`]
+  expect((await run('cluster', 'health', '--wait', ...page)).code).toBe(0)
   const { voters } = await admin.describeQuorum()
   expect(voters.map(({ replicaId }) => replicaId).toSorted()).toEqual([1, 2, 3])
   expect((await run('broker', 'remove', '4')).code).toBe(3)

@@ -32,7 +32,7 @@ beforeAll(async () => {
   const isReady = async () => {
     // Who asks for the coordinator has it made.
     await client.ask(FindCoordinator, 1, { key: 'first' })
-    return (await join('first')) === 'NONE' ? true : undefined
+    return (await join()) === 'NONE' ? true : undefined
   }
   await eventually(isReady, 'a coordinator for groups')
 })
@@ -92,21 +92,22 @@ async function produce(): Promise<void> {
   await producer.send({ topic: 'there', messages: [{ value: 'x'.repeat(500) }] })
 }
 
-async function join(groupId = newName()): Promise<string> {
-  const { errorCode } = await client.ask(JoinGroup, 3, {
+async function join(groupId = newName(), version = 3): Promise<string> {
+  const { errorCode } = await client.ask(JoinGroup, version, {
     groupId,
     sessionTimeoutMs: 10_000,
-    rebalanceTimeoutMs: 100,
+    rebalanceTimeoutMs: 60_000,
     protocolType: 'consumer',
     protocols: [{ name: 'range', metadata: new Uint8Array() }],
   })
   return errorNameOf(errorCode)
 }
 
+/** From version 4 on, a group with space responds immediately with MEMBER_ID_REQUIRED. */
 async function joinAsSecond(): Promise<string> {
   const groupId = newName()
   await join(groupId)
-  return join(groupId)
+  return join(groupId, 4)
 }
 
 async function commit(): Promise<string> {
@@ -145,7 +146,7 @@ const probes: readonly (readonly [string, Value, () => Promise<unknown>, unknown
   ['max.request.partition.size.limit', 1, partitionsPerPage, 2, 1],
   ['group.min.session.timeout.ms', 20_000, () => join(), 'NONE', 'INVALID_SESSION_TIMEOUT'],
   ['group.max.session.timeout.ms', 7_000, () => join(), 'NONE', 'INVALID_SESSION_TIMEOUT'],
-  ['group.max.size', 1, joinAsSecond, 'NONE', 'GROUP_MAX_SIZE_REACHED'],
+  ['group.max.size', 1, joinAsSecond, 'MEMBER_ID_REQUIRED', 'GROUP_MAX_SIZE_REACHED'],
   ['offset.metadata.max.bytes', 5, commit, 'NONE', 'OFFSET_METADATA_TOO_LARGE'],
   ['max.connections', 4, connect, 'NONE', 'closed'],
   ['max.connections.per.ip', 3, connect, 'NONE', 'closed'],
@@ -161,7 +162,7 @@ test.each(probes)('%s can be set to %s at any time', async (name, value, probe, 
   expect(await probe()).toBe(before)
 })
 
-test('all clients together are throttled to what the broker may take in', async () => {
+test('all clients together are throttled to max.ingress.bytes.per.second', async () => {
   const throttled = Promise.withResolvers<void>()
   const hear = () => throttled.resolve()
   subscribe('klamm:client:throttle', hear)
@@ -172,7 +173,7 @@ test('all clients together are throttled to what the broker may take in', async 
   await set('max.ingress.bytes.per.second', null)
 })
 
-test('topics are created for whoever asks, or are not', async () => {
+test('auto.create.topics.enable can be switched at any time', async () => {
   const ask = async (name: string) => {
     const request = { topics: [{ name, topicId: zeroUuid }], allowAutoTopicCreation: true }
     const { topics } = await client.ask(Metadata, 9, request)
@@ -185,7 +186,7 @@ test('topics are created for whoever asks, or are not', async () => {
   expect(await admin.listTopics()).not.toContain('unwanted')
 })
 
-test('who does nothing is let go as soon as the limit for that is lowered', async () => {
+test('an idle connection is closed as soon as connections.max.idle.ms is lowered', async () => {
   using idle = new RawClient(cluster.bootstrapServers[0] ?? '')
   await idle.ask(ApiVersions, 0, {})
   const gone = idle.send()
@@ -195,7 +196,7 @@ test('who does nothing is let go as soon as the limit for that is lowered', asyn
   client = new RawClient(cluster.bootstrapServers[0] ?? '')
 })
 
-test('a value for one broker comes before that for all, and both are told', async () => {
+test('a per-broker value overrides the cluster default, and both are described', async () => {
   await set('group.max.size', 10)
   await set('group.max.size', 20, '1')
   expect((await described()).get('group.max.size')).toMatchObject({

@@ -1,7 +1,8 @@
 // Clients that log in, each as its own documentation says: asked for the topics, which nobody gets
 // who has not proved who he is.
 
-import { spawnSync } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
+import { promisify } from 'node:util'
 import { Kafka as OurKafka } from '@klamm/client'
 import { Admin } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
@@ -95,12 +96,15 @@ const kcat: LoginClient = {
       'sasl.password': password,
     }
     const options = Object.entries(settings).flatMap(([name, value]) => ['-X', `${name}=${value}`])
-    // It tries for as long as it is let.
-    const seconds = password === wrongPassword ? '1' : '30'
-    const place = ['-b', brokers.join(','), '-L', '-J', '-m', seconds]
-    const { status, stdout, stderr } = spawnSync('kcat', [...place, ...options])
-    if (status !== 0) throw new Error(`${stderr}`)
-    const { topics } = JSON.parse(`${stdout}`) as { topics: readonly { readonly topic: string }[] }
+    const place = ['-b', brokers.join(','), '-L', '-J', '-m', '60']
+    const running = promisify(execFile)('kcat', [...place, ...options])
+    // kcat would retry a rejected password until its timeout.
+    running.child.stderr?.on('data', chunk => {
+      const isRejected = password === wrongPassword && `${chunk}`.includes('SASL authentication')
+      if (isRejected) running.child.kill('SIGKILL')
+    })
+    const { stdout } = await running
+    const { topics } = JSON.parse(stdout) as { topics: readonly { readonly topic: string }[] }
     return topics.map(({ topic }) => topic)
   },
 }

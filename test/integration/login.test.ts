@@ -145,7 +145,7 @@ const mismatches: readonly [string, string, Pick<KafkaOptions, 'ssl' | 'sasl'>, 
 ]
 
 for (const [listener, how, options, reason] of mismatches) {
-  test(`who comes ${how} to ${listener} hears at once what is wrong`, async () => {
+  test(`a client that connects ${how} to ${listener} fails immediately with the reason`, async () => {
     const kafka = new OurKafka({ brokers: brokersOf(listener), ...options })
     await using admin = kafka.admin()
     const error: unknown = await admin.connect().catch((thrown: unknown) => thrown)

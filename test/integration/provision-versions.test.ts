@@ -5,12 +5,14 @@ import { execFile } from 'node:child_process'
 import { appendFileSync, cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Kafka } from '@klamm/client'
 import { ProvisionedCluster, parseProvision } from '@klamm/cluster/provision'
 import { expect, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
 
+const sendPauseMs = 20
 const root = new URL('../..', import.meta.url).pathname
 
 /** The same code in another place is another version. */
@@ -23,7 +25,7 @@ function copyTo(place: string): string {
   return join(place, 'packages')
 }
 
-test('brokers get a new version one by one, and keep the old one when it cannot serve', async () => {
+test('a rolling upgrade restarts each broker, and rolls back if the new version cannot start', async () => {
   const home = mkdtempSync(join(tmpdir(), 'klamm-home-'))
   const port = await freePorts(1)
   const text = `
@@ -51,8 +53,10 @@ topics: [{ name: orders, partitions: 3 }]`
   let sent = 0
   let isOver = false
   const writing = (async () => {
-    for (; !isOver; sent++)
+    for (; !isOver; sent++) {
       await producer.send({ topic: 'orders', messages: [{ value: `${sent}` }] })
+      await sleep(sendPauseMs)
+    }
   })()
 
   const main = join(packages, 'cluster/src/launch/process-main.ts')

@@ -7,7 +7,7 @@ import { RawClient } from './raw-client.ts'
 import { testCluster } from './test-cluster.ts'
 
 test('large batches are validated in a thread, stored in order, found and consumed', async () => {
-  await using cluster = await testCluster({ zones: 1 })
+  await using cluster = await testCluster({ zones: 1, mode: 'worker' })
   const kafka = cluster.client()
   await using admin = kafka.admin()
   const topic = 'documents'

@@ -1,12 +1,14 @@
 // Brokers come and go under load, and no client notices.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
 
 const partitionCount = 12
+const sendPauseMs = 50
 
-test('from three brokers to five and back: no error, nothing lost, and five voters between', async () => {
+test('scaling from three brokers and voters to five and back causes no error or loss', async () => {
   await using cluster = await testCluster({ mode: 'process' })
   const kafka = cluster.client()
   await using admin = kafka.admin()
@@ -19,6 +21,7 @@ test('from three brokers to five and back: no error, nothing lost, and five vote
       const value = `${partition}/${i}`
       await producer.send({ topic: 'ledger', messages: [{ partition, value }] })
       sent.push(value)
+      await sleep(sendPauseMs)
     }
   })
   const holders = async (): Promise<Set<number>> => {

@@ -1,4 +1,6 @@
-// A cluster for tests with real clients: three brokers in three zones, in threads, on free ports.
+// A cluster for tests with real clients: three brokers in three zones, on free ports. They run
+// inline unless the spec sets a mode, because each thread or process loads and compiles the broker
+// again.
 
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 
@@ -13,7 +15,7 @@ export const testConfig = {
 
 export async function testCluster(spec: ClusterSpec = {}): Promise<Cluster> {
   const cluster = await startCluster({
-    mode: 'worker',
+    mode: 'inline',
     logLevel: 'error',
     ...spec,
     config: { ...testConfig, ...spec.config },

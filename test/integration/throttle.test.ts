@@ -1,5 +1,6 @@
 // Partitions that move no faster than they may, while clients are served as ever.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { liftThrottles, movePartitions, throttleMoves } from '@klamm/cluster/moves'
 import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
@@ -7,7 +8,7 @@ import { testCluster } from './test-cluster.ts'
 
 const mib = 1024 * 1024
 
-test('a throttled move takes its time, holds nobody up, and leaves no throttle', async () => {
+test('a throttled move is slow, does not block producers, and removes its throttle', async () => {
   // A second's worth may be copied at once: then a test need not copy ten.
   await using cluster = await testCluster({ config: { 'replication.quota.window.num': 2 } })
   const kafka = cluster.client()
@@ -23,6 +24,7 @@ test('a throttled move takes its time, holds nobody up, and leaves no throttle',
   const load = (async () => {
     for (; isMoving; sentMeanwhile++) {
       await producer.send({ topic: 'heavy', messages: [{ value: 'small' }] })
+      await sleep(5)
     }
   })()
   const beganMs = performance.now()
@@ -57,7 +59,7 @@ test('a topic that is deleted while its move is throttled leaves no throttle eit
   expect(await liftThrottles(admin)).toEqual([])
 })
 
-test('who waits for a move is told when it is cancelled', async () => {
+test('waiting for a move fails when the move is cancelled', async () => {
   await using cluster = await testCluster({ mode: 'inline', durability: 'memory' })
   await using admin = cluster.client().admin()
   const at = { topic: 'heavy', partition: 0 }

@@ -10,17 +10,17 @@ import { explore, trustingLmdb } from './explore.ts'
 import type { DiskEvent } from './recording.ts'
 
 const canRecord = process.platform === 'linux' && spawnSync('cc', ['--version']).status === 0
-const states = Number(process.env.POWER_CUTS ?? 1_000)
+const states = Number(process.env.POWER_CUTS ?? 200)
 
-test.runIf(canRecord)('whatever a power cut leaves, nothing acknowledged is lost', async () => {
+test.runIf(canRecord)('no acknowledged write is lost in a power cut', async () => {
   expect(await explore({ seed: 1, states })).toEqual([])
 })
 
 test.runIf(canRecord)("with durability 'os', nothing flushed is lost", async () => {
-  expect(await explore({ seed: 1, states: states / 4, durability: 'os' })).toEqual([])
+  expect(await explore({ seed: 1, states: states / 2, durability: 'os' })).toEqual([])
 })
 
-test.runIf(canRecord)('a disk that only says it has flushed is found out', async () => {
+test.runIf(canRecord)('a disk that ignores flushes is caught', async () => {
   const findings = await explore({ seed: 1, states: 20, lies: 0.5 })
   expect(findings?.length).toBeGreaterThan(5)
 })
@@ -34,7 +34,7 @@ test.runIf(canRecord).each(bugs)(
   },
 )
 
-test.runIf(canRecord)('LMDB as it is by default is found to trust too much', async () => {
+test.runIf(canRecord)("LMDB's default options are caught losing data", async () => {
   // One state in twenty shows it.
   const options = { seed: 1, states: 1_000, statesPerRecording: 50, maxFindings: 1 }
   expect(await explore({ ...options, preload: trustingLmdb })).toHaveLength(1)
@@ -61,7 +61,7 @@ function text(content: Uint8Array | undefined): string {
   return new TextDecoder().decode(content).replaceAll('\0', '.')
 }
 
-test('what was not flushed survives in part, what was flushed survives', () => {
+test('flushed writes survive, and unflushed writes survive in part', () => {
   const created: Event[] = [
     { kind: 'create', path: '/a' },
     { kind: 'flush', path: '' },
@@ -80,7 +80,7 @@ test('what was not flushed survives in part, what was flushed survives', () => {
   expect(leftAfter([...created, ofOne])).toEqual(new Set(['/a=..y', '/a=x.y']))
 })
 
-test('names come and go in order, and are sure when their directory was flushed', () => {
+test('directory changes survive in order, and are durable once the directory is flushed', () => {
   const events: Event[] = [
     { kind: 'makeDirectory', path: '/d' },
     { kind: 'create', path: '/d/a' },

@@ -12,7 +12,7 @@ import {
   sessionTimeoutMs as sessionTimeout,
 } from './client.ts'
 
-/** Messages between two commits of a member. */
+/** The most messages between two commits; a member also commits when it has caught up. */
 const messagesPerCommit = 500
 
 /** By itself it asks for 50 MB at once: of small messages that is gigabytes of objects. */
@@ -127,7 +127,7 @@ async function readAll(
     })
     done.set(partition, { topic, offset: offset + 1n })
     count += 1
-    if (count % messagesPerCommit !== 0) continue
+    if (count % messagesPerCommit !== 0 && stream.readableLength > 0) continue
     const offsets = [...done].map(([index, each]) => ({
       ...each,
       partition: index,

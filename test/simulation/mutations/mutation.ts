@@ -22,6 +22,8 @@ export interface Search {
   readonly seedCount: number
   /** Simulated time with faults, per seed. */
   readonly faultsMs: number
+  /** Seeds known to pass without a bug. A search adds to it, so searches can share that work. */
+  readonly passingSeeds?: Set<number>
 }
 
 export interface Find {
@@ -36,9 +38,14 @@ export interface Find {
 export async function search(mutation: Mutation, options: Search): Promise<Find | undefined> {
   const find = await firstFind(mutation, options)
   if (find === undefined || mutation.hunt !== undefined) return find
-  const cause = await found(mutation, find.seed, options.faultsMs)
-  if (cause === undefined) return find
-  throw new Error(`SEED=${find.seed} fails without ${mutation.name} as well`, { cause })
+  const { faultsMs, passingSeeds } = options
+  if (passingSeeds?.has(find.seed)) return find
+  const cause = await found(mutation, find.seed, faultsMs)
+  if (cause !== undefined) {
+    throw new Error(`SEED=${find.seed} fails without ${mutation.name} as well`, { cause })
+  }
+  passingSeeds?.add(find.seed)
+  return find
 }
 
 async function firstFind(

@@ -37,7 +37,7 @@ const limits = { firstSeed: 1, seedCount: 30, faultsMs: 15_000 }
 
 const quick = mutations.filter(({ name }) => quicklyFound.has(name))
 
-test('the quick ones are in the bank', () => {
+test('every bug that this file names exists', () => {
   expect(quick).toHaveLength(quicklyFound.size)
 })
 
@@ -51,8 +51,10 @@ test('README.md lists every known bug', async () => {
   await expect(page).toMatchFileSnapshot('README.md')
 })
 
-test.each(quick)('a cluster with the bug $name is found out', async mutation => {
-  expect(await search(mutation, limits)).toBeDefined()
+const passingSeeds = new Set<number>()
+
+test.each(quick)('the bug $name is caught', async mutation => {
+  expect(await search(mutation, { ...limits, passingSeeds })).toBeDefined()
 })
 
 test('a seed that fails without the bug as well does not count for it', async () => {
@@ -65,7 +67,7 @@ test('a seed that fails without the bug as well does not count for it', async ()
   }
 })
 
-test('what was changed is taken back', async () => {
+test('every bug can be switched off again', async () => {
   for (const { apply } of mutations) apply()()
   const { failure, acks } = await simulate(scenarioOf(1, 2_000)).then(result => ({
     failure: result.failure,

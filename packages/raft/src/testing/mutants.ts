@@ -95,7 +95,7 @@ export const mutants = {
   'raft-late-answers-count': {
     about: 'responses from an earlier term are counted in the current term',
     rules: { isOutdated: () => false },
-    fromSeed: 180,
+    fromSeed: 720,
   },
   'raft-config-not-reverted': {
     about: 'a truncated configuration stays in effect (NATS)',
