@@ -2,6 +2,8 @@
 // who is not refused an item has been allowed what it needs, and who is refused has not.
 
 import {
+  AddOffsetsToTxn,
+  AddPartitionsToTxn,
   AlterClientQuotas,
   AlterConfigs,
   AlterPartitionReassignments,
@@ -25,8 +27,10 @@ import {
   DescribeProducers,
   DescribeQuorum,
   DescribeTopicPartitions,
+  DescribeTransactions,
   DescribeUserScramCredentials,
   ElectLeaders,
+  EndTxn,
   Fetch,
   FindCoordinator,
   Heartbeat,
@@ -38,41 +42,38 @@ import {
   ListGroups,
   ListOffsets,
   ListPartitionReassignments,
+  ListTransactions,
   Metadata,
   OffsetCommit,
   OffsetDelete,
   OffsetFetch,
   OffsetForLeaderEpoch,
   Produce,
-  type RequestOf,
-  type ResponseOf,
   SyncGroup,
   TxnOffsetCommit,
   UpdateFeatures,
   WriteTxnMarkers,
 } from '@klamm/protocol'
 import { isCarried } from '../../packages/protocol/src/schema.ts'
-import type { Operation, ResourceType } from './reference-authorizer.ts'
-
-/** Whether the asker may, by the ACLs of one moment. */
-export type May = (operation: Operation, type: ResourceType, name: string) => boolean
-
-/** What an answer shows: that the condition was true, or that it was not. */
-export interface Evidence {
-  readonly what: string
-  readonly condition: (may: May) => boolean
-  readonly wasTrue: boolean
-}
-
-interface Answered<S extends ApiSchema> {
-  readonly request: RequestOf<S>
-  readonly response: ResponseOf<S>
-  readonly version: number
-  /** The name a topic had when it was given this id; undefined when nobody knows. */
-  readonly topicName: (topicId: string) => string | undefined
-}
-
-type Reading = (answered: Answered<ApiSchema>) => readonly Evidence[]
+import {
+  type Answered,
+  type Evidence,
+  groupRefused,
+  item,
+  type May,
+  named,
+  ofCluster,
+  ofTopic,
+  onCluster,
+  onGroup,
+  onId,
+  onTopic,
+  type Reading,
+  tellNothing,
+  topicRefused,
+  transactionalIdRefused,
+} from './evidence-items.ts'
+import type { Operation } from './reference-authorizer.ts'
 
 const readings = new Map<string, Reading>()
 
@@ -88,54 +89,6 @@ function reads<S extends ApiSchema>(
   readings.set(name, answered => {
     return reading(answered as Answered<S>).filter(each => each !== undefined)
   })
-}
-
-const topicRefused = 29
-const groupRefused = 30
-const clusterRefused = 31
-const refusedCodes = [topicRefused, groupRefused, clusterRefused, 53]
-
-const onTopic = (operation: Operation, name: string) => (may: May) => may(operation, 'topic', name)
-const onGroup = (operation: Operation, name: string) => (may: May) => may(operation, 'group', name)
-const onCluster = (operation: Operation) => (may: May) => may(operation, 'cluster', 'kafka-cluster')
-
-/**
- * What a request is told that makes no sense, whoever sends it: an unknown id of a topic, an
- * invalid request, an unsupported version, acks that there are not. And that the coordinator is
- * elsewhere, or not there yet.
- */
-const tellNothing = [100, 42, 35, 21, 14, 15, 16]
-
-/** One item with the code it was answered with. */
-function item(
-  what: string,
-  condition: Evidence['condition'],
-  errorCode: number,
-): Evidence | undefined {
-  if (tellNothing.includes(errorCode)) return undefined
-  return { what, condition, wasTrue: !refusedCodes.includes(errorCode) }
-}
-
-function ofCluster(operation: Operation): (errorCode: number) => readonly (Evidence | undefined)[] {
-  return errorCode => [item(`cluster: ${errorCode}`, onCluster(operation), errorCode)]
-}
-
-/** The id counts where there are both. */
-function named(
-  { topicName }: Pick<Answered<ApiSchema>, 'topicName'>,
-  { name, topicId }: { readonly name?: string | null; readonly topicId?: string },
-): string | undefined {
-  return topicName(topicId ?? '') ?? (name ? name : undefined)
-}
-
-/** Of a topic that nobody knows by its id there is nothing to be told. */
-function ofTopic(
-  operation: Operation,
-  name: string | undefined,
-  errorCode: number,
-): Evidence | undefined {
-  if (name === undefined) return undefined
-  return item(`topic ${name}: ${errorCode}`, onTopic(operation, name), errorCode)
 }
 
 reads(Produce, answered => {
@@ -331,12 +284,55 @@ reads(DeleteRecords, ({ response }) =>
 )
 
 reads(InitProducerId, ({ response: { errorCode }, request: { transactionalId } }) => {
-  if (transactionalId !== null) return []
+  if (transactionalId !== null) {
+    return [item(`id ${transactionalId}: ${errorCode}`, onId('write', transactionalId), errorCode)]
+  }
   const names = ['prey-0', 'prey-1', 'prey-2', 'nowhere', 'p-else']
   const writesAny = (may: May) => names.some(name => may('write', 'topic', name))
   const condition = (may: May) => onCluster('idempotentWrite')(may) || writesAny(may)
   return [item(`producer id: ${errorCode}`, condition, errorCode)]
 })
+
+reads(AddPartitionsToTxn, ({ request, response, version }) => {
+  if (version >= 4) return ofCluster('clusterAction')(response.errorCode)
+  const mayWrite = onId('write', request.v3AndBelowTransactionalId)
+  return response.resultsByTopicV3AndBelow.flatMap(({ name, resultsByPartition }) =>
+    resultsByPartition.map(({ partitionErrorCode: code }) =>
+      code === transactionalIdRefused
+        ? item('id', mayWrite, code)
+        : item(
+            `topic ${name}: ${code}`,
+            code === topicRefused
+              ? onTopic('write', name)
+              : may => mayWrite(may) && may('write', 'topic', name),
+            code,
+          ),
+    ),
+  )
+})
+
+reads(AddOffsetsToTxn, ({ request: { transactionalId, groupId }, response: { errorCode } }) => {
+  const condition = (may: May) =>
+    onId('write', transactionalId)(may) && may('read', 'group', groupId)
+  return [item(`id and group: ${errorCode}`, condition, errorCode)]
+})
+
+reads(EndTxn, ({ request, response: { errorCode } }) => [
+  item(`id: ${errorCode}`, onId('write', request.transactionalId), errorCode),
+])
+
+reads(DescribeTransactions, ({ response }) =>
+  response.transactionStates.flatMap(({ transactionalId, errorCode, topics }) => [
+    item(`id ${transactionalId}: ${errorCode}`, onId('describe', transactionalId), errorCode),
+    ...topics.map(({ topic }) => ofTopic('describe', topic, 0)),
+  ]),
+)
+
+reads(ListTransactions, ({ response }) =>
+  response.transactionStates.map(({ transactionalId }) =>
+    item(`id ${transactionalId} is listed`, onId('describe', transactionalId), 0),
+  ),
+)
 
 reads(OffsetForLeaderEpoch, ({ response }) =>
   response.topics.flatMap(({ topic, partitions }) =>

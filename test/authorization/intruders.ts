@@ -20,7 +20,8 @@ import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts
 import { type FuzzedRequest, randomRequest, type Vocabulary } from '../fuzz/requests.ts'
 import { RawConnection } from '../simulation/raw/raw-connection.ts'
 import { Violation } from '../simulation/violation.ts'
-import { type Evidence, readingOf } from './evidence.ts'
+import { readingOf } from './evidence.ts'
+import type { Evidence } from './evidence-items.ts'
 import { Laws } from './laws.ts'
 import { may } from './reference-authorizer.ts'
 
@@ -51,6 +52,7 @@ const config = new Map([
   // So that the first ACLs can be made: they are about everything.
   ['allow.everyone.if.no.acl.found', 'true'],
   ['offsets.topic.num.partitions', '2'],
+  ['transaction.state.log.num.partitions', '2'],
   ['group.initial.rebalance.delay.ms', '0'],
 ])
 
@@ -195,6 +197,7 @@ class Intruder {
       served: new Map(apiKeys.map(each => [each.apiKey, [each.minVersion, each.maxVersion]])),
       topics: [...prey, secret, 'nowhere'],
       topicIds: [...this.#options.topicIds.keys()],
+      producers: new Map(),
     }
   }
 

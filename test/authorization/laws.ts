@@ -35,6 +35,7 @@ const ofTopic = [
   ...['all', 'read', 'write', 'create', 'delete', 'alter', 'describe'],
   ...['describeConfigs', 'alterConfigs'],
 ] as const satisfies readonly AclDescription['operation'][]
+const ofTransactionalId = ['all', 'write', 'describe'] as const
 const ofGroup = ['all', 'read', 'delete', 'describe', 'describeConfigs'] as const
 
 export class Laws {
@@ -93,6 +94,7 @@ export class Laws {
       'topic',
       'group',
       'group',
+      'transactionalId',
       'cluster',
     ] as const)
     if (resourceType === 'cluster') {
@@ -100,8 +102,11 @@ export class Laws {
       const resourceName = 'kafka-cluster'
       return { resourceType, resourceName, patternType: 'literal', operation }
     }
+    // The names of groups serve as transactional ids too.
     const name = random.pick(resourceType === 'topic' ? topics : groups)
-    const operation = random.pick(resourceType === 'topic' ? ofTopic : ofGroup)
+    const operation = random.pick(
+      { topic: ofTopic, group: ofGroup, transactionalId: ofTransactionalId }[resourceType],
+    )
     return random.chance(0.7)
       ? { resourceType, resourceName: name, patternType: 'literal', operation }
       : { resourceType, resourceName: name.slice(0, 4), patternType: 'prefixed', operation }

@@ -3,12 +3,13 @@
 
 import type { Random } from '@klamm/base'
 import { type Address, type ByteStream, type Env, tlsMismatchAlert } from '@klamm/base/env'
-import { decodeResponse, encodeRequest, FrameReader, Produce } from '@klamm/protocol'
+import { decodeResponse, EndTxn, encodeRequest, FrameReader, Produce } from '@klamm/protocol'
 import { Violation } from '../simulation/violation.ts'
 import {
   damaged,
   type FuzzedRequest,
   randomRequest,
+  rememberProducer,
   type Vocabulary,
   waitsForOthers,
 } from './requests.ts'
@@ -50,7 +51,7 @@ export class Attacker {
       const stream = await env.network.connect(address).catch(() => undefined)
       // The broker has ended, which is told elsewhere.
       if (stream === undefined) return
-      const connection = new Connection(stream, tally)
+      const connection = new Connection(stream, tally, this.#options.vocabulary)
       const count = 1 + random.below(maxFramesPerConnection)
       for (let i = 0; i < count && !connection.isClosed; i++) {
         sent += 1
@@ -90,6 +91,11 @@ function isSilent({ schema, body }: FuzzedRequest): boolean {
   return schema === Produce && 'acks' in body && body.acks === 0
 }
 
+/** Closing is how a broker rejects a Produce without a response, or an overtaken v1 EndTxn. */
+function mayClose(request: FuzzedRequest): boolean {
+  return isSilent(request) || (request.schema === EndTxn && request.version < 5)
+}
+
 function describe({ schema, version, body }: FuzzedRequest): string {
   return `${schema.name} v${version} ${JSON.stringify(body).slice(0, 2_000)}`
 }
@@ -101,7 +107,7 @@ class Connection {
   #isSane = true
   isClosed = false
 
-  constructor(stream: ByteStream, tally: Tally) {
+  constructor(stream: ByteStream, tally: Tally, vocabulary: Vocabulary) {
     this.#stream = stream
     const frames = new FrameReader({})
     let isToldInTls: boolean | undefined
@@ -114,7 +120,7 @@ class Connection {
         frames.push(chunk)
         for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
           tally.answers += 1
-          this.#answered(frame, tally)
+          this.#answered(frame, tally, vocabulary)
         }
       },
       onClose: () => {
@@ -150,13 +156,12 @@ class Connection {
 
   #refused(tally: Tally): void {
     tally.refused += 1
-    // To refuse records that nobody waits for there is no other way.
-    if (!this.#isSane || this.#waiting.values().some(({ request }) => isSilent(request))) return
+    if (!this.#isSane || this.#waiting.values().some(({ request }) => mayClose(request))) return
     const asked = [...this.#waiting.values()].map(({ request }) => describe(request))
     tally.violations.push(new Violation('RES-1', `closed instead of an answer to ${asked}`))
   }
 
-  #answered(frame: Uint8Array, { violations }: Tally): void {
+  #answered(frame: Uint8Array, { violations }: Tally, vocabulary: Vocabulary): void {
     const id = new DataView(frame.buffer, frame.byteOffset).getInt32(0)
     const waiting = this.#waiting.get(id)
     if (waiting === undefined) {
@@ -168,7 +173,8 @@ class Connection {
     const { schema, version } = waiting.request
     waiting.done()
     try {
-      decodeResponse(schema, version, frame)
+      const { body } = decodeResponse(schema, version, frame)
+      rememberProducer(vocabulary, waiting.request, body)
     } catch (error) {
       // What was sent here may be the end of something else, and ask for something else.
       if (!this.#isSane) return

@@ -38,6 +38,8 @@ const maxGrownBytes = 2 * 1024 * 1024
 
 const config = new Map([
   ['offsets.topic.num.partitions', '2'],
+  ['transaction.state.log.num.partitions', '2'],
+  ['transaction.max.producer.epoch', '4'],
   ['group.initial.rebalance.delay.ms', '0'],
 ])
 
@@ -54,12 +56,13 @@ export async function fuzz(seed: number, frames: number): Promise<FuzzResult> {
   const topics = [...prey, 'nowhere']
   const topicIds = await world.scheduler.settle(honest.topicIds(prey))
   const apis = await world.scheduler.settle(honest.servedApis())
+  const producers = new Map()
   const attackers = Array.from({ length: attackerCount }, (_, i) => {
     return new Attacker({
       env: world.node(`attacker-${i}`).start(),
       address: cluster.address(1),
       random: random.fork(`attacker ${i}`),
-      vocabulary: { served: apis, topics, topicIds },
+      vocabulary: { served: apis, topics, topicIds, producers },
       tally,
       isAlive,
     })

@@ -31,6 +31,20 @@ export interface Vocabulary {
   readonly served: ReadonlyMap<number, readonly [number, number]>
   readonly topics: readonly string[]
   readonly topicIds: readonly Uuid[]
+  /** The latest producer of each transactional id; see `rememberProducer`. */
+  readonly producers: Map<string, { readonly producerId: number; readonly producerEpoch: number }>
+}
+
+/** Random producer ids would never pass the transaction coordinator's first check. */
+export function rememberProducer(
+  { producers }: Vocabulary,
+  { body }: FuzzedRequest,
+  response: Values,
+): void {
+  const { producerId, producerEpoch } = response
+  if (typeof body.transactionalId !== 'string' || typeof producerId !== 'number') return
+  if (producerId < 0 || !otherNames.includes(body.transactionalId)) return
+  producers.set(body.transactionalId, { producerId, producerEpoch: Number(producerEpoch) })
 }
 
 /** Whoever may ask for these may end a broker: that is what they are for. */
@@ -98,7 +112,18 @@ function plausible(
     result[name] =
       value === null ? null : better(random, vocabulary, { name, wire, version }, value)
   }
-  return result
+  return random.chance(0.8) ? withKnownProducer(vocabulary, result) : result
+}
+
+function withKnownProducer({ producers }: Vocabulary, values: Values): Values {
+  if ('v3AndBelowProducerId' in values) {
+    const known = producers.get(`${values.v3AndBelowTransactionalId}`)
+    if (known === undefined) return values
+    const { producerId: v3AndBelowProducerId, producerEpoch: v3AndBelowProducerEpoch } = known
+    return { ...values, v3AndBelowProducerId, v3AndBelowProducerEpoch }
+  }
+  if (!('producerId' in values)) return values
+  return { ...values, ...producers.get(`${values.transactionalId}`) }
 }
 
 interface Place {
@@ -124,6 +149,8 @@ function better(random: Random, vocabulary: Vocabulary, place: Place, value: unk
       return random.pick(vocabulary.topicIds)
     case 'records':
       return [batch(random)]
+    case 'int8':
+      return name === 'keyType' ? random.below(2) : value
     case 'int32':
       return /timeout|wait/i.test(name)
         ? random.below(maxOrdinaryMs)

@@ -9,13 +9,6 @@ import { Site } from './interop/site.ts'
 import { cellsOf } from './interop/table.ts'
 import { testCluster } from './test-cluster.ts'
 
-/** What Klamm does not offer, as each client has it; to be taken out of here when it does. */
-const lacking: Readonly<Record<string, string>> = {
-  'klamm: aborted transactions are not seen': 'EndTxn is not served',
-  'kafkajs: aborted transactions are not seen': 'EndTxn is not served',
-  'kcat: aborted transactions are not seen': 'EndTxn is not served',
-}
-
 const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
 
 /**
@@ -48,7 +41,7 @@ const cells = clusters.flatMap(({ mode, site }) => {
 })
 
 test.concurrent.for(cells)('$mode, $client: $behaviour', async (cell, { skip }) => {
-  const { client, behaviour, run } = cell
+  const { client, run } = cell
   skip(client === 'kcat' && !isKcatInstalled, 'kcat is not installed')
-  expect(await run()).toBe(lacking[`${client}: ${behaviour}`])
+  expect(await run()).toBeUndefined()
 })

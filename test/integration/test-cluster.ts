@@ -8,6 +8,7 @@ import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 export const testConfig = {
   'group.initial.rebalance.delay.ms': 0,
   'offsets.topic.num.partitions': 5,
+  'transaction.state.log.num.partitions': 5,
   'broker.session.timeout.ms': 2_000,
   'broker.heartbeat.interval.ms': 200,
   'replica.lag.time.max.ms': 5_000,

@@ -356,5 +356,11 @@ export {
   type ResponseOf,
   zeroUuid,
 } from './schema.ts'
+export {
+  decodeTransactionLogKey,
+  decodeTransactionLogValue,
+  encodeTransactionLogKey,
+  encodeTransactionLogValue,
+} from './transaction-records.ts'
 export { decodeVersioned, encodeVersioned, type NewerVersion } from './versioned.ts'
 export { Writer } from './writer.ts'

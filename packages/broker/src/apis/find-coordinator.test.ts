@@ -12,6 +12,7 @@ function world(leaders: readonly number[] | undefined, fenced: readonly number[]
   const topics = leaders === undefined ? [] : [{ ...offsets, leaders }]
   const needs = {
     metadata: metadataOf(topics, fenced),
+    hasCaughtUp: () => true,
     topicsOnDemand: { ensure: (name: string) => void ensured.push(name) },
   }
   return { ensured, needs }
@@ -70,7 +71,7 @@ test('several keys are answered in order, each by itself', async () => {
 
 test('coordinators of other kinds are not known here', async () => {
   const { ensured, needs } = world([1])
-  for (const keyType of [1, 2, 9]) {
+  for (const keyType of [2, 9]) {
     const request = { keyType, coordinatorKeys: ['x'] }
     const response = await ask(findCoordinator, needs, { apiVersion: 6 }, request)
     expect(response.coordinators[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
@@ -78,5 +79,17 @@ test('coordinators of other kinds are not known here', async () => {
       /not supported|Unknown coordinator key type 9/,
     )
   }
+  expect(ensured).toEqual([])
+})
+
+test('before transactions are enabled, a producer learns how to enable them', async () => {
+  const { ensured, needs } = world([1])
+  const request = { keyType: 1, key: 'x' }
+  expect(await ask(findCoordinator, needs, { apiVersion: 2 }, request)).toMatchObject({
+    errorCode: errorCodes.INVALID_REQUEST,
+    errorMessage: expect.stringContaining('klamm cluster upgrade'),
+  })
+  const starting = { ...needs, hasCaughtUp: () => false }
+  expect(await ask(findCoordinator, starting, { apiVersion: 2 }, request)).toMatchObject(nowhere)
   expect(ensured).toEqual([])
 })

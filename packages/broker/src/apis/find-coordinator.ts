@@ -1,7 +1,7 @@
-// FindCoordinator (10): a group's coordinator is the leader of the __consumer_offsets partition
-// that its id maps to. The first request creates that topic. v1 key types and throttle time, v3
-// flexible, v4 batched keys (KIP-699), v5 a transaction error (KIP-890), v6 share groups (KIP-932).
-// Transactions and share groups are not supported yet.
+// FindCoordinator (10): the coordinator of a group or transactional id is the leader of the
+// partition of an internal topic that the id maps to. The first request creates that topic. v1 key
+// types and throttle time, v3 flexible, v4 batched keys (KIP-699), v5 a transaction error
+// (KIP-890), v6 share groups (KIP-932), which are not supported.
 
 import {
   type ErrorName,
@@ -11,22 +11,23 @@ import {
   type FindCoordinatorResponse,
 } from '@klamm/protocol'
 import { shardPartition } from '../coordinator/runtime/core/placement.ts'
-import { noLeader } from '../metadata/index.ts'
+import { transactionsDisabledMessage } from '../coordinator/transaction/transaction-service.ts'
+import { noLeader, transactionsEnabled, transactionsTopic } from '../metadata/index.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 import { endpointFor } from './topic-view.ts'
 
-type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand'>
+type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand' | 'hasCaughtUp'>
 type Coordinator = FindCoordinatorResponse['coordinators'][number]
 
 /** The coordinator's internal topic, by key type. */
-const topics = new Map([[0, '__consumer_offsets']])
+const topics = new Map([
+  [0, '__consumer_offsets'],
+  [1, transactionsTopic],
+])
 
 /** Messages for unsupported key types. Clients display them; the error code alone is unhelpful. */
-const unsupported = new Map([
-  [1, 'Transactions are not supported.'],
-  [2, 'Share groups are not supported.'],
-])
+const unsupported = new Map([[2, 'Share groups are not supported.']])
 
 export const findCoordinator = handler({
   schema: FindCoordinator,
@@ -56,7 +57,7 @@ function keysOf(request: FindCoordinatorRequest, apiVersion: number): readonly s
 }
 
 function find(
-  { metadata, topicsOnDemand }: Needs,
+  { metadata, topicsOnDemand, hasCaughtUp }: Needs,
   listenerName: string | undefined,
   keyType: number,
   key: string,
@@ -66,6 +67,10 @@ function find(
   if (name === undefined) {
     const errorMessage = unsupported.get(keyType) ?? `Unknown coordinator key type ${keyType}.`
     return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage }
+  }
+  if (name === transactionsTopic && !transactionsEnabled(image)) {
+    if (!hasCaughtUp()) return noCoordinator(key, 'COORDINATOR_NOT_AVAILABLE')
+    return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage: transactionsDisabledMessage }
   }
   const topic = image.topics.byName(name)
   if (topic === undefined) {

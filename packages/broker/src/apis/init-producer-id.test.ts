@@ -5,7 +5,10 @@ import { expect, test } from 'vitest'
 import { initProducerId } from './init-producer-id.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 
-const services = { producerIds: { next: async () => 4711 } }
+const services = {
+  producerIds: { next: async () => 4711 },
+  transactions: { initProducerId: () => Promise.reject(new Error('there is no transactional id')) },
+}
 const plain = { transactionalId: null, producerId: -1, producerEpoch: -1 }
 
 test.each(versionsOf(initProducerId))(
@@ -28,11 +31,6 @@ test.each([
   ['an id without an epoch', { producerId: 5 }, 'INVALID_REQUEST'],
   ['an epoch without an id', { producerEpoch: 5 }, 'INVALID_REQUEST'],
   ['a transactional id that is empty', { transactionalId: '' }, 'INVALID_REQUEST'],
-  [
-    'a transactional id, as long as there are no transactions',
-    { transactionalId: 'payments' },
-    'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
-  ],
 ] as const)('%s is refused', async (_what, changes, error) => {
   const answer = await ask(initProducerId, services, { apiVersion: 5 }, { ...plain, ...changes })
   expect(answer).toEqual({

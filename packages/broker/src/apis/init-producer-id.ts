@@ -1,24 +1,33 @@
-// InitProducerId (22, KIP-98): allocates a new producer id for an idempotent producer.
+// InitProducerId (22, KIP-98): gives a producer its id and epoch. With a transactional id, it goes
+// to that id's coordinator, and fences earlier producers.
 //
-// v3 to v5 (KIP-360, KIP-588, KIP-890) concern transactions, which are not supported yet: a request
-// with a transactional id is rejected.
+// v3 can bump the epoch of a running producer (KIP-360); v4 knows PRODUCER_FENCED (KIP-588).
 
 import { errorCodes, InitProducerId, type InitProducerIdResponse } from '@klamm/protocol'
 import { type Handler, handler } from '../request/handler.ts'
+import { fencedCode } from './fenced-code.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'producerIds'>
+interface Needs extends Pick<BrokerServices, 'producerIds'> {
+  readonly transactions: Pick<BrokerServices['transactions'], 'initProducerId'>
+}
 
 export const initProducerId: Handler<Needs, typeof InitProducerId> = handler({
   schema: InitProducerId,
   versions: [0, 5],
-  async handle({ producerIds }: Needs, { signal }, request) {
+  async handle({ producerIds, transactions }: Needs, { apiVersion, signal }, request) {
     const { transactionalId, producerId, producerEpoch } = request
     if (transactionalId === '') return answer(errorCodes.INVALID_REQUEST)
     // Producer id and epoch must be given together (KIP-360).
     if ((producerId === -1) !== (producerEpoch === -1)) return answer(errorCodes.INVALID_REQUEST)
     if (transactionalId !== null) {
-      return answer(errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      const expected = producerId === -1 ? undefined : { producerId, producerEpoch }
+      const timeoutMs = request.transactionTimeoutMs
+      const reply = await transactions.initProducerId(
+        { transactionalId, timeoutMs, expected },
+        signal,
+      )
+      return answer(fencedCode(reply.error, apiVersion >= 4), reply.producerId, reply.producerEpoch)
     }
     // Always a new id: without a transactional id, ownership of an existing one cannot be verified.
     return answer(errorCodes.NONE, await producerIds.next(signal), 0)

@@ -7,6 +7,7 @@ import type { ApiVersionsResponse } from '@klamm/protocol'
 import type { ConfigChange, Status } from '@klamm/raft'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ProducerIdSource } from '../coordinator/producer-ids.ts'
+import type { TransactionCoordinator } from '../coordinator/transaction/transaction-service.ts'
 import type { FetchSessionCache } from '../fetch/core/fetch-session-cache.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
 import type { ParkedFetches } from '../fetch/parked-fetches.ts'
@@ -34,6 +35,7 @@ export interface BrokerServices {
   /** Resolves when the change is committed; rejects with KafkaError. Quorum leader only. */
   readonly changeVoters: (change: ConfigChange, signal: AbortSignal) => Promise<void>
   readonly groups: GroupCoordinator
+  readonly transactions: TransactionCoordinator
   readonly partitions: PartitionLookup
   /**
    * Confirms that this broker has not unknowingly lost leadership. If false, a handler must not

@@ -282,10 +282,11 @@ test('the coordinator of a transaction is told to whom the transaction may be de
 
 test('whoever may write somewhere gets a producer id', async () => {
   const producerIds = { next: async () => 5 }
+  const transactions = { initProducerId: () => Promise.reject(new Error('not transactional')) }
   const errorOf = async (acls: readonly Acl[]) => {
     const options = { apiVersion: 4, access: accessOf(acls) }
     const request = { transactionalId: null, producerId: -1, producerEpoch: -1 }
-    return (await ask(initProducerId, { producerIds }, options, request)).errorCode
+    return (await ask(initProducerId, { producerIds, transactions }, options, request)).errorCode
   }
   expect(await errorsAre(errorOf)).toEqual([errorCodes.CLUSTER_AUTHORIZATION_FAILED, NONE, NONE])
 })

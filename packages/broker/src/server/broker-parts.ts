@@ -28,6 +28,8 @@ import {
   createGroups,
   createProducerIds,
   createTopicCreator,
+  createTransactions,
+  leadershipListener,
 } from './wiring/coordinators.ts'
 import {
   brokerSender,
@@ -64,13 +66,17 @@ export class BrokerParts implements AsyncDisposable {
     this.incarnationId = uuidFrom(env.random.fork('incarnation'))
     this.listeners = createListeners(context)
     const peers = all.use(createPeerChannels(context))
+    const send = brokerSender(context, peers)
     this.controllerChannel = createControllerChannel(context, peers)
     const { disk, incarnationId, listeners, controllerChannel } = this
     const replication = all.use(createReplication(context, { disk, peers, controllerChannel }))
-    this.groups = all.use(createGroups(context, coordinatorContext(context)))
+    const producerIds = createProducerIds(context, controllerChannel)
+    const shared = coordinatorContext(context)
+    this.groups = all.use(createGroups(context, shared))
+    const transactions = all.use(createTransactions(context, shared, producerIds, send))
     const groupPublisher = createGroupPublisher(context, this.groups)
     this.uncleanElections = new UncleanElections(options.brokerId)
-    const onLeadership = this.groups.runtime.leadershipChanged.bind(this.groups.runtime)
+    const onLeadership = leadershipListener([this.groups.runtime, transactions.runtime])
     this.partitions = all.use(
       createPartitions(context, { incarnationId, stores, disk, replication, onLeadership }),
     )
@@ -86,9 +92,8 @@ export class BrokerParts implements AsyncDisposable {
       createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers }),
     )
     const topicsOnDemand = all.use(createTopicCreator(context, controllerChannel))
-    const producerIds = createProducerIds(context, controllerChannel)
     all.defer(() => producerIds.stop())
-    const auditLog = all.use(createAuditLog(context, topicsOnDemand, brokerSender(context, peers)))
+    const auditLog = all.use(createAuditLog(context, topicsOnDemand, send))
     const { recordWorker = simulatedRecordWorker(env.clock) } = options
     const services = {
       decoyKey,
@@ -98,7 +103,8 @@ export class BrokerParts implements AsyncDisposable {
       recordWork: all.use(new RecordWork(env, recordWorker)),
       replicationThrottle: replication.throttles.leader,
       topicsOnDemand,
-      transactionVerifier: createTransactionVerifier(context, brokerSender(context, peers)),
+      transactions,
+      transactionVerifier: createTransactionVerifier(context, send),
     }
     const { partitions, quorum } = this
     this.dispatch = createDispatch(context, {

@@ -68,12 +68,17 @@ export const transactionsConfigs = {
     min: 1,
     ignored: true,
   },
+  'transaction.max.producer.epoch': {
+    type: 'short',
+    default: '32767',
+    min: 2,
+    doc: 'A transactional producer gets a new producer id instead of this epoch. For tests.',
+  },
   'transaction.max.timeout.ms': {
     type: 'int',
     default: '900000',
     min: 1,
     doc: 'Longest timeout a transactional producer may ask for.',
-    ignored: true,
   },
   'transaction.partition.verification.enable': {
     type: 'boolean',
@@ -85,7 +90,7 @@ export const transactionsConfigs = {
     type: 'int',
     default: '3600000',
     min: 1,
-    ignored: true,
+    doc: 'How often the coordinator checks for expired transactional ids.',
   },
   'transaction.state.log.load.buffer.size': {
     type: 'int',
@@ -93,20 +98,35 @@ export const transactionsConfigs = {
     min: 1,
     ignored: true,
   },
-  'transaction.state.log.min.isr': { type: 'int', default: '2', min: 1, ignored: true },
-  'transaction.state.log.num.partitions': { type: 'int', default: '50', min: 1, ignored: true },
+  'transaction.state.log.min.isr': {
+    type: 'int',
+    default: '2',
+    min: 1,
+    doc: 'The min.insync.replicas of the topic that holds transaction state.',
+  },
+  'transaction.state.log.num.partitions': {
+    type: 'int',
+    default: '50',
+    min: 1,
+    doc: 'Partitions of the topic that holds transaction state.',
+  },
   'transaction.state.log.replication.factor': {
     type: 'short',
     default: '3',
     min: 1,
-    ignored: true,
+    doc: 'Replicas of the topic that holds transaction state.',
   },
   'transaction.state.log.segment.bytes': {
     type: 'int',
     default: '104857600',
     min: 1,
-    ignored: true,
+    doc: 'The segment.bytes of the topic that holds transaction state.',
   },
   'transaction.two.phase.commit.enable': { type: 'boolean', default: 'false', ignored: true },
-  'transactional.id.expiration.ms': { type: 'int', default: '604800000', min: 1, ignored: true },
+  'transactional.id.expiration.ms': {
+    type: 'int',
+    default: '604800000',
+    min: 1,
+    doc: 'How long the coordinator keeps a transactional id that is not used.',
+  },
 } as const satisfies ConfigTable

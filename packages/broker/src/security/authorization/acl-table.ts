@@ -2,6 +2,8 @@
 // table before a handler runs. An API without a row cannot have a handler.
 
 import {
+  AddOffsetsToTxn,
+  AddPartitionsToTxn,
   AlterConfigs,
   type ApiName,
   ConsumerGroupDescribe,
@@ -14,6 +16,8 @@ import {
   DescribeConfigs,
   DescribeGroups,
   DescribeProducers,
+  DescribeTransactions,
+  EndTxn,
   FindCoordinator,
   Heartbeat,
   IncrementalAlterConfigs,
@@ -32,6 +36,7 @@ import {
 } from '@klamm/protocol'
 import { type AccessRow, row } from './acl-rule.ts'
 import {
+  addsPartitions,
   alteredConfigs,
   changed,
   cluster,
@@ -43,6 +48,7 @@ import {
   producerId,
   subscription,
   topic,
+  transactionalId,
   transactionalOffsets,
 } from './required-acls.ts'
 import { filterCreated, filterGroups, filterOffsets } from './response-filters.ts'
@@ -116,6 +122,12 @@ export const accessTable = {
   OffsetForLeaderEpoch: row(OffsetForLeaderEpoch, {
     items: [{ asked: 'topics', answered: 'topics', need: topic('describe') }],
   }),
+  AddPartitionsToTxn: row(AddPartitionsToTxn, {
+    whole: addsPartitions,
+    inside: 'up to v3 Write Topic',
+  }),
+  AddOffsetsToTxn: row(AddOffsetsToTxn, { whole: transactionalOffsets }),
+  EndTxn: row(EndTxn, { whole: transactionalId('write') }),
   WriteTxnMarkers: { whole: either(cluster('alter'), cluster('clusterAction')) },
   TxnOffsetCommit: row(TxnOffsetCommit, {
     whole: transactionalOffsets,
@@ -166,6 +178,17 @@ export const accessTable = {
   BrokerRegistration: brokers,
   BrokerHeartbeat: brokers,
   UnregisterBroker: { whole: cluster('alter') },
+  DescribeTransactions: row(DescribeTransactions, {
+    items: [
+      {
+        asked: 'transactionalIds',
+        answered: 'transactionStates',
+        need: transactionalId('describe'),
+      },
+    ],
+    inside: 'Describe Topic',
+  }),
+  ListTransactions: { inside: 'Describe TransactionalId' },
   AllocateProducerIds: brokers,
   ConsumerGroupHeartbeat: row(ConsumerGroupHeartbeat, { whole: subscription }),
   ConsumerGroupDescribe: row(ConsumerGroupDescribe, {

@@ -208,6 +208,24 @@ export const producerId: Need<{ readonly transactionalId: string | null }> = {
   },
 }
 
+export function transactionalId(
+  operation: AclOperation,
+): Need<string | { readonly transactionalId: string }> {
+  return need(operation, 'transactionalId', asked =>
+    typeof asked === 'string' ? asked : asked.transactionalId,
+  )
+}
+
+/** From v4 on, AddPartitionsToTxn is sent by brokers (KIP-890). */
+export const addsPartitions: Need<{ readonly v3AndBelowTransactionalId: string }> = {
+  text: 'Write TransactionalId; from v4 ClusterAction Cluster',
+  refusal({ v3AndBelowTransactionalId }, question, request) {
+    const { refusal } =
+      question.apiVersion >= 4 ? cluster('clusterAction') : transactionalId('write')
+    return refusal(v3AndBelowTransactionalId, question, request)
+  },
+}
+
 /** Requires either permission; a denial reports the error of the second. */
 export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
   return {

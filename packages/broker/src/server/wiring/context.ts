@@ -40,3 +40,12 @@ export interface WiringContext extends BrokerContext {
     readonly dispatch: Dispatch<BrokerServices>
   }
 }
+
+/** See `BrokerServices`. The broker epoch is the offset of the registration in the metadata log. */
+export function hasCaughtUp({
+  brokerEpoch,
+  image,
+}: Pick<WiringContext, 'brokerEpoch' | 'image'>): boolean {
+  const epoch = brokerEpoch()
+  return epoch >= 0 && image().position.offset >= epoch
+}

@@ -1,6 +1,7 @@
 // Constructs the coordinators and the services that they and their clients need from the
 // controller: internal topics and producer ids.
 
+import { WriteTxnMarkers } from '@klamm/protocol'
 import { staticLayers } from '../../config/effective.ts'
 import { groupConfig, internalTopicSpecs } from '../../coordinator/group/group-config.ts'
 import { GroupPublisher } from '../../coordinator/group/group-publisher.ts'
@@ -9,9 +10,16 @@ import { ProducerIds } from '../../coordinator/producer-ids.ts'
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
 import { LoadPacer } from '../../coordinator/runtime/load-pacer.ts'
 import { TopicCreator } from '../../coordinator/topic-creator.ts'
-import { brokerLayers } from '../../metadata/index.ts'
+import {
+  transactionConfig,
+  transactionsTopicSpec,
+} from '../../coordinator/transaction/transaction-config.ts'
+import { TransactionService } from '../../coordinator/transaction/transaction-service.ts'
+import { brokerLayers, transactionsTopic } from '../../metadata/index.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
-import type { WiringContext } from './context.ts'
+import type { SendToBroker } from '../../network/peer-channels.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { hasCaughtUp, type WiringContext } from './context.ts'
 
 export function coordinatorContext({ env, image, onFailure }: WiringContext): CoordinatorContext {
   return { env, image, pacer: new LoadPacer(env.clock), onBug: onFailure }
@@ -35,6 +43,31 @@ export function createGroupPublisher(
   })
 }
 
+export function createTransactions(
+  context: WiringContext,
+  shared: CoordinatorContext,
+  producerIds: ProducerIds,
+  send: SendToBroker,
+): TransactionService {
+  return new TransactionService({
+    ...shared,
+    config: transactionConfig(context.options.config),
+    producerIds,
+    hasCaughtUp: () => hasCaughtUp(context),
+    writeMarkers: (brokerId, body, signal) => send(brokerId, WriteTxnMarkers, 2, body, signal),
+  })
+}
+
+type LeadershipListener = (partition: Partition, leads: boolean) => void
+
+export function leadershipListener(
+  runtimes: readonly { leadershipChanged: LeadershipListener }[],
+): LeadershipListener {
+  return (partition, leads) => {
+    for (const runtime of runtimes) runtime.leadershipChanged(partition, leads)
+  }
+}
+
 export function createTopicCreator(
   { env, options, image, onFailure }: WiringContext,
   controller: ControllerChannel,
@@ -45,7 +78,10 @@ export function createTopicCreator(
     controller,
     // A client may connect before the second broker registers, and get a single-replica topic.
     clusterSize: () => Math.max(options.voters.length, image().cluster.brokers.size),
-    specs: internalTopicSpecs(options.config),
+    specs: new Map([
+      ...internalTopicSpecs(options.config),
+      [transactionsTopic, transactionsTopicSpec(options.config)],
+    ]),
     onFailure,
   })
 }

@@ -28,7 +28,7 @@ import { auditEvents } from '../../security/audit/audit-events.ts'
 import { AuditLog } from '../../security/audit/audit-log.ts'
 import { AccessControl } from '../../security/authorization/access-control.ts'
 import type { BrokerListeners } from '../broker-listeners.ts'
-import type { WiringContext } from './context.ts'
+import { hasCaughtUp, type WiringContext } from './context.ts'
 
 /** Fetch sessions idle for this long can be evicted, as in Kafka. */
 const fetchSessionEvictionMs = 120_000
@@ -77,6 +77,7 @@ interface DispatchDependencies {
     | 'recordWork'
     | 'replicationThrottle'
     | 'topicsOnDemand'
+    | 'transactions'
     | 'transactionVerifier'
   >
 }
@@ -123,11 +124,7 @@ function createServices(
     clock,
     random: random.fork('handlers'),
     metadata: quorum,
-    hasCaughtUp: () => {
-      // The broker epoch is the offset of the registration in the metadata log.
-      const epoch = brokerEpoch()
-      return epoch >= 0 && image().position.offset >= epoch
-    },
+    hasCaughtUp: () => hasCaughtUp({ brokerEpoch, image }),
     controller: quorum.controller,
     quorumStatus: () => quorum.status,
     changeVoters: (change, signal) => quorum.changeVoters(change, signal),

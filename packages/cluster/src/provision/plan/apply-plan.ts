@@ -50,6 +50,9 @@ export async function carryOut(
       await restart(step.brokerId, site)
       await allInSync(site)
       return
+    case 'upgradeFeatures':
+      await admin.updateFeatures({ updates: step.updates })
+      return
     case 'resizeVolumes':
       await configure(admin, allBrokers, [{ name: volumeConfig, to: `${step.bytes}` }])
       return

@@ -25,11 +25,12 @@ export async function observeCluster(
   admin: Admin,
   remembered: TrackedState,
 ): Promise<FoundCluster> {
-  const [topics, live, users, acls] = await Promise.all([
+  const [topics, live, users, acls, features] = await Promise.all([
     topicsOf(admin),
     liveConfigs(admin),
     admin.describeScramUsers(),
     aclsOf(admin),
+    admin.describeFeatures(),
   ])
   const { [volumeConfig]: volume = '-1', ...others } = live
   const there = new Set(users.map(({ user }) => user))
@@ -47,6 +48,11 @@ export async function observeCluster(
     users: Object.fromEntries(Object.entries(remembered.users).filter(([user]) => there.has(user))),
     acls: acls.filter(acl => provisioned.has(textOfAcl(acl))),
     metricsPort: remembered.metricsPort,
+    upgradable: features.flatMap(({ name, level, supported }) => {
+      return supported !== undefined && supported.max > level
+        ? [{ name, level: supported.max }]
+        : []
+    }),
   }
 }
 

@@ -44,6 +44,8 @@ function done(wanted: DesiredCluster, found: FoundCluster, step: Step): FoundClu
           broker.brokerId === step.brokerId ? { ...broker, revision: wanted.revision } : broker,
         ),
       }
+    case 'upgradeFeatures':
+      return { ...found, upgradable: [] }
     case 'resizeVolumes':
       expect(step.bytes).toBeGreaterThan(found.volumeBytes ?? 0)
       return { ...found, volumeBytes: step.bytes }
@@ -182,4 +184,19 @@ test('a plan says what was and what will be, but nothing secret', () => {
     'brokers: max.partitions 300 → 1000, min.insync.replicas 2 → default',
     'broker 1 restarts: connections.max.reauth.ms 5000, ssl.key.password changes',
   ])
+})
+
+test('features are upgraded only after every broker runs the new version', () => {
+  const [drawn] = fc.sample(anyWanted, { numRuns: 1, seed: 1 })
+  const wanted = { ...(drawn as DesiredCluster), revision: { version: 'new' } }
+  const upgradable = [{ name: 'transaction.version', level: 2 }]
+  let found: FoundCluster = {
+    ...newCluster({ ...wanted, revision: { version: 'old' } }),
+    upgradable,
+  }
+  const first = planSteps(wanted, found)
+  expect(first.map(({ kind }) => kind)).toContain('restartBroker')
+  expect(first.map(({ kind }) => kind)).not.toContain('upgradeFeatures')
+  for (const step of first) found = done(wanted, found, step)
+  expect(planSteps(wanted, found).map(textOfStep)).toEqual(['features: transaction.version 2'])
 })

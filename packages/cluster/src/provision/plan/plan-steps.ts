@@ -2,7 +2,7 @@
 // so an interrupted operation resumes by planning again.
 
 import { unreachable } from '@klamm/base'
-import type { Acl } from '@klamm/client'
+import type { Acl, FeatureUpdate } from '@klamm/client'
 
 type Configs = Readonly<Record<string, string>>
 
@@ -51,6 +51,8 @@ export interface FoundCluster {
   readonly users: Configs
   readonly acls: readonly FullAcl[]
   readonly metricsPort: number | undefined
+  /** The features that are below the highest level that the brokers support, with that level. */
+  readonly upgradable: readonly FeatureUpdate[]
 }
 
 export interface FoundBroker {
@@ -74,6 +76,7 @@ export type Step =
       readonly brokerId: number
       readonly changes: readonly ConfigChange[]
     }
+  | { readonly kind: 'upgradeFeatures'; readonly updates: readonly FeatureUpdate[] }
   | { readonly kind: 'resizeVolumes'; readonly from: number | undefined; readonly bytes: number }
   | { readonly kind: 'setConfig'; readonly changes: readonly ConfigChange[] }
   | { readonly kind: 'serveMetrics'; readonly port: number }
@@ -100,7 +103,7 @@ export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly
   const { missing, surplus } = brokerSteps(wanted, found.brokers)
   const leaving = new Set(surplus.map(({ brokerId }) => brokerId))
   const staying = found.brokers.filter(({ brokerId }) => !leaving.has(brokerId))
-  return [
+  const steps: Step[] = [
     ...missing,
     ...balanceSteps(found.brokers),
     ...volumeSteps(wanted, found),
@@ -115,6 +118,9 @@ export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly
     // Brokers are removed last, so that their capacity is available for the other steps.
     ...surplus,
   ]
+  // This cannot be undone, so it waits until everything else has succeeded with the new version.
+  if (steps.length > 0 || found.upgradable.length === 0) return steps
+  return [{ kind: 'upgradeFeatures', updates: found.upgradable }]
 }
 
 /** The state of a cluster right after `create`. */
@@ -130,6 +136,7 @@ export function newCluster({ zones, brokersPerZone, revision }: DesiredCluster):
     users: {},
     acls: [],
     metricsPort: undefined,
+    upgradable: [],
   }
 }
 
@@ -237,6 +244,8 @@ export function textOfStep(step: Step): string {
       return `broker ${step.brokerId} leaves`
     case 'restartBroker':
       return `broker ${step.brokerId} restarts: ${textOfChanges(step.changes)}`
+    case 'upgradeFeatures':
+      return `features: ${step.updates.map(({ name, level }) => `${name} ${level}`).join(', ')}`
     case 'resizeVolumes':
       return `volumes: ${textOfChange(mebibytes(step.from), mebibytes(step.bytes))}`
     case 'setConfig':

@@ -1,0 +1,71 @@
+// ListTransactions (66, KIP-664): the transactional ids that this broker coordinates. v1 filters by
+// duration (KIP-994), v2 by a pattern (KIP-1152).
+
+import {
+  errorCodes,
+  KafkaError,
+  ListTransactions,
+  type ListTransactionsRequest,
+} from '@klamm/protocol'
+import { compilePattern, type TopicPattern } from '../coordinator/group/topic-pattern.ts'
+import { transactionStates } from '../coordinator/transaction/core/transaction.ts'
+import type { ListedTransaction } from '../coordinator/transaction/core/types.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
+import type { BrokerServices } from './services.ts'
+
+type Needs = Pick<BrokerServices, 'transactions' | 'clock'>
+
+/** Kafka has two more states, which are never stored. */
+const stateNames: ReadonlySet<string> = new Set([...transactionStates, 'Dead', 'PrepareEpochFence'])
+
+/** Matching yields to the event loop after this much work, which takes a few ms at worst. */
+const maxMatchStepsPerTurn = 200_000
+
+export const listTransactions = handler({
+  schema: ListTransactions,
+  versions: [0, 2],
+  async handle(needs: Needs, { access, signal }: RequestContext, request: ListTransactionsRequest) {
+    const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request
+    const pattern = transactionalIdPattern ? compilePattern(transactionalIdPattern) : undefined
+    if (typeof pattern === 'string') throw new KafkaError('INVALID_REGULAR_EXPRESSION', pattern)
+    const filter = {
+      states: stateFilters.length === 0 ? undefined : new Set(stateFilters),
+      producerIds: producerIdFilters.length === 0 ? undefined : new Set(producerIdFilters),
+      minDurationMs: durationFilter,
+    }
+    const allowed = (await needs.transactions.list(filter, signal)).filter(({ transactionalId }) =>
+      access.may('describe', 'transactionalId', transactionalId),
+    )
+    const listed = pattern === undefined ? allowed : await matching(needs, allowed, pattern, signal)
+    return {
+      throttleTimeMs: 0,
+      errorCode: errorCodes.NONE,
+      unknownStateFilters: [...(filter.states ?? [])].filter(name => !stateNames.has(name)),
+      transactionStates: listed.map(({ state, ...ids }) => ({ ...ids, transactionState: state })),
+    }
+  },
+  refuse: (_request, errorCode) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    unknownStateFilters: [],
+    transactionStates: [],
+  }),
+})
+
+async function matching(
+  { clock }: Needs,
+  listed: readonly ListedTransaction[],
+  pattern: TopicPattern,
+  signal: AbortSignal,
+): Promise<ListedTransaction[]> {
+  const found: ListedTransaction[] = []
+  let steps = 0
+  for (const each of listed) {
+    if (pattern.matches(each.transactionalId)) found.push(each)
+    steps += pattern.size * each.transactionalId.length
+    if (steps < maxMatchStepsPerTurn) continue
+    steps = 0
+    await clock.sleep(0, signal)
+  }
+  return found
+}

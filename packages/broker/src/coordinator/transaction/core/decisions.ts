@@ -1,0 +1,196 @@
+// What each request of a producer does to its transactional id, under both protocols: v1 keeps the
+// epoch between transactions, and v2 (KIP-890) bumps it at the end of each.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { Producer } from '../../runtime/core/outcome.ts'
+import { maxTransactionsBytes } from './limits.ts'
+import {
+  completed,
+  currentProducer,
+  endedWith,
+  idBytes,
+  isPreparing,
+  isSameProducer,
+  noPartitions,
+  partitionBytes,
+  preparedWithBump,
+  previousProducer,
+  type Transaction,
+  unionOf,
+} from './transaction.ts'
+import type { EndRequest, InitRequest, PartitionsRequest, TransactionConfig } from './types.ts'
+
+export interface DecisionContext {
+  readonly config: TransactionConfig
+  readonly wallMs: number
+  /** See `ProducerOperation`. */
+  readonly unusedProducerId: number | undefined
+  readonly usedBytes: number
+}
+
+export type Decision =
+  /** Append `next`, which may be unchanged, and respond with its producer id and epoch. */
+  | { readonly kind: 'accept'; readonly next: Transaction }
+  /** The request does not fit the state of its id. */
+  | { readonly kind: 'reject'; readonly error: ErrorName }
+  /** The request is invalid in any state, or exceeds a limit. */
+  | { readonly kind: 'invalid'; readonly error: ErrorName }
+  /** Append `next`, if any, and decide again when the markers are written. */
+  | { readonly kind: 'hold'; readonly next?: Transaction }
+  | { readonly kind: 'needsProducerId' }
+
+const hold: Decision = { kind: 'hold' }
+const needsProducerId: Decision = { kind: 'needsProducerId' }
+const outOfMemory: Decision = { kind: 'invalid', error: 'POLICY_VIOLATION' }
+
+/** An object, so that a simulation can replace one decision with a faulty one. */
+export const decisions = {
+  initProducerId(
+    known: Transaction | undefined,
+    request: InitRequest,
+    context: DecisionContext,
+  ): Decision {
+    const { timeoutMs, expected } = request
+    if (timeoutMs <= 0 || timeoutMs > context.config.maxTimeoutMs) {
+      return { kind: 'invalid', error: 'INVALID_TRANSACTION_TIMEOUT' }
+    }
+    if (known === undefined) return created(request, context)
+    const isRetry = expected !== undefined && isSameProducer(expected, known.previous)
+    if (expected !== undefined && !isRetry) {
+      const error = decisions.problemWithProducer(known, expected, context.config)
+      if (error !== undefined) return reject('PRODUCER_FENCED')
+    }
+    if (isPreparing(known)) return hold
+    if (isRetry) return withUsableEpoch({ ...known, timeoutMs }, context)
+    const previous = expected && previousProducer(expected, 'init')
+    if (known.state === 'Ongoing') {
+      return { kind: 'hold', next: preparedWithBump(known, false, previous) }
+    }
+    const producerEpoch = known.producerEpoch + 1
+    return withUsableEpoch(
+      { ...known, state: 'Empty', producerEpoch, previous, timeoutMs, startedMs: -1 },
+      context,
+    )
+  },
+
+  addPartitions(
+    known: Transaction | undefined,
+    request: PartitionsRequest,
+    context: DecisionContext,
+  ): Decision {
+    if (known === undefined) return reject('INVALID_PRODUCER_ID_MAPPING')
+    const error = decisions.problemWithProducer(known, request, context.config)
+    if (error !== undefined) return reject(error)
+    if (isPreparing(known)) return hold
+    const partitions = unionOf(known.partitions, request.partitions)
+    const addedBytes = partitionBytes(partitions) - partitionBytes(known.partitions)
+    if (addedBytes > 0 && context.usedBytes + addedBytes > maxTransactionsBytes.all)
+      return outOfMemory
+    const startedMs = known.state === 'Ongoing' ? known.startedMs : context.wallMs
+    return accept({ ...known, state: 'Ongoing', partitions, startedMs, previous: undefined })
+  },
+
+  endTransaction(
+    known: Transaction | undefined,
+    request: EndRequest,
+    context: DecisionContext,
+  ): Decision {
+    if (known === undefined) return reject('INVALID_PRODUCER_ID_MAPPING')
+    if (isSameProducer(request, known.previous)) return endedBefore(known, request, context)
+    const error = decisions.problemWithProducer(known, request, context.config)
+    if (error !== undefined) return reject(error)
+    const { isCommit } = request
+    if (request.version === 2) return endWithBump(known, request, context)
+    if (known.state === 'Ongoing') {
+      return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
+    }
+    // A retry succeeds in the Prepare state too: the first request got its response there.
+    return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
+  },
+
+  /** Aborts an ongoing transaction. The bump keeps its producer from continuing it (TXN-5). */
+  timeOut(known: Transaction): Transaction {
+    return preparedWithBump(known, false, previousProducer(known, 'timeout'))
+  },
+
+  /** Undefined if `producer` is the current owner of the transactional id. */
+  problemWithProducer(
+    known: Transaction,
+    producer: Producer,
+    { maxEpoch }: TransactionConfig,
+  ): ErrorName | undefined {
+    const current = currentProducer(known)
+    if (isSameProducer(producer, current) && current.producerEpoch < maxEpoch) return undefined
+    const ids = [current.producerId, known.producerId, known.previous?.producerId]
+    return ids.includes(producer.producerId) ? 'PRODUCER_FENCED' : 'INVALID_PRODUCER_ID_MAPPING'
+  },
+}
+
+/**
+ * An unknown id gets epoch 0, whatever its producer expected. That id and epoch identify no retry:
+ * every instance of some clients sends 0 and 0.
+ */
+function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionContext): Decision {
+  const { unusedProducerId, usedBytes, wallMs } = context
+  if (usedBytes + idBytes(transactionalId) > maxTransactionsBytes.newIds) return outOfMemory
+  if (unusedProducerId === undefined) return needsProducerId
+  return accept({
+    producerId: unusedProducerId,
+    producerEpoch: 0,
+    state: 'Empty',
+    nextProducerId: -1,
+    previous: undefined,
+    partitions: noPartitions,
+    timeoutMs,
+    startedMs: -1,
+    updatedMs: wallMs,
+    version: 1,
+  })
+}
+
+/** EndTxn with the epoch from before the last bump. */
+function endedBefore(
+  known: Transaction,
+  { isCommit, version }: EndRequest,
+  context: DecisionContext,
+): Decision {
+  const cause = known.previous?.cause
+  // In any version: after a restart, Flink repeats the commit of a v2 producer with EndTxn v4.
+  if (cause === 'end')
+    return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
+  // Only a v2 producer can learn the epoch that a timeout gave it.
+  if (cause !== 'timeout' || isCommit || version === 1) return reject('PRODUCER_FENCED')
+  return isPreparing(known) ? hold : withUsableEpoch(known, context)
+}
+
+function endWithBump(known: Transaction, request: EndRequest, context: DecisionContext): Decision {
+  const isOngoing = known.state === 'Ongoing'
+  // A producer aborts without a transaction if it cannot know whether a Produce started one.
+  if (!isOngoing && request.isCommit) return reject('INVALID_TXN_STATE')
+  if (isPreparing(known)) return hold
+  const prepared = preparedWithBump(known, request.isCommit, previousProducer(request, 'end'))
+  if (!isOngoing) {
+    return withUsableEpoch(completed({ ...prepared, startedMs: context.wallMs }), context)
+  }
+  if (prepared.producerEpoch < context.config.maxEpoch) return accept(prepared)
+  const { unusedProducerId: nextProducerId } = context
+  return nextProducerId === undefined ? needsProducerId : accept({ ...prepared, nextProducerId })
+}
+
+/** Accepts a state without pending markers, with a new producer id if the epochs are exhausted. */
+function withUsableEpoch(
+  next: Transaction,
+  { config, unusedProducerId }: DecisionContext,
+): Decision {
+  if (next.producerEpoch < config.maxEpoch) return accept(next)
+  if (unusedProducerId === undefined) return needsProducerId
+  return accept({ ...next, producerId: unusedProducerId, producerEpoch: 0 })
+}
+
+function accept(next: Transaction): Decision {
+  return { kind: 'accept', next }
+}
+
+function reject(error: ErrorName): Decision {
+  return { kind: 'reject', error }
+}

@@ -1,0 +1,145 @@
+// The state of one transactional id, which is also its record in __transaction_state, and the
+// transitions between states. A `Transaction` is immutable.
+
+import type { Producer } from '../../runtime/core/outcome.ts'
+
+/** Kafka's names. The index is the state's code in the log. */
+export const transactionStates = [
+  'Empty',
+  'Ongoing',
+  'PrepareCommit',
+  'PrepareAbort',
+  'CompleteCommit',
+  'CompleteAbort',
+] as const
+
+export type TransactionState = (typeof transactionStates)[number]
+
+/** The states that may follow each state (TXN-7). A record may also repeat the current state. */
+export const nextStates: Readonly<Record<TransactionState, readonly TransactionState[]>> = {
+  Empty: ['Ongoing', 'CompleteAbort'],
+  Ongoing: ['PrepareCommit', 'PrepareAbort'],
+  PrepareCommit: ['CompleteCommit'],
+  PrepareAbort: ['CompleteAbort'],
+  CompleteCommit: ['Empty', 'Ongoing', 'CompleteAbort'],
+  CompleteAbort: ['Empty', 'Ongoing'],
+}
+
+/** The index is the cause's code in the log. */
+export const bumpCauses = ['init', 'end', 'timeout'] as const
+
+/** The id and epoch that the current producer had before its last epoch bump. */
+export interface PreviousProducer extends Producer {
+  readonly cause: (typeof bumpCauses)[number]
+}
+
+/** Partition indexes by topic name. */
+export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
+
+export const noPartitions: TopicPartitions = new Map()
+
+/** In a Prepare state, `producerId` and `producerEpoch` are those of the markers. */
+export interface Transaction extends Producer {
+  readonly state: TransactionState
+  /** Replaces an id with exhausted epochs when the markers are written; otherwise -1. */
+  readonly nextProducerId: number
+  /**
+   * Identifies the retries of a producer that has not learned its new epoch. Undefined once it has
+   * used the new epoch, or once another producer has taken over the transactional id.
+   */
+  readonly previous: PreviousProducer | undefined
+  readonly partitions: TopicPartitions
+  readonly timeoutMs: number
+  /** Wall time; -1 in the Empty state. */
+  readonly startedMs: number
+  /** Wall time. */
+  readonly updatedMs: number
+  /** 2 if the epoch was bumped for the markers of the last transaction (KIP-890). */
+  readonly version: 1 | 2
+}
+
+/** A record of the log. An undefined transaction is a tombstone. */
+export interface TransactionRecord {
+  readonly transactionalId: string
+  readonly transaction: Transaction | undefined
+}
+
+/** Whether the outcome is decided, but not all markers are known to be written. */
+export function isPreparing({ state }: Transaction): boolean {
+  return state === 'PrepareCommit' || state === 'PrepareAbort'
+}
+
+/** Whether the last transaction was committed or aborted, as `isCommit` specifies. */
+export function endedWith({ state }: Transaction, isCommit: boolean): boolean {
+  if (isCommit) return state === 'PrepareCommit' || state === 'CompleteCommit'
+  return state === 'PrepareAbort' || state === 'CompleteAbort'
+}
+
+export function isSameProducer(a: Producer, b: Producer | undefined): boolean {
+  return a.producerId === b?.producerId && a.producerEpoch === b.producerEpoch
+}
+
+/** The id and epoch that requests must have. */
+export function currentProducer({
+  producerId,
+  producerEpoch,
+  nextProducerId,
+}: Transaction): Producer {
+  if (nextProducerId < 0) return { producerId, producerEpoch }
+  return { producerId: nextProducerId, producerEpoch: 0 }
+}
+
+export function previousProducer(
+  { producerId, producerEpoch }: Producer,
+  cause: PreviousProducer['cause'],
+): PreviousProducer {
+  return { producerId, producerEpoch, cause }
+}
+
+/** The Prepare state with a bumped epoch, so that the markers fence the old one. */
+export function preparedWithBump(
+  transaction: Transaction,
+  isCommit: boolean,
+  previous: PreviousProducer | undefined,
+): Transaction {
+  const state = isCommit ? 'PrepareCommit' : 'PrepareAbort'
+  return {
+    ...transaction,
+    state,
+    producerEpoch: transaction.producerEpoch + 1,
+    previous,
+    version: 2,
+  }
+}
+
+/** The state after all markers of a Prepare state are written. */
+export function completed(transaction: Transaction): Transaction {
+  return {
+    ...transaction,
+    ...currentProducer(transaction),
+    state: transaction.state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort',
+    nextProducerId: -1,
+    partitions: noPartitions,
+  }
+}
+
+export function unionOf(known: TopicPartitions, added: TopicPartitions): TopicPartitions {
+  if (known.size === 0) return added
+  const all = new Map(known)
+  for (const [topic, indexes] of added) {
+    all.set(topic, new Set([...(known.get(topic) ?? []), ...indexes]))
+  }
+  return all
+}
+
+/** Approximate memory of an id without partitions. */
+export function idBytes(transactionalId: string): number {
+  return 400 + 2 * transactionalId.length
+}
+
+/** Approximate memory of a transaction's partitions. */
+export function partitionBytes(partitions: TopicPartitions): number {
+  let bytes = 0
+  for (const [topic, indexes] of partitions) bytes += 300 + 2 * topic.length + 32 * indexes.size
+  return bytes
+}

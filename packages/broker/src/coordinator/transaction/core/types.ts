@@ -1,0 +1,110 @@
+// The requests, responses and operations of the transaction coordinator, for all API versions.
+
+import type { ErrorName } from '@klamm/protocol/errors'
+import type { Marker, Producer, Ticket } from '../../runtime/core/outcome.ts'
+import type { TopicPartitions, Transaction, TransactionState } from './transaction.ts'
+
+export interface TransactionConfig {
+  /** transaction.max.timeout.ms */
+  readonly maxTimeoutMs: number
+  /** transactional.id.expiration.ms */
+  readonly idExpirationMs: number
+  /** transaction.remove.expired.transaction.cleanup.interval.ms */
+  readonly expirationCheckIntervalMs: number
+  /** transaction.max.producer.epoch. Only markers have this epoch; producers stay below it. */
+  readonly maxEpoch: number
+}
+
+export interface InitRequest {
+  readonly transactionalId: string
+  readonly timeoutMs: number
+  /** The id and epoch that the producer has, if it wants them bumped (KIP-360). */
+  readonly expected: Producer | undefined
+}
+
+interface ProducerRequest extends Producer {
+  readonly transactionalId: string
+  /** The client's connection; later connections have higher ids. Undefined from a broker. */
+  readonly connectionId?: number | undefined
+}
+
+export interface PartitionsRequest extends ProducerRequest {
+  readonly partitions: TopicPartitions
+}
+
+export interface EndRequest extends ProducerRequest {
+  readonly isCommit: boolean
+  /** 2 bumps the epoch (EndTxn v5, KIP-890). */
+  readonly version: 1 | 2
+}
+
+/** Without an error: the id and epoch that the producer must use from now on. */
+export interface ProducerReply extends Producer {
+  readonly error: ErrorName
+}
+
+export interface VerifyReply {
+  readonly error: ErrorName
+  /** Without an error: all partitions of the ongoing transaction, if there is one. */
+  readonly partitions: TopicPartitions
+}
+
+export interface ListRequest {
+  /** Undefined matches all. */
+  readonly states: ReadonlySet<string> | undefined
+  /** Undefined matches all. */
+  readonly producerIds: ReadonlySet<number> | undefined
+  /** Matches transactions that started more than this long ago; negative matches all. */
+  readonly minDurationMs: number
+}
+
+export interface ListedTransaction {
+  readonly transactionalId: string
+  readonly producerId: number
+  readonly state: TransactionState
+}
+
+/** A producer's request, which may change the state of its transactional id. */
+export type ProducerCall =
+  | { readonly kind: 'init'; readonly request: InitRequest }
+  | { readonly kind: 'addPartitions'; readonly request: PartitionsRequest }
+  | { readonly kind: 'end'; readonly request: EndRequest }
+
+/** `needsProducerId`: nothing was changed; run the operation again with `unusedProducerId`. */
+export type ProducerOperation = ProducerCall & {
+  readonly ticket: Ticket<ProducerReply | 'needsProducerId'>
+  readonly unusedProducerId: number | undefined
+  /** The memory that the transactional ids of all shards on this broker use. */
+  readonly usedBytes: number
+}
+
+export type TransactionOperation =
+  | ProducerOperation
+  | {
+      readonly kind: 'verify'
+      readonly request: PartitionsRequest
+      readonly ticket: Ticket<VerifyReply>
+    }
+  | {
+      readonly kind: 'describe'
+      readonly transactionalId: string
+      readonly ticket: Ticket<Transaction | undefined>
+    }
+  | {
+      readonly kind: 'list'
+      readonly request: ListRequest
+      readonly ticket: Ticket<readonly ListedTransaction[]>
+    }
+  | {
+      readonly kind: 'markersWritten' | 'timedOut' | 'holdExpired'
+      readonly transactionalId: string
+      readonly ticket?: undefined
+    }
+  | { readonly kind: 'expireIds'; readonly ticket?: undefined }
+
+/** The outgoing request: write this marker to all these partitions. */
+export interface MarkerRequest {
+  readonly transactionalId: string
+  readonly marker: Required<Marker>
+  readonly partitions: TopicPartitions
+}

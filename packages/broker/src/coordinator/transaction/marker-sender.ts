@@ -1,0 +1,240 @@
+// Writes the markers of ended transactions: sends WriteTxnMarkers to the current leader of each
+// partition, one request per broker for all markers that are ready, and retries without end.
+
+import {
+  type Clock,
+  Deadline,
+  type Logger,
+  LogThrottle,
+  NetworkError,
+  TaskScope,
+  TimeoutError,
+} from '@klamm/base/env'
+import {
+  errorCodes,
+  errorNameOf,
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
+} from '@klamm/protocol'
+import { type MetadataImage, noLeader } from '../../metadata/index.ts'
+import type { MarkerRequest } from './core/types.ts'
+
+export interface MarkerSenderOptions {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly image: () => MetadataImage
+  /** Sends the request to a broker, which may be this one. Rejects with NetworkError. */
+  readonly request: (
+    brokerId: number,
+    body: WriteTxnMarkersRequest,
+    signal: AbortSignal,
+  ) => Promise<WriteTxnMarkersResponse>
+  readonly onBug: (error: unknown) => void
+}
+
+/** The markers of one transaction. */
+interface Job {
+  readonly request: MarkerRequest
+  /** The partitions without an acknowledged marker, by topic. */
+  readonly remaining: Map<string, Set<number>>
+  readonly signal: AbortSignal
+  readonly finish: (isWritten: boolean) => void
+  /** Brokers that have not yet responded in the current attempt. */
+  awaitedCount: number
+  attemptCount: number
+  lastError: string
+}
+
+/** The partitions of a job that one broker leads. */
+interface Part {
+  readonly job: Job
+  readonly topics: readonly { readonly name: string; readonly partitionIndexes: number[] }[]
+}
+
+const requestTimeoutMs = 5_000
+const retryDelayMs = { first: 5, max: 500 } as const
+const maxMarkersPerRequest = 500
+
+/** A job is logged after this many attempts, which takes a few seconds: more than a fail-over. */
+const attemptsBeforeWarning = 16
+const warningPauseMs = 30_000
+
+export class MarkerSender implements AsyncDisposable {
+  readonly #options: MarkerSenderOptions
+  readonly #scope: TaskScope
+  readonly #warnings: LogThrottle
+  readonly #jobs = new Set<Job>()
+  /** What the next flush sends, by broker id. */
+  #queued = new Map<number, Part[]>()
+  /** Cancels each request in flight and each pending retry. */
+  readonly #pending = new Set<AbortController>()
+
+  constructor(options: MarkerSenderOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onBug(error))
+    this.#warnings = new LogThrottle(options.clock, warningPauseMs)
+  }
+
+  /**
+   * Resolves with true when every partition has committed the marker or no longer exists, and with
+   * false after `signal` has aborted or the sender is disposed.
+   */
+  write(request: MarkerRequest, signal: AbortSignal): Promise<boolean> {
+    if (this.#scope.signal.aborted) return Promise.resolve(false)
+    return new Promise(resolve => {
+      const job: Job = {
+        request,
+        remaining: new Map([...request.partitions].map(([name, set]) => [name, new Set(set)])),
+        signal,
+        finish: isWritten => {
+          this.#jobs.delete(job)
+          resolve(isWritten)
+        },
+        awaitedCount: 0,
+        attemptCount: 0,
+        lastError: 'NONE',
+      }
+      this.#jobs.add(job)
+      this.#attempt(job)
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const disposed = this.#scope[Symbol.asyncDispose]()
+    for (const controller of [...this.#pending]) controller.abort()
+    for (const job of [...this.#jobs]) job.finish(false)
+    await disposed
+  }
+
+  #attempt(job: Job): void {
+    if (job.signal.aborted) {
+      job.finish(false)
+      return
+    }
+    const byLeader = this.#route(job)
+    job.attemptCount += 1
+    job.awaitedCount = byLeader.size
+    if (byLeader.size === 0) this.#attempted(job)
+    for (const [brokerId, topics] of byLeader) {
+      if (this.#queued.size === 0) this.#scope.spawn('flush markers', () => this.#flush())
+      const parts = this.#queued.get(brokerId) ?? []
+      this.#queued.set(brokerId, parts)
+      parts.push({ job, topics })
+    }
+  }
+
+  /**
+   * Groups the remaining partitions by leader, and drops the deleted ones. This broker knows every
+   * partition that an earlier coordinator added: it precedes this election in the metadata log. A
+   * re-created topic gets the marker, because it may have accepted the transaction's batches.
+   */
+  #route(job: Job): Map<number, Part['topics'][number][]> {
+    const { topics } = this.#options.image()
+    const byLeader = new Map<number, Part['topics'][number][]>()
+    for (const [name, indexes] of job.remaining) {
+      const partitions = topics.byName(name)?.partitions
+      for (const index of indexes) {
+        const leader = partitions?.[index]?.leader
+        if (leader === undefined) forget(job, name, index)
+        else if (leader === noLeader) job.lastError = `${name}-${index} has no leader`
+        else {
+          const led = byLeader.get(leader) ?? []
+          byLeader.set(leader, led)
+          const last = led.at(-1)
+          if (last?.name === name) last.partitionIndexes.push(index)
+          else led.push({ name, partitionIndexes: [index] })
+        }
+      }
+    }
+    return byLeader
+  }
+
+  async #flush(): Promise<void> {
+    // One commit of the coordinator's log releases the markers of many transactions.
+    await Promise.resolve()
+    const queued = this.#queued
+    this.#queued = new Map()
+    for (const [brokerId, parts] of queued) {
+      for (let i = 0; i < parts.length; i += maxMarkersPerRequest) {
+        const some = parts.slice(i, i + maxMarkersPerRequest)
+        this.#spawn('write markers', signal => this.#send(brokerId, some, signal))
+      }
+    }
+  }
+
+  async #send(brokerId: number, parts: readonly Part[], signal: AbortSignal): Promise<void> {
+    const { clock, request } = this.#options
+    const markers = parts.map(({ job, topics }) => {
+      const { isCommit, ...marker } = job.request.marker
+      return { ...marker, transactionResult: isCommit, topics }
+    })
+    using deadline = new Deadline(clock, requestTimeoutMs, 'WriteTxnMarkers', signal)
+    try {
+      const response = await request(brokerId, { markers }, deadline.signal)
+      // The response has one entry per marker, in order.
+      for (const [i, { job }] of parts.entries()) noteResults(job, response.markers[i])
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof TimeoutError)) throw error
+      for (const { job } of parts) job.lastError = `broker ${brokerId}: ${error.message}`
+    }
+    for (const { job } of parts) {
+      job.awaitedCount -= 1
+      if (job.awaitedCount === 0) this.#attempted(job)
+    }
+  }
+
+  #attempted(job: Job): void {
+    const { clock, log } = this.#options
+    if (job.remaining.size === 0) {
+      job.finish(true)
+      return
+    }
+    if (job.attemptCount >= attemptsBeforeWarning) {
+      this.#warnings.log(suppressed => {
+        const { transactionalId } = job.request
+        const fields = { transactionalId, error: job.lastError, suppressed }
+        log.warn('cannot write the markers of a transaction yet; retrying', fields)
+      })
+    }
+    const delayMs = Math.min(retryDelayMs.first * 2 ** (job.attemptCount - 1), retryDelayMs.max)
+    this.#spawn('retry markers', async signal => {
+      await clock.sleep(delayMs, signal)
+      this.#attempt(job)
+    })
+  }
+
+  /** Gives each task its own signal: Node warns about many listeners on one. */
+  #spawn(task: string, work: (signal: AbortSignal) => Promise<void>): void {
+    this.#scope.spawn(task, async () => {
+      const controller = new AbortController()
+      this.#pending.add(controller)
+      try {
+        await work(controller.signal)
+      } finally {
+        this.#pending.delete(controller)
+      }
+    })
+  }
+}
+
+/** INVALID_PRODUCER_EPOCH is final too: the partition has seen a later epoch of the producer. */
+function noteResults(
+  job: Job,
+  result: WriteTxnMarkersResponse['markers'][number] | undefined,
+): void {
+  if (result?.producerId !== job.request.marker.producerId) return
+  for (const { name, partitions } of result.topics) {
+    for (const { partitionIndex, errorCode } of partitions) {
+      const isDone =
+        errorCode === errorCodes.NONE || errorCode === errorCodes.INVALID_PRODUCER_EPOCH
+      if (isDone) forget(job, name, partitionIndex)
+      else job.lastError = `${name}-${partitionIndex}: ${errorNameOf(errorCode)}`
+    }
+  }
+}
+
+function forget({ remaining }: Job, topic: string, partitionIndex: number): void {
+  const indexes = remaining.get(topic)
+  indexes?.delete(partitionIndex)
+  if (indexes?.size === 0) remaining.delete(topic)
+}

@@ -1,0 +1,37 @@
+// Derives the transaction coordinator's settings and its topic's spec from the broker configs.
+
+import { brokerValue, staticLayers } from '../../config/effective.ts'
+import { numberOf } from '../../config/topic-config.ts'
+import type { TopicSpec } from '../topic-creator.ts'
+import type { TransactionConfig } from './core/types.ts'
+
+export function transactionConfig(config: ReadonlyMap<string, string>): TransactionConfig {
+  const number = numbersOf(config)
+  return {
+    maxTimeoutMs: number('transaction.max.timeout.ms'),
+    idExpirationMs: number('transactional.id.expiration.ms'),
+    expirationCheckIntervalMs: number('transaction.remove.expired.transaction.cleanup.interval.ms'),
+    maxEpoch: number('transaction.max.producer.epoch'),
+  }
+}
+
+export function transactionsTopicSpec(config: ReadonlyMap<string, string>): TopicSpec {
+  const number = numbersOf(config)
+  return {
+    partitionCount: number('transaction.state.log.num.partitions'),
+    replicationFactor: number('transaction.state.log.replication.factor'),
+    configs: new Map([
+      ['cleanup.policy', 'compact'],
+      ['compression.type', 'producer'],
+      ['min.insync.replicas', `${number('transaction.state.log.min.isr')}`],
+      ['segment.bytes', `${number('transaction.state.log.segment.bytes')}`],
+      // A lost Prepare record could give one transaction both outcomes.
+      ['unclean.leader.election.enable', 'false'],
+    ]),
+  }
+}
+
+function numbersOf(config: ReadonlyMap<string, string>): (name: string) => number {
+  const layers = staticLayers(config)
+  return name => numberOf(brokerValue(name, layers) ?? '')
+}

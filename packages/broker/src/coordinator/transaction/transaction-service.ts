@@ -1,0 +1,166 @@
+// The transaction coordinator: turns each call into an operation on the shard of
+// __transaction_state that owns the transactional id, and supplies producer ids and markers.
+
+import { KafkaError } from '@klamm/protocol'
+import { transactionsEnabled, transactionsTopic } from '../../metadata/index.ts'
+import type { ProducerIdSource } from '../producer-ids.ts'
+import { type CoordinatorContext, CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
+import type { Ticket } from '../runtime/core/outcome.ts'
+import type { Transaction, TransactionRecord } from './core/transaction.ts'
+import { type TransactionChange, Transactions } from './core/transactions.ts'
+import type {
+  EndRequest,
+  InitRequest,
+  ListedTransaction,
+  ListRequest,
+  MarkerRequest,
+  PartitionsRequest,
+  ProducerCall,
+  ProducerReply,
+  TransactionConfig,
+  TransactionOperation,
+  VerifyReply,
+} from './core/types.ts'
+import { MarkerSender, type MarkerSenderOptions } from './marker-sender.ts'
+import { transactionCodec } from './transaction-codec.ts'
+
+/**
+ * What the API handlers call. Every method runs its operation synchronously, and resolves when the
+ * response may be sent. All reject with KafkaError if this broker cannot decide: NOT_COORDINATOR,
+ * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE (the operation may still take effect),
+ * INVALID_REQUEST for an invalid id, UNSUPPORTED_VERSION while transactions are not enabled.
+ */
+export interface TransactionCoordinator {
+  initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply>
+  addPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<ProducerReply>
+  verifyPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<VerifyReply>
+  /**
+   * Resolves when the outcome is committed; the markers follow. The error NETWORK_EXCEPTION means
+   * that the request may be a late duplicate, and that its connection must be closed.
+   */
+  endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply>
+  describe(transactionalId: string, signal: AbortSignal): Promise<Transaction | undefined>
+  /** The ids that this broker coordinates. */
+  list(request: ListRequest, signal: AbortSignal): Promise<readonly ListedTransaction[]>
+}
+
+export interface TransactionServiceOptions extends CoordinatorContext {
+  readonly config: TransactionConfig
+  readonly producerIds: ProducerIdSource
+  /** See `BrokerServices`. */
+  readonly hasCaughtUp: () => boolean
+  readonly writeMarkers: MarkerSenderOptions['request']
+}
+
+export const transactionsDisabledMessage =
+  'Transactions are not enabled (transaction.version is 0): upgrade all brokers, then run "klamm cluster upgrade".'
+
+const commitTimeoutMs = 5_000
+
+/** The limit of a record key. Invalid UTF-8 in a request can grow beyond it when it is decoded. */
+const maxIdBytes = 0x7fff
+
+export class TransactionService implements TransactionCoordinator, AsyncDisposable {
+  readonly runtime: CoordinatorRuntime<
+    Transactions,
+    TransactionOperation,
+    TransactionRecord,
+    TransactionChange,
+    MarkerRequest
+  >
+  readonly #options: TransactionServiceOptions
+  readonly #markers: MarkerSender
+
+  constructor(options: TransactionServiceOptions) {
+    const { env, image, config, writeMarkers: request, onBug } = options
+    this.#options = options
+    this.#markers = new MarkerSender({ clock: env.clock, log: env.log, image, request, onBug })
+    this.runtime = new CoordinatorRuntime({
+      ...options,
+      topic: transactionsTopic,
+      codec: transactionCodec,
+      createMachine: coordinatorEpoch => new Transactions(config, coordinatorEpoch),
+      commitTimeoutMs: () => commitTimeoutMs,
+      send: async (markers, signal): Promise<TransactionOperation | undefined> => {
+        if (!(await this.#markers.write(markers, signal))) return undefined
+        return { kind: 'markersWritten', transactionalId: markers.transactionalId }
+      },
+    })
+  }
+
+  initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply> {
+    return this.#call({ kind: 'init', request }, signal)
+  }
+
+  addPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<ProducerReply> {
+    return this.#call({ kind: 'addPartitions', request }, signal)
+  }
+
+  verifyPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<VerifyReply> {
+    return this.#run(
+      request.transactionalId,
+      ticket => ({ kind: 'verify', request, ticket }),
+      signal,
+    )
+  }
+
+  endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply> {
+    return this.#call({ kind: 'end', request }, signal)
+  }
+
+  describe(transactionalId: string, signal: AbortSignal): Promise<Transaction | undefined> {
+    return this.#run(
+      transactionalId,
+      ticket => ({ kind: 'describe', transactionalId, ticket }),
+      signal,
+    )
+  }
+
+  list(request: ListRequest, signal: AbortSignal): Promise<readonly ListedTransaction[]> {
+    return this.runtime.runOnAll(ticket => ({ kind: 'list', request, ticket }), signal)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // A shard closes only after its marker requests have ended.
+    await Promise.all([this.runtime[Symbol.asyncDispose](), this.#markers[Symbol.asyncDispose]()])
+  }
+
+  async #call(
+    call: ProducerCall,
+    signal: AbortSignal,
+    unusedProducerId?: number,
+  ): Promise<ProducerReply> {
+    let usedBytes = 0
+    for (const machine of this.runtime.machines()) usedBytes += machine.usedBytes
+    const reply = await this.#run<ProducerReply | 'needsProducerId'>(
+      call.request.transactionalId,
+      ticket => ({ ...call, ticket, unusedProducerId, usedBytes }),
+      signal,
+    )
+    if (reply !== 'needsProducerId') return reply
+    return this.#call(call, signal, await this.#options.producerIds.next(signal))
+  }
+
+  #run<Reply>(
+    transactionalId: string,
+    make: (ticket: Ticket<Reply>) => TransactionOperation,
+    signal: AbortSignal,
+  ): Promise<Reply> {
+    const { image, hasCaughtUp } = this.#options
+    if (!isValidId(transactionalId)) {
+      const message = `a transactional id must have 1 to ${maxIdBytes} bytes`
+      return Promise.reject(new KafkaError('INVALID_REQUEST', message))
+    }
+    if (!transactionsEnabled(image()) && hasCaughtUp()) {
+      return Promise.reject(new KafkaError('UNSUPPORTED_VERSION', transactionsDisabledMessage))
+    }
+    return this.runtime.run(transactionalId, make, signal)
+  }
+}
+
+function isValidId(id: string): boolean {
+  // A UTF-16 unit takes at most 3 bytes.
+  return (
+    id !== '' && (3 * id.length <= maxIdBytes || new TextEncoder().encode(id).length <= maxIdBytes)
+  )
+}

@@ -1,0 +1,80 @@
+// Turns the error code of one response item into evidence of what the client was allowed.
+
+import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
+import type { Operation, ResourceType } from './reference-authorizer.ts'
+
+/** Whether the asker may, by the ACLs of one moment. */
+export type May = (operation: Operation, type: ResourceType, name: string) => boolean
+
+/** What an answer shows: that the condition was true, or that it was not. */
+export interface Evidence {
+  readonly what: string
+  readonly condition: (may: May) => boolean
+  readonly wasTrue: boolean
+}
+
+export interface Answered<S extends ApiSchema> {
+  readonly request: RequestOf<S>
+  readonly response: ResponseOf<S>
+  readonly version: number
+  /** The name a topic had when it was given this id; undefined when nobody knows. */
+  readonly topicName: (topicId: string) => string | undefined
+}
+
+export type Reading = (answered: Answered<ApiSchema>) => readonly Evidence[]
+
+export const topicRefused = 29
+export const groupRefused = 30
+export const clusterRefused = 31
+export const transactionalIdRefused = 53
+export const refusedCodes = [topicRefused, groupRefused, clusterRefused, transactionalIdRefused]
+
+export const onTopic = (operation: Operation, name: string) => (may: May) =>
+  may(operation, 'topic', name)
+export const onGroup = (operation: Operation, name: string) => (may: May) =>
+  may(operation, 'group', name)
+export const onId = (operation: Operation, id: string) => (may: May) =>
+  may(operation, 'transactionalId', id)
+export const onCluster = (operation: Operation) => (may: May) =>
+  may(operation, 'cluster', 'kafka-cluster')
+
+/**
+ * What a request is told that makes no sense, whoever sends it: an unknown id of a topic, an
+ * invalid request, an unsupported version, acks that there are not. And that the coordinator is
+ * elsewhere, or not there yet.
+ */
+export const tellNothing = [100, 42, 35, 21, 14, 15, 16]
+
+/** One item with the code it was answered with. */
+export function item(
+  what: string,
+  condition: Evidence['condition'],
+  errorCode: number,
+): Evidence | undefined {
+  if (tellNothing.includes(errorCode)) return undefined
+  return { what, condition, wasTrue: !refusedCodes.includes(errorCode) }
+}
+
+export function ofCluster(
+  operation: Operation,
+): (errorCode: number) => readonly (Evidence | undefined)[] {
+  return errorCode => [item(`cluster: ${errorCode}`, onCluster(operation), errorCode)]
+}
+
+/** The id counts where there are both. */
+export function named(
+  { topicName }: Pick<Answered<ApiSchema>, 'topicName'>,
+  { name, topicId }: { readonly name?: string | null; readonly topicId?: string },
+): string | undefined {
+  return topicName(topicId ?? '') ?? (name ? name : undefined)
+}
+
+/** Of a topic that nobody knows by its id there is nothing to be told. */
+export function ofTopic(
+  operation: Operation,
+  name: string | undefined,
+  errorCode: number,
+): Evidence | undefined {
+  if (name === undefined) return undefined
+  return item(`topic ${name}: ${errorCode}`, onTopic(operation, name), errorCode)
+}
