@@ -117,15 +117,12 @@ importers:
       '@hono/node-server':
         specifier: 2.1.13
         version: 2.1.13(hono@5.0.3)
-      '@klamm/client':
-        specifier: workspace:^
-        version: link:../../packages/client
-      '@klamm/cluster':
-        specifier: workspace:^
-        version: link:../../packages/cluster
       hono:
         specifier: 5.0.3
         version: 5.0.3
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -135,51 +132,42 @@ importers:
       '@hono/node-server':
         specifier: 2.1.13
         version: 2.1.13(hono@5.0.3)
-      '@klamm/client':
-        specifier: workspace:^
-        version: link:../../packages/client
-      '@klamm/cluster':
-        specifier: workspace:^
-        version: link:../../packages/cluster
       hono:
         specifier: 5.0.3
         version: 5.0.3
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
       zod:
         specifier: 4.6.7
         version: 4.6.7
 
   examples/msk-shaped:
     dependencies:
-      '@klamm/cluster':
-        specifier: workspace:^
-        version: link:../../packages/cluster
       kafkajs:
         specifier: 2.2.4
         version: 2.2.4
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
       selfsigned:
         specifier: 5.5.0
         version: 5.5.0
 
   examples/one-topic-three-readers:
     dependencies:
-      '@klamm/client':
-        specifier: workspace:^
-        version: link:../../packages/client
-      '@klamm/cluster':
-        specifier: workspace:^
-        version: link:../../packages/cluster
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
       zod:
         specifier: 4.6.7
         version: 4.6.7
 
   examples/tests:
     dependencies:
-      '@klamm/client':
-        specifier: workspace:^
-        version: link:../../packages/client
-      '@klamm/cluster':
-        specifier: workspace:^
-        version: link:../../packages/cluster
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
     devDependencies:
       vitest:
         specifier: 5.1.1

@@ -24,8 +24,8 @@ export async function buildRelease(output: string): Promise<Release> {
   emitDeclarations(emitted)
   const directories: string[] = []
   for (const built of [klamm, client]) {
-    const directory = await writeCode(built, output)
-    await bundleDeclarations(built, emitted, directory)
+    const { directory, exports } = await writeCode(built, output)
+    await bundleDeclarations(built, emitted, directory, exports)
     directories.push(directory)
   }
   rmSync(emitted, { recursive: true })
@@ -37,18 +37,21 @@ export async function buildRelease(output: string): Promise<Release> {
 
 /** Installs `klamm`, without types, under `prefix`. Resolves with the path of the command. */
 export async function installRelease(prefix: string): Promise<string> {
-  const tarballs = pack([await writeCode(klamm, prefix)], prefix)
+  const tarballs = pack([(await writeCode(klamm, prefix)).directory], prefix)
   npm('install', ...tarballs, '--prefix', prefix, '--prefer-offline', '--no-save')
   return join(prefix, 'node_modules', 'klamm', 'klamm.js')
 }
 
-/** Writes everything but the declarations. Resolves with the package's directory. */
-async function writeCode(built: Package, output: string): Promise<string> {
+/** Writes everything but the declarations. Resolves with the directory and each entry's exports. */
+async function writeCode(built: Package, output: string) {
   const directory = emptyDirectory(join(output, built.name.replace('@', '').replace('/', '-')))
-  writeFileSync(join(directory, 'THIRD-PARTY.txt'), notices(await bundle(built, directory)))
+  const chunks = await bundle(built, directory)
+  const sources = chunks.flatMap(({ moduleIds }) => moduleIds)
+  writeFileSync(join(directory, 'THIRD-PARTY.txt'), notices(sources))
   writeFileSync(join(directory, 'LICENSE'), readFile('LICENSE'))
   writeManifest(directory, manifestOf(built))
-  return directory
+  const entries = chunks.filter(({ isEntry }) => isEntry)
+  return { directory, exports: new Map(entries.map(({ name, exports }) => [name, exports])) }
 }
 
 function writeAlias(name: string, output: string): string {
@@ -79,7 +82,7 @@ function pack(directories: readonly string[], output: string): string[] {
 }
 
 /** Returns npm's standard output. */
-export function npm(...args: readonly string[]): string {
+function npm(...args: readonly string[]): string {
   const quiet = ['--loglevel=error', '--no-audit', '--no-fund', '--no-update-notifier']
   const { status, stdout, stderr } = spawnSync('npm', [...args, ...quiet], { encoding: 'utf8' })
   if (status !== 0) throw new Error(`npm ${args.join(' ')} failed: ${stdout}${stderr}`)

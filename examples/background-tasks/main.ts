@@ -4,7 +4,7 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startCluster } from '@klamm/cluster'
+import { startCluster } from 'klamm'
 import { stopSignal } from './stop-signal.ts'
 
 const signal = stopSignal()

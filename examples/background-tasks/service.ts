@@ -5,8 +5,8 @@
 
 import { once } from 'node:events'
 import { serve } from '@hono/node-server'
-import { json, Kafka, KafkaError, string } from '@klamm/client'
 import { Hono } from 'hono'
+import { json, Kafka, KafkaError, string } from 'klamm'
 import { z } from 'zod'
 import { stopSignal } from './stop-signal.ts'
 import { createTopics, Status, topics, Webhook } from './webhooks.ts'

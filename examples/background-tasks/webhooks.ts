@@ -1,6 +1,6 @@
 // What the service and the workers agree on: which topics there are, and what is in them.
 
-import type { Kafka } from '@klamm/client'
+import type { Kafka } from 'klamm'
 import { z } from 'zod'
 
 /** A background task: to post `body` to `url`. */

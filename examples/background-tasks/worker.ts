@@ -2,7 +2,7 @@
 // what one leaves unfinished when it dies, another one does.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { json, Kafka, string } from '@klamm/client'
+import { json, Kafka, string } from 'klamm'
 import { stopSignal } from './stop-signal.ts'
 import { createTopics, retryDelaysMs, type Status, topics, Webhook } from './webhooks.ts'
 

@@ -7,10 +7,9 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { serve } from '@hono/node-server'
-import { json, KafkaError } from '@klamm/client'
-import { startCluster } from '@klamm/cluster'
 import { Hono } from 'hono'
 import { streamSSE } from 'hono/streaming'
+import { json, KafkaError, startCluster } from 'klamm'
 import { z } from 'zod'
 
 const Entry = z.object({ name: z.string().min(1).max(50), text: z.string().min(1).max(1_000) })

@@ -6,8 +6,8 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ProvisionedCluster, parseProvision } from '@klamm/cluster/provision'
 import { Kafka, logLevel } from 'kafkajs'
+import { ProvisionedCluster, parseProvision } from 'klamm/provision'
 import { makeCertificate } from './certificate.ts'
 
 const home = await mkdtemp(join(tmpdir(), 'klamm-'))

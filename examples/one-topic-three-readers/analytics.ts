@@ -1,7 +1,7 @@
 // Analytics adds up what was sold in each hour. When the way to count changes, it reads again from
 // the time on at which that matters.
 
-import { json, type Kafka } from '@klamm/client'
+import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
 /** Cents by hour, in ms since 1970. */

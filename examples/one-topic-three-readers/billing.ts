@@ -1,7 +1,7 @@
 // Billing writes one invoice per order. After a crash an order may be read a second time; the
 // invoice has the order's id, so it is written a second time and not twice.
 
-import { json, type Kafka } from '@klamm/client'
+import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
 /** In a database, in a real shop. */

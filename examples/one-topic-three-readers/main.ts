@@ -1,6 +1,6 @@
 // A day in a shop: what is sold goes into one topic; three departments read it, each for itself.
 
-import { startCluster } from '@klamm/cluster'
+import { startCluster } from 'klamm'
 import { countAgainFrom, countRevenue, revenue } from './analytics.ts'
 import { invoices, writeInvoices } from './billing.ts'
 import { type Order, sell, timeOf, topic } from './orders.ts'

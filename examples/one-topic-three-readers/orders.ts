@@ -1,6 +1,6 @@
 // The topic that everybody reads: orders of a shop, in the order in which they came.
 
-import { json, type Kafka, string } from '@klamm/client'
+import { json, type Kafka, string } from 'klamm'
 import { z } from 'zod'
 
 export const topic = 'orders'

@@ -2,7 +2,7 @@
 // databases like.
 
 import { DatabaseSync } from 'node:sqlite'
-import { json, type Kafka } from '@klamm/client'
+import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
 const database = new DatabaseSync(':memory:')

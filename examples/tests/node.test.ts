@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
-import { useTestCluster } from '@klamm/cluster/testing'
+import { useTestCluster } from 'klamm/testing'
 import { countOrders, placeOrder } from './orders.ts'
 
 const cluster = useTestCluster({ before, after, afterEach }, { topics: { orders: {} } })

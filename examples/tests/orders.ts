@@ -1,6 +1,6 @@
 // The code under test, which knows nothing of the test cluster.
 
-import { json, type Kafka } from '@klamm/client'
+import { json, type Kafka } from 'klamm'
 
 export interface Order {
   readonly item: string

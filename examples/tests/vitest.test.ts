@@ -1,7 +1,7 @@
 // With vitest: `vitest run vitest.test.ts`.
 
-import { json } from '@klamm/client'
-import { useTestCluster } from '@klamm/cluster/testing'
+import { json } from 'klamm'
+import { useTestCluster } from 'klamm/testing'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { countOrders, type Order, placeOrder } from './orders.ts'
 

@@ -45,8 +45,8 @@ const substitutes: Record<string, [string, string]> = {
   __libraryGlobals: [runtime('library-globals'), 'libraryGlobals'],
 }
 
-/** Writes the bundle to `directory`. Resolves with the paths of the bundled source files. */
-export async function bundle(built: Package, directory: string): Promise<string[]> {
+/** Writes the bundle to `directory`. */
+export async function bundle(built: Package, directory: string): Promise<OutputChunk[]> {
   const chunks = await generate(built)
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
   for (const { fileName, code, map } of chunks) {
@@ -54,11 +54,13 @@ export async function bundle(built: Package, directory: string): Promise<string[
     if (map !== null) write(`${fileName}.map`, withOwnSources(map))
   }
   write('check-node.js', libraryGuard)
+  // The command can be resolved as `klamm/klamm.js`, and exports nothing.
+  if ('klamm' in built.programs) write('klamm.d.ts', 'export {}\n')
   for (const name of Object.keys(built.programs)) {
     const start = `require('./compiled-code.js').start(require.resolve('./${name}-body.js'))`
     write(`${name}.js`, `#!/usr/bin/env node\n${name === 'klamm' ? commandGuard : ''}${start}\n`)
   }
-  return chunks.flatMap(({ moduleIds }) => moduleIds)
+  return chunks
 }
 
 async function generate(built: Package): Promise<OutputChunk[]> {

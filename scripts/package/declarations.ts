@@ -32,11 +32,15 @@ export function emitDeclarations(directory: string): void {
   if (status !== 0) throw new Error(`tsc cannot write the declarations:\n${stdout}${stderr}`)
 }
 
-/** Bundles the files that `emitDeclarations` wrote to `emitted`. */
+/**
+ * Bundles the files that `emitDeclarations` wrote to `emitted`. `valuesOf` has the names that each
+ * entry point exports at run time.
+ */
 export async function bundleDeclarations(
   built: Package,
   emitted: string,
   directory: string,
+  valuesOf: ReadonlyMap<string, readonly string[]>,
 ): Promise<void> {
   const inputs = Object.entries(built.entries).map(([name, path]) => [
     `${name}.d`,
@@ -54,7 +58,12 @@ export async function bundleDeclarations(
   for (const file of output) {
     if (file.type !== 'chunk') continue
     const code = file.code
-      .replace(/^\/\/#(?:end)?region.*\n/gm, '')
+      // Comments with the path of each emitted file.
+      .replace(/^\/\/(?:#(?:end)?region.*| \S+\.d\.ts)\n/gm, '')
+      .replace(/^export \{ (.*) \};$/m, (whole, names: string) => {
+        const values = valuesOf.get(file.name.replace(/\.d$/, ''))
+        return file.isEntry ? `export { ${markTypes(names, values ?? [])} };` : whole
+      })
       // zod's directives apply to the next line, and the bundler has joined the two.
       .replace(/\/\*\* @ts-ignore[^*\n]*\*\//g, '$&\n')
     for (const [, name = ''] of code.matchAll(/(?:^(?:im|ex)port .*|import\()"([^"]+)"[;)]/gm)) {
@@ -66,6 +75,15 @@ export async function bundleDeclarations(
     }
     writeFileSync(join(directory, file.fileName), head + code)
   }
+}
+
+/** The bundler turns `export type { Producer }` into an export of the class itself. */
+function markTypes(names: string, values: readonly string[]): string {
+  const marked = names.split(', ').map(each => {
+    const isMarked = each.startsWith('type ') || values.includes(each.split(' ').at(-1) ?? '')
+    return isMarked ? each : `type ${each}`
+  })
+  return marked.join(', ')
 }
 
 function declarationOf(source: string, emitted: string): string {

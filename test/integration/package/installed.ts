@@ -15,12 +15,15 @@ import { filesBelow, readFile, repositoryRoot } from '../../../scripts/repositor
 const execute = promisify(execFile)
 const cache = join(repositoryRoot, 'node_modules', '.cache', 'klamm-package')
 
+/** Taken once, so that an edit during a run does not start another build. */
+const hashOfSources = sourceHash()
+
 /** For the hook that first needs the packages, and may have to build and install them. */
 export const buildTimeoutMs = 600_000
 
 /** The paths of the tarballs that `npm run build` makes. */
 export async function builtPackages(): Promise<Release> {
-  const directory = await once('build', sourceHash(), async output => {
+  const directory = await once('build', hashOfSources, async output => {
     // In a process of its own, because the bundler keeps hundreds of MB.
     const script = new URL('../../../scripts/release.ts', import.meta.url)
     const program = `const { buildRelease } = await import(${JSON.stringify(script)})

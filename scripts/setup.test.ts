@@ -1,0 +1,61 @@
+// setup.cjs on machines without a usable pinned Node, in a checkout with a fake `npx`.
+
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { repositoryRoot } from './repository.ts'
+
+let root = ''
+const pinned = (): string => join(root, 'node_modules', '.bin', 'node')
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'klamm-setup-'))
+  for (const path of ['package.json', 'scripts/setup.cjs']) {
+    cpSync(join(repositoryRoot, path), join(root, path))
+  }
+  mkdirSync(join(root, 'node_modules', '.bin'), { recursive: true })
+  writeFileSync(join(root, 'npx'), '#!/bin/sh\n: > installed\n', { mode: 0o755 })
+})
+
+afterEach(() => rmSync(root, { recursive: true }))
+
+function setUp(platform: string, version: string, args: string[] = [], env = {}) {
+  const pretend = `Object.defineProperty(process, 'platform', { value: '${platform}' })
+    Object.defineProperty(process.versions, 'node', { value: '${version}' })`
+  writeFileSync(join(root, 'machine.cjs'), pretend)
+  const all = ['-r', './machine.cjs', 'scripts/setup.cjs', ...args]
+  const options = { cwd: root, env: { PATH: root, ...env }, encoding: 'utf8' } as const
+  const { status, stderr } = spawnSync(process.execPath, all, options)
+  return { status, stderr, hasInstalled: existsSync(join(root, 'installed')) }
+}
+
+const works = { status: 0, stderr: '', hasInstalled: true }
+const sentence = expect.stringMatching(/^Install Node.js 24 or newer .* Node.js 22.3.0, .*\.\n$/)
+
+test('macOS uses its own Node 24, and with an older one says what to install', () => {
+  expect(setUp('darwin', '22.3.0')).toEqual({ status: 1, stderr: sentence, hasInstalled: false })
+  expect(setUp('darwin', '24.0.0')).toEqual(works)
+})
+
+test.each([
+  ['24.0.0', works],
+  ['22.3.0', { status: 1, stderr: sentence, hasInstalled: true }],
+])('a pinned Node that cannot run, as on Alpine, does not hide Node %s', (version, outcome) => {
+  writeFileSync(pinned(), '#!/missing/loader\n', { mode: 0o755 })
+  expect(setUp('linux', version)).toEqual(outcome)
+  expect(existsSync(pinned())).toBe(false)
+})
+
+test('`prepare` builds with the pinned Node for npm install, and not for pnpm or npx', () => {
+  writeFileSync(pinned(), '#!/bin/sh\necho "$1" >&2\n', { mode: 0o755 })
+  const prepare = (agent: string, command: string) =>
+    setUp('linux', '20.19.0', ['prepare'], { npm_config_user_agent: agent, npm_command: command })
+  const nothing = { ...works, hasInstalled: false }
+  expect([prepare('pnpm/12', 'install'), prepare('npm/11', 'exec')]).toEqual([nothing, nothing])
+  expect(prepare('npm/11', 'install')).toEqual({
+    ...works,
+    stderr: expect.stringMatching(/build.ts/),
+  })
+})
