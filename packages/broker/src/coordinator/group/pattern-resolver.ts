@@ -5,7 +5,7 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import type { PatternRequest } from './core/consumer/types.ts'
 import { compilePattern } from './topic-pattern.ts'
 
-/** Pattern size times name length, per event loop iteration: a few ms at worst. */
+/** Pattern size times name length, per event loop iteration. At least one name is matched. */
 const stepsPerTurn = 200_000
 
 export interface PatternResolverOptions {

@@ -23,6 +23,7 @@ test.each([
   ['(?=a)', /unsupported/],
   ['(?i)[A-\\x{1e900}]', /ASCII/],
   ['a'.repeat(5_000), /at most 4096/],
+  ['[\\pL]'.repeat(200), /at most 4096/],
   ['a{1000}'.repeat(5), /at most 4096/],
   ['((abcde){10}){100}', /at most 4096/],
   ['(abcde[)]){1000}', /at most 4096/],

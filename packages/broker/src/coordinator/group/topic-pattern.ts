@@ -46,11 +46,14 @@ const token = new RegExp(
   'g',
 )
 
+/** Compiling a class such as `\pL` costs as much as this many characters. */
+const unicodeClassSize = 32
+
 /** The length of the pattern if each `x{n,m}` were m copies of `x`. */
 function expandedSize(pattern: string): number {
   if (pattern.length > maxPatternSize) return pattern.length
   const outer: number[] = []
-  let size = 0
+  let size = unicodeClassSize * (pattern.match(/\\p/gi)?.length ?? 0)
   let lastSize = 0
   for (const [text, nothing, min, max] of pattern.matchAll(token)) {
     if (nothing !== undefined) continue
