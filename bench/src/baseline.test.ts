@@ -1,4 +1,4 @@
-// Noise is no regression; a variant whose best round is worse than it ever was is one.
+// Noise is not a regression; a variant whose best round is below its worst baseline round is.
 
 import { expect, test } from 'vitest'
 import { baselineOf, regressions } from './baseline.ts'
@@ -22,7 +22,7 @@ test('a bad median with one good round may be noise', () => {
   expect(regressions(run(0.2, 0.3, 0.41), before)).toEqual([])
 })
 
-test('what is new or faster is no regression', () => {
+test('a new or faster variant is not a regression', () => {
   expect(regressions(run(0.8, 0.9, 1), before)).toEqual([])
   expect(regressions(run(0.1, 0.1, 0.1), {})).toEqual([])
 })

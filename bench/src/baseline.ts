@@ -1,5 +1,5 @@
-// What a run is measured by: the ratios that machines of the same class have had before. They vary
-// from round to round, so something counts as slower when all rounds were, by a margin.
+// Baselines: the ratios recorded earlier on the same class of machine. Ratios vary between rounds,
+// so a variant counts as slower only if all its rounds were, by a margin.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
@@ -16,7 +16,7 @@ interface Range {
   readonly maxRatio: number
 }
 
-/** All rounds below this much of the worst one before: slower. */
+/** A variant is slower if all its rounds are below this fraction of its worst baseline round. */
 const margin = 0.8
 
 /** Like `amd-epyc-processor-2-cores-node-24`. */
@@ -27,13 +27,13 @@ export function machineClass(): string {
   return text.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-')
 }
 
-/** Undefined when none was kept for such machines. */
+/** Undefined if this class of machine has no baseline. */
 export function readBaseline(machine: string): Baseline | undefined {
   const file = fileOf(machine)
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Baseline) : undefined
 }
 
-/** What this run has not measured stays as it was. */
+/** Tasks that this run did not measure keep their baseline. */
 export function keepBaseline(machine: string, results: readonly GroupResult[]): void {
   const kept = { ...readBaseline(machine), ...baselineOf(results) }
   mkdirSync(dirname(fileOf(machine)), { recursive: true })
@@ -56,7 +56,7 @@ export function baselineOf(results: readonly GroupResult[]): Baseline {
   return ranges
 }
 
-/** A sentence for each variant that is slower than it was. */
+/** One message for each variant that is slower than its baseline. */
 export function regressions(results: readonly GroupResult[], baseline: Baseline): string[] {
   return Object.entries(baselineOf(results)).flatMap(([name, now]) => {
     const before = baseline[name]
@@ -65,7 +65,7 @@ export function regressions(results: readonly GroupResult[], baseline: Baseline)
   })
 }
 
-/** More digits say nothing and make differences hard to read. */
+/** More digits would be noise, and would make diffs hard to read. */
 function rounded(ratio: number): number {
   return Number(ratio.toPrecision(3))
 }

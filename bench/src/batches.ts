@@ -1,5 +1,5 @@
-// Record batches: what a broker does to one (header, checksum, offset) against reading its
-// records, and what a client pays to build and to read one with each codec. See also validation.ts.
+// Record batches: the broker's work per batch (header, checksum, offset) compared with reading its
+// records, and a client's cost of building and reading one with each codec. See also validation.ts.
 
 import { seededRandom } from '@klamm/base'
 import {
@@ -42,7 +42,7 @@ function brokerPath(): Comparison {
   return {
     name: 'a produced batch of 100 records',
     variants: [
-      // Nothing of ours: else all others would seem slower whenever this one gets faster.
+      // The reference is not our code; otherwise speeding it up would make all others look slower.
       { name: "the library's checksum", run: () => crc32cNative(batch) },
       {
         name: 'check and stamp it, as the broker does',

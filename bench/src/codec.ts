@@ -1,5 +1,5 @@
-// The codec of the hottest messages. Records pass through by reference, so requests that carry them
-// are measured by one copy of their bytes; metadata by JSON of the same value.
+// The codec of the most frequent messages. Records pass through by reference, so requests that
+// carry them are compared with one copy of their bytes, and metadata with JSON of the same value.
 
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'

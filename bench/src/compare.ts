@@ -1,38 +1,38 @@
-// How variants of one task compare: they run in turns, many short rounds, so that whatever else the
-// machine does hits all of them alike. What counts is the ratio to the first variant within a
-// round; the median over the rounds is the result, their range tells how far to trust it.
+// Compares the variants of a task in many short interleaved rounds, so that other load on the
+// machine affects them equally. The result is the median ratio to the first variant within a round;
+// the range over the rounds shows the noise.
 
 import { Bench } from 'tinybench'
 
 export interface Variant {
   readonly name: string
-  /** Before each task, and no part of its time; only for tasks that return promises. */
+  /** Untimed set-up before each run; only for asynchronous tasks. */
   prepare?(): void
-  /** One task. What it returns is waited for when it is a promise. */
+  /** One run. A returned promise is awaited. */
   run(): unknown
 }
 
 export interface Comparison {
   readonly name: string
-  /** The first one is what the others are measured by. */
+  /** The first variant is the reference. */
   readonly variants: readonly Variant[]
-  /** When the comparison is over. */
+  /** Called after the comparison. */
   close?(): Promise<void>
 }
 
 export interface Settings {
   readonly rounds: number
-  /** Time of one variant in one round, at least. */
+  /** The minimum time per variant and round. */
   readonly roundMs: number
 }
 
 export interface VariantResult {
   readonly name: string
-  /** How many times as fast as the first variant; 1 for itself. Median of the rounds. */
+  /** Median speed relative to the first variant, which has 1. */
   readonly ratio: number
   readonly minRatio: number
   readonly maxRatio: number
-  /** Median time of one run. It means nothing on another machine. */
+  /** Median time of one run; not comparable between machines. */
   readonly medianNs: number
 }
 
@@ -41,7 +41,7 @@ export interface ComparisonResult {
   readonly variants: readonly VariantResult[]
 }
 
-/** A sample shorter than this is mostly the clock's own cost. */
+/** A shorter sample would mostly measure the cost of reading the clock. */
 const minSampleMs = 0.05
 
 export async function compare(
@@ -53,7 +53,7 @@ export async function compare(
   const timesMs: number[][] = variants.map(() => [])
   for (let round = 0; round < settings.rounds; round++) {
     for (let i = 0; i < variants.length; i++) {
-      // Another one begins each round: none always runs on what the same neighbour left behind.
+      // Rotate the order, so that no variant always runs after the same one.
       const index = (i + round) % variants.length
       const variant = variants[index] as Variant
       const timeMs = await medianMs(variant, repeats[index] as number, settings.roundMs)
@@ -77,18 +77,18 @@ export async function compare(
   }
 }
 
-/** Median time of one run, of the samples of one round. */
+/** Median time of one run within one round. */
 async function medianMs(variant: Variant, repeats: number, roundMs: number): Promise<number> {
   const bench = new Bench({ time: roundMs, iterations: 3, warmup: false, throws: true })
   const task = repeats === 1 ? () => variant.run() : () => repeat(variant, repeats)
   bench.add(variant.name, task, { beforeEach: () => variant.prepare?.() })
   await bench.run()
   const result = bench.tasks[0]?.result
-  if (result === undefined || !('latency' in result)) throw new Error(`${variant.name} has no time`)
+  if (result === undefined || !('latency' in result)) throw new Error(`${variant.name} has no samples`)
   return result.latency.p50 / repeats
 }
 
-/** How many runs make one sample; 1 for what is asynchronous. Also warms the variant up. */
+/** The number of runs per sample; 1 for asynchronous tasks. Also warms up the variant. */
 async function repeatsFor(variant: Variant): Promise<number> {
   variant.prepare?.()
   const first = variant.run()

@@ -1,5 +1,5 @@
-// CRC-32C by table and by native code: below which size the call costs more than it saves, and
-// from which on folding pays.
+// CRC-32C by table and by native code: finds the size below which the native call costs more than
+// it saves, and the size from which folding is faster.
 
 import { seededRandom } from '@klamm/base'
 import { crc32c, crc32cByTable, crc32cNative } from '@klamm/protocol'
@@ -8,8 +8,8 @@ import type { Comparison } from './compare.ts'
 const sizes = [32, 48, 64, 96, 128, 256, 1024, 6 * 1024, 16 * 1024, 1024 * 1024]
 
 /**
- * Inputs begin all over a page. Folding copies them, and on AMD's Zen 3 is five times as slow from
- * 31 of its 4,096 places: a single input that lay there would look like a regression.
+ * Inputs start at many page offsets. Folding copies them, and on AMD's Zen 3 it is five times
+ * slower at 31 of the 4,096 offsets: a single input at one of them would look like a regression.
  */
 const [places, placeBytes] = [64, 64]
 

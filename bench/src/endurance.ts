@@ -1,5 +1,5 @@
-// Whether a log that is written to for long slows down, and what others in the same event loop
-// notice: 8 GiB are appended while 2 GiB are kept, in turns with the same to plain files.
+// Measures whether a log slows down under sustained writes, and the event loop delay that it
+// causes: appends 8 GiB while retaining 2 GiB, interleaved with the same writes to plain files.
 
 import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,9 +13,12 @@ const [allBytes, keptBytes, turnBytes] = [8 * gibibyte, 2 * gibibyte, gibibyte /
 const [batchBytes, partitions] = [128 * 1024, 12]
 
 interface Turn {
-  /** How many times as fast as plain files of which as much is kept. */
+  /** Speed relative to plain files with the same retention. */
   readonly ratio: number
-  /** And as one that is emptied each time, and so gets the memory that it has just given back. */
+  /**
+   * Speed relative to a file that is truncated each time, and so reuses the pages that it just
+   * freed.
+   */
   readonly ratioToEmptied: number
   readonly delayP99Ms: number
 }
@@ -24,7 +27,7 @@ export async function benchEndurance(): Promise<void> {
   const { directory, file, store, close } = await openBoth('os')
   const logs = Array.from({ length: partitions }, (_, i) => store.log(`endurance-${i}`))
   const turns: Turn[] = []
-  /** Of each log after each turn. */
+  /** The bytes that each log retains after each round. */
   const ends: number[][] = []
   try {
     for (let appended = 0; appended < allBytes; appended += turnBytes) {
@@ -36,7 +39,7 @@ export async function benchEndurance(): Promise<void> {
       delay.enable()
       const ms = await timed(() => appendToStore(store, logs, batches))
       delay.disable()
-      // Retention: what is more than is kept goes.
+      // Retention: delete the excess.
       ends.push(logs.map(log => log.logEndOffset))
       const starts = ends[ends.length - 1 - keptBytes / turnBytes]
       await Promise.all(logs.map((log, i) => log.setLogStartOffset(starts?.[i] ?? 0)))

@@ -1,6 +1,6 @@
-// Numbers of several rounds, and as text.
+// Statistics over rounds, and number formatting.
 
-/** Over the rounds; at least half of them lie from `low` to `high`. */
+/** At least half of the rounds lie between `low` and `high`. */
 export interface Spread {
   readonly median: number
   readonly low: number

@@ -1,5 +1,5 @@
-// What the leader of a partition decides about a batch: that it is in the log, durable, fetched by
-// both followers, and so committed; against the checksum of a small batch.
+// A partition leader's decisions for one batch (appended, durable, fetched by both followers,
+// committed), compared with the checksum of a small batch.
 
 import { assert, seededRandom } from '@klamm/base'
 import { crc32c } from '@klamm/protocol'
@@ -41,7 +41,7 @@ function committing(name: string, replicas: readonly number[]) {
   const followers = replicas.slice(1)
   const run = (): void => {
     const fetchOffset = leader.logEndOffset + batchRecords
-    assert(leader.appendError(-1) === 'NONE', 'the ISR is large enough')
+    assert(leader.appendError(-1) === 'NONE', 'the ISR must be large enough')
     leader.appended(fetchOffset)
     leader.durable(fetchOffset)
     for (const replicaId of followers) {
@@ -56,7 +56,7 @@ function committing(name: string, replicas: readonly number[]) {
       })
     }
     leader.takeEffects()
-    assert(leader.commitResult(fetchOffset) === 'NONE', 'all replicas have the batch')
+    assert(leader.commitResult(fetchOffset) === 'NONE', 'all replicas must have the batch')
   }
   return { name, run }
 }

@@ -1,5 +1,5 @@
-// Consensus without disks and networks: what it costs a quorum to agree on a group of entries, in
-// one process, against a copy of the entries by `structuredClone`.
+// Raft without disk or network: the cost of committing a group of entries in one process, compared
+// with copying them with `structuredClone`.
 
 import { Buffer } from 'node:buffer'
 import { assert, seededRandom, uuidFromBytes } from '@klamm/base'
@@ -14,10 +14,10 @@ import {
 } from '@klamm/raft'
 import type { Comparison } from './compare.ts'
 
-/** Proposed together, as a controller does with what it decided meanwhile. */
+/** Entries proposed together, as a controller batches its decisions. */
 const groupEntries = 100
 const entryBytes = 100
-/** As the log of the metadata: snapshots keep it from growing for ever. */
+/** As in the metadata log, snapshots bound its size. */
 const compactAfterBytes = 1024 * 1024
 
 const random = seededRandom('raft')
@@ -44,13 +44,13 @@ export function comparisons(): Comparison[] {
   ]
 }
 
-/** Voters whose disks and networks take no time. */
+/** Voters with zero disk and network latency. */
 class Quorum {
   readonly #nodes: readonly RaftNode[]
   readonly #leader: RaftNode
   readonly #transfer: (packet: Packet) => Packet
 
-  /** `transfer` stands for the network: what arrives of a packet. */
+  /** `transfer` models the network: it returns the packet as received. */
   constructor(count: number, transfer: (packet: Packet) => Packet) {
     this.#transfer = transfer
     const voters = Array.from({ length: count }, (_, index): VoterId => {
@@ -63,17 +63,17 @@ class Quorum {
     this.#leader = this.#nodes[0] as RaftNode
     this.#leader.campaign()
     this.#settle()
-    assert(this.#leader.status().role === 'leader', 'who asks alone is elected')
+    assert(this.#leader.status().role === 'leader', 'the only candidate must be elected')
   }
 
   agree(): void {
     for (const entry of group) {
-      assert(this.#leader.propose(entry).ok, 'the leader takes what is proposed')
+      assert(this.#leader.propose(entry).ok, 'the leader must accept the proposal')
     }
-    assert(this.#settle() >= groupEntries * this.#nodes.length, 'all voters apply all entries')
+    assert(this.#settle() >= groupEntries * this.#nodes.length, 'all voters must apply all entries')
   }
 
-  /** Until nobody has anything to do. How many entries were applied, over all voters. */
+  /** Runs until all voters are idle. Returns the total number of applied entries. */
   #settle(): number {
     let applied = 0
     let isBusy = true

@@ -1,4 +1,4 @@
-// The results of a run, for people and for programs.
+// Formats the results of a run as text and JSON.
 
 import { textTable } from '@klamm/base'
 import type { ComparisonResult } from './compare.ts'
@@ -8,7 +8,7 @@ export interface GroupResult {
   readonly comparisons: readonly ComparisonResult[]
 }
 
-/** One table: how many times as fast as the first variant, and in which range over the rounds. */
+/** One table: speed relative to the first variant, with its range over the rounds. */
 export function reportTable(groups: readonly GroupResult[]): string {
   const rows: (string | undefined)[][] = []
   for (const { group, comparisons } of groups) {

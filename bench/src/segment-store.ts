@@ -1,5 +1,5 @@
-// Logs on the segment store against the same bytes in one plain file: appending in groups with the
-// same promise, in the page cache ('os') or flushed ('fsync'), and reading what is not in memory.
+// Compares the segment store with one plain file: group appends at equal durability ('os' or
+// 'fsync'), and reads that miss the store's cache.
 
 import { Buffer } from 'node:buffer'
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises'
@@ -18,21 +18,21 @@ type Log = ReturnType<Store['log']>
 const kibibyte = 1024
 const mebibyte = 1024 * kibibyte
 
-/** Appended by one run. */
+/** Bytes appended per run. */
 const runBytes = 16 * mebibyte
-/** What a group commit takes, and how much may wait for one, in both variants. */
+/** The size of a group commit, and the limit of queued bytes, in both variants. */
 const groupBytes = mebibyte
 const maxQueuedBytes = 4 * mebibyte
 /**
- * Appended and deleted before anything is measured: from then on the store writes to files it had
- * before, as a broker does whose records expire. It takes several, as each is flushed in between.
+ * Appended and deleted before measuring, so that the store reuses segment files as a broker under
+ * retention does. This takes several rounds, because each file is flushed before its reuse.
  */
 const settlingBytes = 2_048 * mebibyte
-/** Read by one run, and in one go. */
+/** Bytes read per run, and per call. */
 const storedBytes = 64 * mebibyte
 const readBytes = mebibyte
 
-/** Each is made when its turn has come: some hosts drop what lies unused in the page cache. */
+/** Created just before use: some hosts evict unused pages from the page cache. */
 export async function* comparisons(): AsyncGenerator<Comparison> {
   yield appending('os', 16 * kibibyte)
   yield appending('os', 128 * kibibyte)
@@ -42,7 +42,7 @@ export async function* comparisons(): AsyncGenerator<Comparison> {
   yield reading(128 * kibibyte)
 }
 
-/** Both on the disk of the directory for temporary files. */
+/** Both variants use the system's temporary directory. */
 export async function openBoth(durability: Durability, cacheBytes?: number) {
   const directory = await mkdtemp(join(tmpdir(), 'klamm-bench-'))
   const file = await open(join(directory, 'plain'), 'w+')
@@ -94,7 +94,7 @@ async function appending(durability: Durability, batchBytes: number): Promise<Co
   }
 }
 
-/** With retention: nothing of it is wanted any more at the end. */
+/** Includes retention: all data is deleted at the end. */
 async function appendAndExpire(
   store: Store,
   logs: readonly Log[],
@@ -104,13 +104,13 @@ async function appendAndExpire(
   await Promise.all(logs.map(log => log.setLogStartOffset(log.logEndOffset)))
 }
 
-/** As from a socket: each batch in memory of its own, which no cache of the processor has. */
+/** As if read from a socket: each batch has its own buffer, which is not in the CPU cache. */
 export function received(batchBytes: number, bytes: number): readonly Buffer[] {
   const batch = oneBatch(batchBytes)
   return Array.from({ length: bytes / batchBytes }, () => Buffer.from(batch))
 }
 
-/** Batches of one size, from the beginning of the file, in groups as the store has them. */
+/** Writes batches of one size from the start of the file, in the same groups as the store. */
 export async function appendToFile(
   file: FileHandle,
   durability: Durability,
@@ -125,7 +125,7 @@ export async function appendToFile(
   }
 }
 
-/** Resolves when all is as durable as the store promises. */
+/** Resolves when the data has the same durability as in the store. */
 export async function appendToStore(
   store: Store,
   logs: readonly Log[],
@@ -159,7 +159,7 @@ async function reading(batchBytes: number): Promise<Comparison> {
     name: `read ${storedBytes / mebibyte} MiB in batches of ${batchBytes / kibibyte} KiB`,
     variants: [
       { name: 'plain file', run: () => readFile(() => {}) },
-      // The store hands out nothing that it has not checked.
+      // The store verifies the checksum of everything that it returns.
       { name: 'plain file, with checksums', run: () => readFile(bytes => crc32c(bytes)) },
       await segments('segment store', 1),
       await segments('segment store, 64 partitions', 64),

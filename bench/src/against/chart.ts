@@ -1,5 +1,4 @@
-// The ratios of a run as a picture: a bar each, on a scale where twice and half are equally far
-// from 1.
+// Draws the ratios of a run as a bar chart on a logarithmic scale.
 
 import { init } from 'echarts'
 import { type Summary, wins } from './report.ts'

@@ -1,4 +1,4 @@
-// What Kafka's tools do not measure, with Klamm's client for every system.
+// Measurements that Kafka's tools do not offer, taken with Klamm's client for every system.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -8,7 +8,7 @@ import type { RunningCluster } from './systems/running.ts'
 
 const partitions = 12
 
-/** Thousands of partitions take their time to come and go beside a producer at full speed. */
+/** Creating or deleting thousands of partitions is slow beside a producer at full speed. */
 export const patiently = { timeoutMs: 180_000 }
 
 /** Resolves when every partition has a leader. */
@@ -23,10 +23,10 @@ export async function createTopic(
   await admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] }, patiently)
 }
 
-/** Resolves when a first record is acknowledged: in how many seconds since the start. */
+/** Resolves with the seconds from the start until the first record is acknowledged. */
 export async function firstRecord(cluster: RunningCluster): Promise<number> {
   const { bootstrapServers, tool } = cluster
-  // The wait is for the brokers, not for the client.
+  // Short backoffs, so that the brokers are measured and not the client.
   const retry = { initialMs: 10, maxMs: 20 }
   const kafka = new Kafka({ brokers: bootstrapServers, clientId: 'start', retry })
   await using producer = kafka.producer()
@@ -46,7 +46,7 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
   }
 }
 
-/** Rejects while nobody listens. A client that tries and tries takes time from the brokers. */
+/** Rejects until a broker listens. A retrying client would take CPU time from the brokers. */
 async function knock(address: string): Promise<void> {
   const [host, port] = address.split(':')
   const socket = connect(Number(port), host)
@@ -54,7 +54,7 @@ async function knock(address: string): Promise<void> {
   socket.destroy()
 }
 
-/** From `send` to the handler of a consumer, at a rate that keeps nobody busy. */
+/** Latency from `send` to a consumer's handler, at a low rate. */
 export async function latency(cluster: RunningCluster): Promise<Measurement> {
   const [perSecond, seconds, warmUpSeconds] = [200, 20, 5]
   const topic = 'latency'
@@ -89,7 +89,7 @@ export async function latency(cluster: RunningCluster): Promise<Measurement> {
   return { 'p50 ms': at(0.5), 'p99 ms': at(0.99), 'p99.9 ms': at(0.999) }
 }
 
-/** How long the partition that waits longest has no acknowledgement when a broker ends. */
+/** The longest time that any partition has no acknowledgement after a broker stops. */
 export async function failOver(
   cluster: RunningCluster,
   signal: 'SIGKILL' | 'SIGTERM',
@@ -112,7 +112,7 @@ export async function failOver(
   await pause(3_000)
   gapMs = 0
   cluster.end(cluster.bootstrapServers.at(-1) ?? '', signal)
-  // Longer than any of them needs to find out. Each loop ends with an acknowledgement.
+  // Longer than any system's failure detection. Each loop ends with an acknowledgement.
   endMs = performance.now() + 15_000
   await Promise.all(loops)
   return { 'gap ms': gapMs }

@@ -1,4 +1,4 @@
-// Which small charts there are follows from what was measured.
+// The panels of the chart depend on the rows that were measured.
 
 import { expect, test } from 'vitest'
 import { costsChart } from './costs-chart.ts'
@@ -13,11 +13,11 @@ function chartOf(...rows: readonly string[]): string | undefined {
   return costsChart(summariesOf(turns), 'other')
 }
 
-test('a number that was measured once has no chart', () => {
+test('a parameter with one measured value has no panel', () => {
   expect(chartOf('produce-1k', 'consume-1k')).toBeUndefined()
 })
 
-test('what was measured with several has one', () => {
+test('a parameter with several measured values has a panel', () => {
   const chart = chartOf('produce-1k', 'produce-1k-brokers1', 'produce-10k')
   expect(chart).toContain('>brokers<')
   expect(chart).toContain('>bytes of a record<')

@@ -1,5 +1,5 @@
-// What a gigabyte costs the brokers, in processor time, against the size of records, and the number
-// of partitions, brokers and connections: small charts side by side, a line for each system.
+// Charts the brokers' CPU time per GB against record size and the number of partitions, brokers and
+// connections: one panel per parameter, one line per system.
 
 import { init } from 'echarts'
 import type { MetricName } from './metrics.ts'
@@ -7,7 +7,7 @@ import type { Summary } from './report.ts'
 
 interface Panel {
   readonly of: string
-  /** How much of it, and the row with that. */
+  /** Each value of the parameter, with the row that measures it. */
   readonly points: readonly (readonly [string, string])[]
 }
 
@@ -36,7 +36,7 @@ const panels: readonly Panel[] = [
     ],
   },
 ]
-/** In percent of what it costs without. */
+/** In percent of the cost without the idle load. */
 const idlePanels = [
   { of: 'idle connections (%)', at: '1,000', row: 'idle-connections' },
   { of: 'idle partitions (%)', at: '2,000', row: 'idle-partitions' },
@@ -65,7 +65,7 @@ export function costsChart(summaries: readonly Summary[], other: string): string
   chart.setOption({
     animation: false,
     color: colors,
-    title: { text: 'Processor seconds of all brokers per GB', left: 10 },
+    title: { text: 'CPU seconds of all brokers per GB', left: 10 },
     legend: { top: 5, right: 20, data: ['Klamm', other] },
     grid: drawn.map((_, i) => ({
       left: `${i * share + 4}%`,

@@ -1,5 +1,4 @@
-// What nobody uses should cost nothing: how much of its speed a producer keeps beside many idle
-// partitions or connections.
+// Measures how much throughput a producer keeps beside many idle partitions or connections.
 
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
@@ -10,24 +9,26 @@ import type { Measurement, MetricName } from './metrics.ts'
 import type { RunningCluster } from './systems/running.ts'
 import { type ProduceOptions, SteadyProducer } from './throughput.ts'
 
-/** Has something idle begin; resolves with what ends it. */
+/** Adds the idle load; resolves with a function that removes it. */
 type Idle = (cluster: RunningCluster) => Promise<() => Promise<void>>
 
 const [idlePartitions, idleConnections] = [2_000, 1_000]
 
 /**
- * While one producer goes on, it is there and not, in turns, for so long each time: as long as a
- * follower with nothing to copy waits, so that its next request is within every turn.
+ * The idle load is added and removed at this interval while one producer runs. It equals an idle
+ * follower's fetch wait, so that every interval contains one of its requests.
  */
 const turnMs = 3_000
-/** Turns differ by more than what is looked for, so there are as many as fit into this time. */
+/**
+ * The noise between intervals exceeds the effect, so as many as fit into this time are measured.
+ */
 const [allTurnsMs, leastTurns] = [150_000, 4]
-/** By then most of the code of the producer is compiled. */
+/** By then most of the producer's code is compiled. */
 const warmUpMs = 10_000
-/** What has just come or gone is not idle yet: brokers still work on it. */
+/** Brokers still work on partitions and connections that were just added or removed. */
 const settleMs = 2_000
 
-/** Each is compared with what was measured just before and just after. */
+/** Each interval is compared with the ones just before and after it. */
 export async function speedBeside(
   begin: Idle,
   cluster: RunningCluster,
@@ -60,8 +61,8 @@ export async function speedBeside(
 }
 
 /**
- * A page cache that only grows costs more at times than what is looked for. Kafka frees the room
- * minutes later and Klamm at once, so here a system is compared with itself alone.
+ * A growing page cache can cost more than the measured effect. Kafka frees deleted data minutes
+ * later and Klamm immediately, so each system is compared only with itself.
  */
 async function deleteRecords(cluster: RunningCluster, topic: string, count: number): Promise<void> {
   await using admin = new Kafka({ brokers: cluster.bootstrapServers }).admin()
@@ -70,7 +71,7 @@ async function deleteRecords(cluster: RunningCluster, topic: string, count: numb
 }
 
 export async function partitions(cluster: RunningCluster): Promise<() => Promise<void>> {
-  // Some systems take their time to forget a name.
+  // Some systems reject the name of a recently deleted topic.
   const topic = `idle-${process.hrtime.bigint()}`
   await createTopic(cluster, topic, idlePartitions)
   return async () => {
@@ -79,7 +80,7 @@ export async function partitions(cluster: RunningCluster): Promise<() => Promise
   }
 }
 
-/** Each has asked once: brokers close connections that never do. */
+/** Each connection sends one request, because brokers close connections that never do. */
 export async function connections({
   bootstrapServers,
 }: RunningCluster): Promise<() => Promise<void>> {

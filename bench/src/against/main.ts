@@ -1,12 +1,12 @@
-// `npm run bench:cluster -- --against kafka`: Klamm and another system, the same load in turns.
+// `npm run bench:cluster -- --against kafka`: Klamm and another system, the same load alternately.
 //
 //   --against nats              or redis: see the README for how they are loaded
 //   --rows produce-1k,latency   some of the rows; three rounds of all take 80 minutes
-//   --rounds 5                  turns of each system; who begins changes from round to round
+//   --rounds 5                  runs per system; the order rotates
 //   --minutes 20                no more rounds than fit
-//   --json FILE  --chart FILE   what was found, for programs; a chart as SVG
-//   --costs FILE                what a GB costs against sizes and numbers, as SVG
-//   --page FILE                 what was found, with how and where, as Markdown
+//   --json FILE  --chart FILE   the results as JSON; a chart as SVG
+//   --costs FILE                CPU time per GB by record size and counts, as SVG
+//   --page FILE                 the results with method and hardware, as Markdown
 
 import { writeFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
@@ -51,7 +51,7 @@ const comparable = chosen.filter(row => {
 const versions = [await install(klamm), await install(other)]
 // Klamm is loaded with Kafka's tools, whatever it is compared with.
 if (other !== kafka) await install(kafka)
-// Whoever interrupts it leaves no brokers behind.
+// An interrupt must not leave brokers running.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 const found = await takeTurns([klamm, other], comparable, {
   rounds: Number(values.rounds),
@@ -62,7 +62,7 @@ console.log(`\n${versions.join(', ')}\n\n${summaryTable(summaries, other.name)}`
 if (values.json !== undefined) {
   await writeFile(values.json, JSON.stringify({ versions, summaries }, undefined, 2))
 }
-// Not before: the more memory this process has, the longer it takes to start another.
+// Loaded late: the more memory this process has, the slower it spawns another.
 const { chartOf } = await import('./chart.ts')
 const { costsChart } = await import('./costs-chart.ts')
 if (values.chart !== undefined) await writeFile(values.chart, chartOf(summaries, other.name))
@@ -85,7 +85,7 @@ if (values.page !== undefined) {
   await writeFile(path, page)
 }
 
-/** Resolves with its version. */
+/** Resolves with the system's version. */
 async function install(system: System): Promise<string> {
   try {
     return await system.install()

@@ -1,4 +1,4 @@
-// What is measured, and whether more of it is better.
+// The metrics, and whether a higher value is better.
 
 export const metrics = {
   'MB/s': 'more',
@@ -18,5 +18,5 @@ export const metrics = {
 
 export type MetricName = keyof typeof metrics
 
-/** Of one row, on one system, in one round. */
+/** The results of one row, on one system, in one round. */
 export type Measurement = Readonly<Partial<Record<MetricName, number>>>

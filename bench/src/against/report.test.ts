@@ -1,4 +1,4 @@
-// Ratios are made within a round, and say who is better whichever way the metric goes.
+// Ratios are computed within a round, and name the better system for either direction of a metric.
 
 import { expect, test } from 'vitest'
 import { summariesOf, wins } from './report.ts'
@@ -8,7 +8,7 @@ function turn(system: string, round: number, measurement: Turn['measurement']): 
   return { system, row: 'produce', round, measurement }
 }
 
-test('a ratio is that of two turns of one round, not of the medians', () => {
+test('a ratio compares two runs of one round, not the medians', () => {
   const [summary, ...others] = summariesOf([
     turn('klamm', 0, { 'MB/s': 10 }),
     turn('kafka', 0, { 'MB/s': 5 }),
@@ -24,12 +24,12 @@ test('a ratio is that of two turns of one round, not of the medians', () => {
   expect(summary?.ratio).toEqual({ median: 3, low: 2, high: 4 })
 })
 
-test('a round that one of them has no number of does not count', () => {
+test('a round without a result for one system is ignored', () => {
   const turns = [turn('klamm', 0, { 'gap ms': 5 }), turn('kafka', 1, { 'gap ms': 5 })]
   expect(summariesOf(turns)).toEqual([])
 })
 
-test('of some things less is better', () => {
+test('for some metrics a lower value is better', () => {
   expect([wins('MB/s', 2), wins('MB/s', 0.5)]).toEqual([true, false])
   expect([wins('gap ms', 2), wins('gap ms', 0.5)]).toEqual([false, true])
 })

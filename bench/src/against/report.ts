@@ -1,4 +1,4 @@
-// What the turns have shown: both systems, and how many times as much Klamm has of it.
+// Formats the results of both systems and their ratio.
 
 import { textTable } from '@klamm/base'
 import { numberText, type Spread, spreadOf, spreadText } from '../numbers.ts'
@@ -10,7 +10,7 @@ export interface Summary {
   readonly metric: MetricName
   readonly klamm: Spread
   readonly other: Spread
-  /** Of the two in one round. */
+  /** The ratio of the two systems within a round. */
   readonly ratio: Spread
   readonly rounds: number
 }
@@ -51,7 +51,7 @@ export function summaryTable(summaries: readonly Summary[], other: string): stri
   return textTable(lines, ['row', 'of', 'klamm', other, 'ratio', 'better'])
 }
 
-/** Whether Klamm is better when it has so many times as much as the other. */
+/** Whether this ratio of Klamm to the other system favours Klamm. */
 export function wins(metric: MetricName, ratio: number): boolean {
   return metrics[metric] === 'more' ? ratio >= 1 : ratio <= 1
 }

@@ -1,4 +1,4 @@
-// What was lost is said before the table.
+// The page names the rows that Klamm lost before the table.
 
 import { expect, test } from 'vitest'
 import { summariesOf } from './report.ts'
@@ -28,7 +28,7 @@ test('a page names the rows in which Klamm was worse', () => {
 })
 
 test('a page names the rows that have no result', () => {
-  expect(page(100, 200)).toContain('Did not end on both in any round: stop.')
+  expect(page(100, 200)).toContain('No round completed on both systems: stop.')
 })
 
 test('a page has a line of medians and their ratio per row and metric', () => {

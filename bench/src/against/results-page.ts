@@ -1,21 +1,21 @@
-// A run as a page that others can read and repeat: `bench/RESULTS.md`.
+// Formats a run as `bench/RESULTS.md`, with the details needed to repeat it.
 
 import { cpus, release, totalmem } from 'node:os'
 import { numberText, spreadText } from '../numbers.ts'
 import { type Summary, wins } from './report.ts'
 
 export interface Run {
-  /** Of the other system. */
+  /** The version of the other system. */
   readonly name: string
   readonly versions: readonly string[]
   readonly date: string
-  /** What repeats it. */
+  /** The command that repeats the run. */
   readonly command: string
   readonly machine: string
-  /** All that were to be measured. */
+  /** All requested rows. */
   readonly rows: readonly string[]
   readonly summaries: readonly Summary[]
-  /** Beside the page; undefined: there is none. */
+  /** The chart's path relative to the page, if there is one. */
   readonly chart: string | undefined
   readonly costs: string | undefined
 }
@@ -25,7 +25,7 @@ export function resultsPage(run: Run): string {
   const lost = summaries.filter(({ metric, ratio }) => !wins(metric, ratio.median))
   const losses = lost.map(({ row, metric }) => `${row} (${metric})`).join(', ')
   const failed = run.rows.filter(name => !summaries.some(({ row }) => row === name))
-  const gaps = failed.length === 0 ? '' : ` Did not end on both in any round: ${failed.join(', ')}.`
+  const gaps = failed.length === 0 ? '' : ` No round completed on both systems: ${failed.join(', ')}.`
   const lines = summaries.map(({ row, metric, klamm, other, ratio, rounds }) => {
     const cells = [numberText(klamm.median), numberText(other.median), spreadText(ratio)]
     return `| ${[row, metric, ...cells, rounds].join(' | ')} |`

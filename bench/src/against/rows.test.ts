@@ -1,4 +1,4 @@
-// A system that does less than a row asks for is not measured by it.
+// A row is skipped for a system that cannot give the guarantees that the row requires.
 
 import { expect, test } from 'vitest'
 import { refusal, rows } from './rows.ts'
@@ -11,15 +11,15 @@ function measuredOn(system: System): string[] {
   return rows.filter(row => refusal(system, row) === undefined).map(({ name }) => name)
 }
 
-test('all rows are measured on what speaks the protocol', () => {
+test('all rows are measured on systems that speak the Kafka protocol', () => {
   expect(measuredOn(kafka)).toEqual(rows.map(({ name }) => name))
 })
 
-test('Redis is measured where nobody waits for its replicas', () => {
+test('Redis is measured only in rows that do not wait for replicas', () => {
   expect(measuredOn(redis)).toEqual(['start', 'idle', 'produce-1k-acks1', 'produce-1k-brokers1'])
 })
 
-test('NATS is not measured where one replica is enough, since a majority always has it', () => {
+test('NATS is not measured with acks=1, because it always waits for a majority', () => {
   expect(measuredOn(nats)).toContain('produce-1k')
   expect(measuredOn(nats)).not.toContain('produce-1k-acks1')
   expect(measuredOn(nats)).not.toContain('latency')

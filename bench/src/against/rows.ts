@@ -1,4 +1,4 @@
-// What is compared: one row per kind of load.
+// The benchmark rows: one per kind of load.
 
 import { failOver, latency, pause } from './client.ts'
 import { connections, partitions, speedBeside } from './idle.ts'
@@ -18,15 +18,15 @@ export interface Row {
   readonly name: string
   readonly shape: Shape
   /**
-   * Rows that say the same here have one cluster, in their order; others each have their own. The
-   * fewer they are, the less the machine has changed its speed when the other system gets to them.
+   * Rows with the same value share one cluster and run in order; other rows get their own. Smaller
+   * sets leave the machine less time to change its speed before the other system runs them.
    */
   readonly shares?: string
-  /** Over in seconds, and differs much from time to time: it has several turns in a round. */
+  /** Short and noisy, so it runs several times per round. */
   readonly isShort?: boolean
-  /** Undefined: more than producing, which takes a client that speaks Kafka's protocol. */
+  /** Undefined for rows that need a Kafka client, because they do more than produce. */
   readonly load?: ProduceOptions
-  /** `startSeconds`: from the start of its processes to its first record. */
+  /** `startSeconds`: from spawning the brokers to the first acknowledged record. */
   measure(cluster: RunningCluster, startSeconds: number): Promise<Measurement>
 }
 
@@ -49,7 +49,7 @@ export const rows: readonly Row[] = [
     produceRow('produce-10k', three, { recordBytes: 10_240 }),
     produceRow('produce-1k-prepared', three, { isPrepared: true }),
   ]),
-  ...allWith({ shares: 'one that has run for a while' }, [
+  ...allWith({ shares: 'a warm cluster' }, [
     { name: 'idle', shape: three, measure: idle },
     { name: 'produce-1k-later', shape: three, measure: cluster => produceLater(cluster, usual) },
     produceRow('produce-1k-acks1', three, { acks: '1' }),
@@ -78,7 +78,7 @@ function produceRow(name: string, shape: Shape, options: Partial<ProduceOptions>
   return { name, shape, load, measure: cluster => produce(cluster, load) }
 }
 
-/** Why the row is not measured on that system; undefined: it is. */
+/** The reason for skipping the row on this system, or undefined. */
 export function refusal({ tool }: System, { name, shape, load }: Row): string | undefined {
   if (tool === undefined || name === 'start' || name === 'idle') return undefined
   if (load === undefined) return "it does not speak Kafka's protocol"
@@ -86,9 +86,9 @@ export function refusal({ tool }: System, { name, shape, load }: Row): string | 
   return tool.refusal(shape, load)
 }
 
-/** Comes before anything else is done with the cluster. */
+/** Runs before any other load on the cluster. */
 async function idle(cluster: RunningCluster, startSeconds: number): Promise<Measurement> {
-  // Runtimes take ten seconds or more to see that nobody needs the memory of the start any more.
+  // Runtimes take ten seconds or more to release the memory used during start-up.
   await pause(Math.max(0, cluster.startedMs + 1_000 * startSeconds + 30_000 - performance.now()))
   return { 'MB idle': cluster.memoryMb }
 }

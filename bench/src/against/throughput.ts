@@ -1,5 +1,5 @@
-// Producing and reading with Kafka's own tools, the same for every system that speaks its protocol;
-// others are loaded with their own.
+// Measures produce and consume throughput with Kafka's tools for every system that speaks its
+// protocol, and with their own tools for the others.
 
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
@@ -12,16 +12,20 @@ import type { Load } from './systems/system.ts'
 
 export interface ProduceOptions extends Load {
   readonly partitions: number
-  /** Moved by what is measured; half as much goes before: then code is compiled on both sides. */
+  /**
+   * The measured volume. Half as much is sent first, to warm up the JIT compilers on both sides.
+   */
   readonly megabytes: number
-  /** The producer picks among records that it has, instead of drawing each byte of each anew. */
+  /**
+   * The producer picks from prepared payloads instead of generating random bytes for each record.
+   */
   readonly isPrepared?: boolean
 }
 
 const warmUpShare = 0.5
-/** Records that no run gets to. */
+/** More records than any run sends. */
 const endless = 1_000_000_000
-/** The producer of Kafka is fastest with these. */
+/** Kafka's producer is fastest with these settings. */
 const producerSettings = ['batch.size=131072', 'linger.ms=5', 'buffer.memory=67108864']
 
 export async function produce(
@@ -39,7 +43,7 @@ export async function produce(
   }
 }
 
-/** The same when one producer has been at it for half a minute. */
+/** The same, after one producer has run for half a minute. */
 export async function produceLater(
   cluster: RunningCluster,
   options: ProduceOptions,
@@ -50,7 +54,7 @@ export async function produceLater(
   return await producer.speed(8_000)
 }
 
-/** A producer that goes on until it is disposed of. */
+/** A producer that runs until it is disposed. */
 export class SteadyProducer implements AsyncDisposable {
   readonly #cluster: RunningCluster
   readonly #recordBytes: number
@@ -74,7 +78,7 @@ export class SteadyProducer implements AsyncDisposable {
     }).catch((error: unknown) => error)
   }
 
-  /** From now on, for so long. */
+  /** Measures from now for the given duration. */
   async speed(durationMs: number): Promise<Measurement> {
     const [records, atMs, cpuSeconds] = [this.#records, this.#atMs, this.#cluster.cpuSeconds]
     await Promise.race([pause(durationMs), this.#ended])
@@ -92,7 +96,7 @@ export class SteadyProducer implements AsyncDisposable {
   }
 }
 
-/** Reads from the beginning what was produced before, all of it in one go. */
+/** Reads previously produced records from the beginning, in one run. */
 export async function catchUp(
   cluster: RunningCluster,
   options: ProduceOptions,
@@ -111,8 +115,8 @@ export async function catchUp(
 }
 
 /**
- * Reads what is produced at full speed meanwhile: as fast as both go together. The consumer begins
- * at the end of the logs, so it has nothing to catch up on, however long it takes to join.
+ * Consumes while a producer runs at full speed. The consumer starts at the end of the logs, so it
+ * has no backlog however long it takes to join.
  */
 export async function tail(cluster: RunningCluster, options: ProduceOptions): Promise<Measurement> {
   const topic = `tail-${process.hrtime.bigint()}`
@@ -122,7 +126,7 @@ export async function tail(cluster: RunningCluster, options: ProduceOptions): Pr
   return { 'MB/s': await read(cluster, topic, records, ['--from-latest']) }
 }
 
-/** From a producer to a consumer, one record after the other: nothing waits for anything else. */
+/** End-to-end latency, one record at a time, so that no record is queued. */
 export async function latencyAlone(cluster: RunningCluster): Promise<Measurement> {
   const topic = 'latency-alone'
   await createTopic(cluster, topic, 1)
@@ -140,11 +144,11 @@ export async function latencyAlone(cluster: RunningCluster): Promise<Measurement
 }
 
 interface Filled {
-  /** While all was warm, as the processor time of the brokers. */
+  /** Counts only the warm phase, like the brokers' CPU time. */
   readonly megabytesPerSecond: number
   readonly cpuSeconds: number
   readonly megabytes: number
-  /** With those that went before. */
+  /** Includes the warm-up records. */
   readonly records: number
 }
 
@@ -196,13 +200,13 @@ function producerOptions(
       ? ['--payload-file', payloadFile(directory, recordBytes)]
       : ['--record-size', `${recordBytes}`]),
     ...['--throughput', '-1'],
-    // It says that it is warm in the report after that, and else would do so too late.
+    // The tool announces the steady state one report after it is reached.
     ...['--reporting-interval', '100'],
     ...['--command-property', `acks=${acks}`, ...producerSettings],
   ]
 }
 
-/** A record in each line; returns the path. */
+/** Writes one payload per line; returns the path. */
 function payloadFile(directory: string, recordBytes: number): string {
   const path = join(directory, 'payloads')
   const line = (): string => randomBytes(recordBytes).toString('base64').slice(0, recordBytes)
@@ -210,7 +214,7 @@ function payloadFile(directory: string, recordBytes: number): string {
   return path
 }
 
-/** MB/s from when the consumer owns its partitions. */
+/** MB/s from the time when the consumer has its assignment. */
 async function read(
   { bootstrapServers }: RunningCluster,
   topic: string,

@@ -1,5 +1,5 @@
-// Has the systems take turns, each with a new cluster and the machine to itself: three brokers of
-// Kafka that only wait take a fifth of a core.
+// Runs the systems alternately, each on a new cluster and alone on the machine: three idle Kafka
+// brokers use a fifth of a core.
 
 import { execFileSync } from 'node:child_process'
 import { cpus } from 'node:os'
@@ -18,14 +18,14 @@ export interface Turn {
 
 const timesOfShort = 3
 
-/** Leaves out later rounds that would not end within `maxMs` if they took as long as before. */
+/** Skips later rounds that, at the pace so far, would not finish within `maxMs`. */
 export async function takeTurns(
   systems: readonly System[],
   rows: readonly Row[],
   { rounds, maxMs }: { readonly rounds: number; readonly maxMs: number },
 ): Promise<Turn[]> {
   const shape = rows[0]?.shape
-  // The first start after an installation has all to load and to compile; none of those counts.
+  // The first start after an installation has cold caches, so it is not measured.
   if (shape !== undefined) for (const system of systems) await startOnce(system, shape)
   const turns: Turn[] = []
   const endMs = performance.now() + maxMs
@@ -49,7 +49,7 @@ export async function takeTurns(
   return turns
 }
 
-/** By then each has kept what the next start can use, such as compiled code. */
+/** By then each system has written its caches, such as compiled code. */
 const firstStartMs = 10_000
 
 async function startOnce(system: System, shape: Shape): Promise<void> {
@@ -64,7 +64,7 @@ async function onEach(
   round: number,
 ): Promise<Turn[]> {
   const turns: Turn[] = []
-  // Another one begins each round: none always runs on what the same neighbour left behind.
+  // Rotate the order, so that no system always runs after the same one.
   for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
     await attempt(`a cluster of ${system.name}`, async () => {
       turns.push(...(await onOneCluster(system, rows, round)))
@@ -91,7 +91,7 @@ async function onOneCluster(system: System, rows: readonly Row[], round: number)
   return turns
 }
 
-/** When one fails, the other turns are worth having all the same. */
+/** A failed run does not invalidate the others. */
 async function attempt(what: string, work: () => Promise<void>): Promise<void> {
   try {
     await work()
@@ -101,10 +101,10 @@ async function attempt(what: string, work: () => Promise<void>): Promise<void> {
   }
 }
 
-/** A machine is quiet that uses less than so much of a core for so long; so often it is looked. */
+/** The machine counts as idle when it uses less than this share of a core over the interval. */
 const quietness = { cores: 0.3, lookMs: 500, maxLooks: 30 }
 
-/** Nobody pays for what the last turn has left to be written, compiled or deleted. */
+/** Wait for the previous run's writeback and deletions, so that they do not slow down the next. */
 async function untilQuiet(): Promise<void> {
   const { cores, lookMs, maxLooks } = quietness
   const usedMs = (): number => cpus().reduce((ms, { times }) => ms + times.user + times.sys, 0)
@@ -114,5 +114,5 @@ async function untilQuiet(): Promise<void> {
     await pause(lookMs)
     if (usedMs() - beforeMs < cores * lookMs) return
   }
-  console.error('the machine does not come to rest: the next turn has to share it')
+  console.error('the machine did not become idle: the next run shares it with other work')
 }

@@ -1,5 +1,5 @@
-// The process of one client: it is told to produce or consume, and says how long it took and what
-// it cost in time of the processor, collecting garbage and compiling included.
+// The process of one client. It produces or consumes on request, and reports the elapsed time and
+// its CPU time, including garbage collection and compilation.
 
 import type { Contestant, Sender } from './contestant.ts'
 import { type BenchRecord, benchRecords, type Load, type ProduceLoad } from './load.ts'
@@ -7,7 +7,7 @@ import { serve } from './peer.ts'
 
 export interface Task {
   readonly load: Load
-  /** It exists, and holds the records of the load when they are to be read. */
+  /** The topic exists, and for a consumer it already contains the records. */
   readonly topic: string
 }
 
@@ -16,7 +16,7 @@ export interface Turn {
   readonly cpuMs: number
 }
 
-/** Different records; they come again and again. */
+/** The number of distinct records, which are sent repeatedly. */
 const distinctRecords = 2_000
 
 const [, , name = '', ...brokers] = process.argv
@@ -25,7 +25,7 @@ const { contestant }: { contestant: (brokers: readonly string[]) => Contestant }
 )
 const client = contestant(brokers)
 
-/** What comes before and after, connecting above all, is not measured. */
+/** Set-up and teardown, especially connecting, are not measured. */
 async function turn({ load, topic }: Task): Promise<Turn> {
   if (load.kind === 'consume') {
     const reader = await client.reader(topic)
@@ -38,7 +38,7 @@ async function turn({ load, topic }: Task): Promise<Turn> {
   }
   const records = benchRecords(distinctRecords, load.valueBytes)
   const sender = await client.sender(load.codec)
-  // From here on the topic is known, with all its partitions.
+  // After this the client has the metadata of all partitions.
   await sender.send(topic, records.slice(0, 100))
   const result = await measured(() => produce(sender, topic, load, records))
   await sender.close()

@@ -1,5 +1,5 @@
-// The process of the broker that all clients talk to: one, with everything in memory, so that what
-// is measured is the clients.
+// The broker process for all clients: a single in-memory broker, so that the clients are the
+// bottleneck.
 
 import { startCluster } from '@klamm/cluster'
 import { partitions } from './load.ts'

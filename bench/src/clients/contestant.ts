@@ -1,28 +1,28 @@
-// What a client has to offer to be measured. One file per client implements it, with the settings
-// that serve it best.
+// The interface of a client under test. One file per client implements it, with that client's best
+// settings.
 
 import type { BenchRecord, Codec } from './load.ts'
 
 export interface Contestant {
-  /** A producer that is connected. */
+  /** A connected producer. */
   sender(codec: Codec): Promise<Sender>
   /** A consumer that has joined and owns all partitions of the topic. */
   reader(topic: string): Promise<Reader>
 }
 
 export interface Sender {
-  /** Resolves when all replicas in sync have the records. */
+  /** Resolves when all in-sync replicas have the records. */
   send(topic: string, records: readonly BenchRecord[]): Promise<unknown>
   close(): Promise<void>
 }
 
 export interface Reader {
-  /** Reads so many records from the beginning on; resolves with the bytes of their values. */
+  /** Reads this many records from the beginning; resolves with the total bytes of their values. */
   read(count: number): Promise<number>
   close(): Promise<void>
 }
 
-/** Counts records down and tells when nothing is left. */
+/** Counts records down, and resolves at zero. */
 export class Countdown {
   #left = 0
   #bytes = 0

@@ -1,5 +1,5 @@
-// KafkaJS. It consumes in batches, which is faster than its `eachMessage`; lz4 is plugged in as its
-// documentation says, with the same library that Klamm uses, called without a detour over threads.
+// KafkaJS. It consumes with `eachBatch`, which is faster than `eachMessage`. lz4 is plugged in as
+// its documentation describes, with the library that Klamm uses, called synchronously.
 
 import kafkajs, { CompressionTypes, Kafka, logLevel } from 'kafkajs'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'

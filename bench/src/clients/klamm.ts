@@ -1,4 +1,4 @@
-// @klamm/client as it is without any option: idempotent, and one message after the other.
+// @klamm/client with default options: idempotent, and consuming one message at a time.
 
 import { Kafka } from '@klamm/client'
 import { type Contestant, Countdown } from './contestant.ts'

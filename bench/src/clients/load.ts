@@ -1,12 +1,12 @@
-// What is sent and read: cells of record size and codec, and the records themselves. The same in
-// every process, by seed.
+// The loads (combinations of record size and codec) and their records, which a seed makes identical
+// in every process.
 
 import { Buffer } from 'node:buffer'
 import { type Random, seededRandom } from '@klamm/base'
 
 export type Codec = 'none' | 'lz4'
 
-/** One way to use a client; all clients do the same. */
+/** One load; every client runs the same. */
 export type Load = ProduceLoad | ConsumeLoad
 
 interface Cell {
@@ -15,14 +15,14 @@ interface Cell {
   readonly codec: Codec
   /** Bytes of one value. */
   readonly valueBytes: number
-  /** In one turn. */
+  /** Records per run. */
   readonly records: number
 }
 
 export interface ProduceLoad extends Cell {
   readonly kind: 'produce'
   readonly recordsPerSend: number
-  /** Sends that are not answered yet; another one begins when one is. */
+  /** The number of sends kept in flight. */
   readonly sendsAtOnce: number
 }
 
@@ -34,7 +34,7 @@ export const partitions = 3
 
 const codecs: readonly Codec[] = ['none', 'lz4']
 
-/** Each turn moves some dozens of MB, so that what begins and ends it does not show. */
+/** Each run moves tens of MB, so that its start and end are negligible. */
 const sizes = [
   { valueBytes: 100, records: 100_000, recordsPerSend: 1_000 },
   { valueBytes: 1_024, records: 30_000, recordsPerSend: 100 },
@@ -58,7 +58,7 @@ export const loads: readonly Load[] = [
   ),
 ]
 
-/** One record per send, as a service does that answers requests. */
+/** One record per send, as in a service that handles requests. */
 function produceOneByOne(sendsAtOnce: number, records: number): Load {
   const name = `produce-single-${sendsAtOnce}`
   const size = { valueBytes: 100, records, recordsPerSend: 1 }
@@ -74,7 +74,7 @@ const words = 'order customer item total paid shipped street city zone north pri
   ' ',
 )
 
-/** Text like JSON, each different: lz4 makes it about half as long. */
+/** Distinct JSON-like text, which lz4 compresses to about half. */
 export function benchRecords(count: number, valueBytes: number): BenchRecord[] {
   const random = seededRandom('bench')
   return Array.from({ length: count }, () => ({

@@ -1,4 +1,5 @@
-// `npm run bench -- client`: this client, KafkaJS and @platformatic/kafka, doing the same in turns.
+// `npm run bench -- client`: runs the same loads alternately on this client, KafkaJS and
+// @platformatic/kafka.
 
 import { loads } from './load.ts'
 import { runMatrix } from './matrix.ts'
@@ -7,14 +8,14 @@ import { clientTable, summaryOf } from './report.ts'
 export interface ClientBenchOptions {
   readonly quick: boolean
   readonly json: boolean
-  /** Bootstrap servers, with commas between; a Klamm of its own when left out. */
+  /** Comma-separated bootstrap servers. Default: a Klamm broker started for the run. */
   readonly brokers?: string | undefined
 }
 
 const thoroughRounds = 11
 const quickRounds = 3
 
-/** Of the loads whose names begin with one of `names`; of all when there are none. */
+/** Runs the loads whose names start with one of `names`, or all if it is empty. */
 export async function benchClients(
   names: readonly string[],
   { quick, json, brokers }: ClientBenchOptions,
@@ -23,7 +24,7 @@ export async function benchClients(
     ({ name }) => names.length === 0 || names.some(begin => name.startsWith(begin)),
   )
   if (chosen.length === 0) {
-    console.error(`there is no such load; there are ${loads.map(({ name }) => name).join(', ')}`)
+    console.error(`unknown load; the loads are ${loads.map(({ name }) => name).join(', ')}`)
     process.exit(2)
   }
   const results = await runMatrix({

@@ -1,5 +1,5 @@
-// Leads a run: starts the broker and a process per client, has the clients do the same in turns,
-// and makes ratios of what they say.
+// Coordinates a run: starts the broker and one process per client, runs the clients alternately,
+// and computes the ratios.
 
 import { siblingUrl } from '@klamm/base/node'
 import { type Admin, Kafka } from '@klamm/client'
@@ -7,7 +7,7 @@ import type { Task, Turn } from './client-main.ts'
 import { benchRecords, type ConsumeLoad, type Load, partitions } from './load.ts'
 import { Peer } from './peer.ts'
 
-/** By the names of their files; the first is what is measured by the others. */
+/** By file name. The first client is compared with the others. */
 export const clients = ['klamm', 'kafkajs', 'platformatic'] as const
 
 export type ClientName = (typeof clients)[number]
@@ -26,14 +26,14 @@ export interface ClientResult {
 export interface MatrixOptions {
   readonly rounds: number
   readonly loads: readonly Load[]
-  /** Other brokers than a Klamm of its own. */
+  /** External brokers to use instead of starting one. */
   readonly brokers: readonly string[] | undefined
   readonly onLoad: (load: Load) => void
 }
 
 type Client = Peer<Task, Turn>
 
-/** Turns before those that count: code is compiled, connections are made. */
+/** Warm-up runs, which compile code and open connections. */
 const warmUpRounds = 1
 
 export async function runMatrix(options: MatrixOptions): Promise<LoadResult[]> {
@@ -70,7 +70,7 @@ async function takeTurns(
   const turns: Turn[][] = peers.map(() => [])
   for (let round = -warmUpRounds; round < rounds; round++) {
     for (let i = 0; i < peers.length; i++) {
-      // Another one begins each round: none always runs on what the same neighbour left behind.
+      // Rotate the order, so that no client always runs after the same one.
       const index = (i + round + warmUpRounds) % peers.length
       const topic = await topics.next()
       const turn = await (peers[index] as Client).ask({ load: topics.load, topic })
@@ -82,8 +82,8 @@ async function takeTurns(
 }
 
 /**
- * One topic for all who read. Who produces gets a new one each time, and the one before is removed:
- * a broker that keeps everything would end up with gigabytes.
+ * All consumers read one topic. Each producer run gets a new topic and the previous one is deleted,
+ * or the in-memory broker would grow to gigabytes.
  */
 class Topics {
   readonly load: Load

@@ -1,5 +1,4 @@
-// Questions and answers between the process that leads a run and those it has started. One
-// question at a time.
+// Requests and responses between the coordinating process and its children, one request at a time.
 
 import { type ChildProcess, fork } from 'node:child_process'
 
@@ -13,7 +12,7 @@ export class Peer<Q extends object, A> implements AsyncDisposable {
     this.#child = fork(entry, args, { execArgv: [...process.execArgv] })
   }
 
-  /** Rejects with what was thrown there, or when the process ends. */
+  /** Rejects with the child's error, or when the child exits. */
   ask(question: Q): Promise<A> {
     const { promise, resolve, reject } = Promise.withResolvers<A>()
     const onMessage = (reply: Reply<A>): void => {
@@ -23,7 +22,7 @@ export class Peer<Q extends object, A> implements AsyncDisposable {
     }
     const onExit = (code: number | null): void => {
       this.#child.off('message', onMessage)
-      reject(new Error(`the process ended with code ${code}`))
+      reject(new Error(`the process exited with code ${code}`))
     }
     this.#child.once('message', onMessage)
     this.#child.once('exit', onExit)
@@ -42,7 +41,7 @@ export class Peer<Q extends object, A> implements AsyncDisposable {
   }
 }
 
-/** In the process that was started: answers until the other side goes. Nothing there is kept. */
+/** In the child: handles requests until the parent disconnects, then exits. */
 export function serve<Q extends object, A>(answer: (question: Q) => Promise<A>): void {
   const reply = (message: Reply<A>): void => void process.send?.(message)
   process.on('message', (question: Q) => {

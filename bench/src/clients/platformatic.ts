@@ -1,5 +1,5 @@
-// @platformatic/kafka. It has no way to go back in a stream that is open, so each reading opens one
-// from the beginning; `data` events are its fastest way to messages.
+// @platformatic/kafka. It cannot seek in an open stream, so each read opens a new one from the
+// beginning. `data` events are its fastest way to receive messages.
 
 import { Consumer, ProduceAcks, Producer } from '@platformatic/kafka'
 import { type Contestant, Countdown } from './contestant.ts'

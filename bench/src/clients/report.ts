@@ -1,5 +1,4 @@
-// What a run has shown, for people and for programs: what each client does, and how many times as
-// much Klamm's does.
+// Formats a run as text and JSON: each client's throughput, and the ratio of Klamm's client to it.
 
 import { textTable } from '@klamm/base'
 import { numberText, type Spread, spreadOf, spreadText } from '../numbers.ts'
@@ -13,11 +12,11 @@ export interface LoadSummary {
 
 export interface ClientSummary {
   readonly name: ClientName
-  /** Values only. */
+  /** Counts only the bytes of values. */
   readonly mbPerSecond: number
-  /** By seconds that the client's process used of processors. */
+  /** Per CPU second of the client's process. */
   readonly recordsPerCpuSecond: number
-  /** How many times as much of both Klamm's client does. */
+  /** The ratios of Klamm's client to this one. */
   readonly throughputRatio: Spread
   readonly cpuRatio: Spread
 }
@@ -40,7 +39,7 @@ export function summaryOf({ load, clients: results }: LoadResult): LoadSummary {
   }
 }
 
-/** Two tables, per core and in all: each client, then how many times as much Klamm's does. */
+/** Two tables, per core and in total: each client, then the ratio of Klamm's client to it. */
 export function clientTable(summaries: readonly LoadSummary[]): string {
   const perCore = tableOf(
     'thousand records per CPU second',

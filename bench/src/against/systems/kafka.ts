@@ -1,4 +1,4 @@
-// Apache Kafka in KRaft mode from its jars, started as its own scripts do; and its tools.
+// Runs Apache Kafka in KRaft mode from its jars, as its own scripts do, and runs its tools.
 
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -12,10 +12,10 @@ const run = promisify(execFile)
 const pom = fileURLToPath(new URL('../../../peers/kafka.pom.xml', import.meta.url))
 const cache = fileURLToPath(new URL('../../../node_modules/.cache/kafka', import.meta.url))
 
-/** Where the jars are: KAFKA_HOME if it is set. */
+/** The directory of the jars: KAFKA_HOME if it is set. */
 const libraries = join(process.env.KAFKA_HOME ?? cache, 'libs')
 
-/** What Kafka's start script gives the JVM. */
+/** The JVM flags of Kafka's start script. */
 const jvmOptions = [
   ...['-Xms1g', '-Xmx1g', '-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'],
   ...['-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent'],
@@ -27,7 +27,7 @@ export const kafka: System = {
 
   async install() {
     if (!existsSync(libraries)) {
-      // What a failed download leaves must not pass for an installation.
+      // A failed download must not look like an installation.
       const partial = `${libraries}.partial`
       await mkdir(partial, { recursive: true })
       const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${partial}`]
@@ -81,15 +81,15 @@ function replication({ brokers, durability }: Shape): Readonly<Record<string, nu
 }
 
 export interface ToolOptions {
-  /** 0: it may run for ever. */
+  /** 0 means no timeout. */
   readonly timeoutMs?: number
-  /** Called with what it prints, as it does. */
+  /** Receives the tool's output as it arrives. */
   readonly onText?: (text: string) => void
-  /** Ends the tool, which counts as a failure. */
+  /** Kills the tool, which counts as a failure. */
   readonly signal?: AbortSignal
 }
 
-/** Runs one of Kafka's tools; resolves with all that it prints. */
+/** Runs one of Kafka's tools; resolves with its output. */
 export async function kafkaTool(
   name: string,
   args: readonly string[],
@@ -99,7 +99,7 @@ export async function kafkaTool(
   const options = signal === undefined ? limits : { ...limits, signal }
   const running = run('java', ['-Xmx512m', ...classPath(), name, ...args], options)
   if (onText !== undefined) running.child.stdout?.on('data', onText)
-  // Left behind, it would go on with whatever cluster has these ports next.
+  // A tool left running would connect to the next cluster on these ports.
   const end = (): boolean => running.child.kill('SIGKILL')
   process.once('exit', end)
   try {

@@ -1,4 +1,4 @@
-// Klamm as on several hosts: one `klamm broker` per process, of the package that hosts install.
+// Runs Klamm as on several hosts: one `klamm broker` process per broker, from the built package.
 
 import { execFileSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
@@ -14,7 +14,8 @@ export const klamm: System = {
   name: 'klamm',
 
   async install() {
-    // The bundler keeps hundreds of MB, with which this process would be slow to start brokers.
+    // In a child process: the bundler retains hundreds of MB, which would slow down spawning
+    // brokers.
     command = execFileSync(process.execPath, [release, cache], { encoding: 'utf8' }).trim()
     return `Node ${process.version}`
   },
@@ -42,7 +43,7 @@ export const klamm: System = {
           'group.initial.rebalance.delay.ms': 0,
         },
       }
-      // What is JSON is YAML as well.
+      // JSON is valid YAML.
       await writeFile(file, JSON.stringify(settings))
       commands.push({ file: process.execPath, args: [command, 'broker', '--config', file] })
     }

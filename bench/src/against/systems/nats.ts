@@ -18,8 +18,8 @@ const modules = {
 }
 
 /**
- * Nobody answers what is asked before the election, and the tool waits 5 s for that whatever its
- * `--timeout` is. So it is ended after this time, by which a start may seem longer than it is.
+ * A request sent before the election gets no response, and the tool then waits 5 s regardless of
+ * `--timeout`. It is killed after this time instead, which can add as much to the measured start.
  */
 const firstTryMs = 250
 
@@ -51,7 +51,7 @@ export const nats: System = {
         },
         ...(brokers === 1 ? {} : { cluster: clusterOf(id, ids, address) }),
       }
-      // What is JSON is a configuration of NATS as well.
+      // JSON is valid NATS configuration.
       await writeFile(file, JSON.stringify(settings))
       commands.push({ file: join(programs, 'nats-server'), args: ['--config', file] })
     }
@@ -60,7 +60,7 @@ export const nats: System = {
 
   tool: {
     refusal(_, { acks }) {
-      return acks === 'all' ? undefined : 'a majority always has what it acknowledges'
+      return acks === 'all' ? undefined : 'it always waits for a majority of the replicas'
     },
 
     async firstRecord(servers) {

@@ -1,4 +1,4 @@
-// Redis Streams as Debian has it: a primary with an append-only file, and replicas. Loaded by
+// Runs Debian's Redis as a primary with an append-only file, and replicas. The load is
 // redis-benchmark, which adds to one stream and does not wait for replicas.
 
 import { execFile, spawn } from 'node:child_process'
@@ -11,7 +11,7 @@ import { type ClusterPlan, portsPerBroker, type Shape, type System } from './sys
 
 const run = promisify(execFile)
 
-/** Connections of the tool, and commands that each sends before it waits: more was not faster. */
+/** The tool's connections and pipeline depth. Higher values were not faster. */
 const [connections, pipelined] = [50, 64]
 
 export const redis: System = {
@@ -30,7 +30,7 @@ export const redis: System = {
       await mkdir(dir)
       const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', dir, '--save', '']
       args.push('--appendonly', 'yes', '--appendfsync', durability === 'fsync' ? 'always' : 'no')
-      // Else it waits 5 s for more replicas before it serves the first.
+      // Otherwise the primary waits 5 s for more replicas before it syncs the first.
       args.push('--repl-diskless-sync-delay', '0')
       if (i > 0) args.push('--replicaof', '127.0.0.1', `${firstPort}`)
       commands.push({ file: 'redis-server', args })
@@ -41,7 +41,7 @@ export const redis: System = {
   tool: {
     refusal({ brokers }, { acks }) {
       if (brokers === 1 || acks === '1') return undefined
-      return 'it answers before its replicas have the record'
+      return 'it responds before its replicas have the record'
     },
 
     async firstRecord(servers) {
@@ -50,7 +50,7 @@ export const redis: System = {
       cli.stdin.end(`XADD start * value first\nWAIT ${replicas} 1000\n`)
       const [printed] = await Promise.all([text(cli.stdout), once(cli, 'exit')])
       const has = Number(printed.trim().split('\n').at(-1))
-      if (has !== replicas) throw new Error(`not all replicas have it: ${printed}`)
+      if (has !== replicas) throw new Error(`not all replicas have the record: ${printed}`)
     },
 
     async produce(servers, { recordBytes }, records) {
@@ -66,7 +66,7 @@ export const redis: System = {
   },
 }
 
-/** Of the primary. */
+/** The primary's port. */
 function portOf([primary]: readonly string[]): string {
   return primary?.split(':')[1] ?? ''
 }

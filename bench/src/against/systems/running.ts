@@ -1,4 +1,4 @@
-// The processes of a cluster that runs: what they use, and how they end.
+// The processes of a running cluster: their resource use and their shutdown.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ import {
   type System,
 } from './system.ts'
 
-/** Linux counts processor time in hundredths of a second for programs. */
+/** Linux reports CPU time in hundredths of a second. */
 const ticksPerSecond = 100
 
 export class RunningCluster implements AsyncDisposable {
@@ -41,14 +41,14 @@ export class RunningCluster implements AsyncDisposable {
     process.once('exit', this.#kill)
   }
 
-  /** Resolves as soon as the processes are started, not when they serve. */
+  /** Resolves when the processes are spawned, before they serve requests. */
   static async start(system: System, shape: Shape): Promise<RunningCluster> {
     const directory = await mkdtemp(join(tmpdir(), `klamm-bench-${system.name}-`))
     const ports = await freePorts(shape.brokers * portsPerBroker)
     return new RunningCluster(await system.plan(shape, directory, ports), system.tool, directory)
   }
 
-  /** Throws with the last words of a broker that has ended by itself. */
+  /** Throws with the last output of a broker that has exited unexpectedly. */
   check(): void {
     for (const [i, { exitCode, signalCode }] of this.#processes.entries()) {
       if (exitCode === null && signalCode === null) continue
@@ -57,19 +57,19 @@ export class RunningCluster implements AsyncDisposable {
     }
   }
 
-  /** Of all brokers so far, in user and kernel mode, in seconds. */
+  /** User and system CPU time of all brokers so far, in seconds. */
   get cpuSeconds(): number {
     let ticks = 0
     for (const { pid } of this.#running()) {
       const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
-      // The name, in brackets, may have spaces.
+      // The process name, in parentheses, may contain spaces.
       const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
       ticks += Number(fields[11]) + Number(fields[12])
     }
     return ticks / ticksPerSecond
   }
 
-  /** Resident memory of all brokers, without what are only pages of files. */
+  /** Anonymous resident memory of all brokers. */
   get memoryMb(): number {
     let kilobytes = 0
     for (const { pid } of this.#running()) {
@@ -79,7 +79,7 @@ export class RunningCluster implements AsyncDisposable {
     return kilobytes / 1_000
   }
 
-  /** Ends the broker that has this address: at once, or in order. */
+  /** Kills the broker at this address, or shuts it down gracefully. */
   end(address: string, signal: 'SIGKILL' | 'SIGTERM'): void {
     this.#processes[this.bootstrapServers.indexOf(address)]?.kill(signal)
   }
@@ -102,7 +102,7 @@ export class RunningCluster implements AsyncDisposable {
   }
 }
 
-/** The first of so many in a row that are free now. */
+/** The first port of a range of consecutive free ports. */
 async function freePorts(count: number): Promise<number> {
   for (let first = 21_000; ; first += count) {
     const servers = await Promise.all(Array.from({ length: count }, (_, i) => listen(first + i)))

@@ -1,16 +1,16 @@
-// What can be measured: a system that runs as one process per broker on this machine.
+// The interface of a system under test, which runs one process per broker on this machine.
 
 export interface Shape {
   readonly brokers: 1 | 3
-  /** What an acknowledgement promises: in the page cache, or on the disk. */
+  /** Whether an acknowledged record is in the page cache or on disk. */
   readonly durability: 'os' | 'fsync'
 }
 
 export interface System {
   readonly name: string
-  /** Undefined: it speaks Kafka's protocol, and is loaded with Kafka's tools. */
+  /** Undefined for a system that speaks Kafka's protocol and is loaded with Kafka's tools. */
   readonly tool?: OwnTool
-  /** Installs what is needed. Resolves with the version; rejects when it cannot be had here. */
+  /** Installs the system and resolves with its version; rejects if it is unavailable. */
   install(): Promise<string>
   /** Writes configuration and formats storage below `directory`; starts nothing. */
   plan(shape: Shape, directory: string, firstPort: number): Promise<ClusterPlan>
@@ -23,11 +23,11 @@ export interface ClusterPlan {
   readonly commands: readonly Command[]
 }
 
-/** How the tool that its makers measure it with puts load on it: on one stream. */
+/** Produces to one stream with the system's own benchmark tool. */
 export interface OwnTool {
-  /** Why it can't promise or do the same as others; undefined: it can. */
+  /** Why the system cannot give the required guarantees, or undefined if it can. */
   refusal(shape: Shape, load: Load): string | undefined
-  /** Resolves when all replicas have a record; rejects while the cluster does not serve. */
+  /** Resolves when all replicas have a record; rejects until the cluster is ready. */
   firstRecord(servers: readonly string[]): Promise<void>
   /** Resolves with the records per second. */
   produce(servers: readonly string[], load: Load, records: number): Promise<number>
@@ -35,7 +35,7 @@ export interface OwnTool {
 
 export interface Load {
   readonly recordBytes: number
-  /** Before a record counts as produced: all replicas have it, or one. */
+  /** Whether all replicas or only one must have a record before it counts. */
   readonly acks: 'all' | '1'
 }
 
@@ -44,5 +44,5 @@ export interface Command {
   readonly args: readonly string[]
 }
 
-/** Below each other's, so that none takes another's. */
+/** The systems' port ranges do not overlap. */
 export const portsPerBroker = 3
