@@ -84,7 +84,8 @@ async function medianMs(variant: Variant, repeats: number, roundMs: number): Pro
   bench.add(variant.name, task, { beforeEach: () => variant.prepare?.() })
   await bench.run()
   const result = bench.tasks[0]?.result
-  if (result === undefined || !('latency' in result)) throw new Error(`${variant.name} has no samples`)
+  if (result === undefined || !('latency' in result))
+    throw new Error(`${variant.name} has no samples`)
   return result.latency.p50 / repeats
 }
 

@@ -1,5 +1,6 @@
-// Everything on one machine: a cluster in this process, the service and two workers in processes of
-// their own. One that is killed is started again; one that fails has said why, and ends all.
+// Runs everything on one machine: a cluster in this process, and the service and two workers in
+// child processes. A child that is killed is restarted; one that exits with an error stops the
+// example.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -30,7 +31,7 @@ async function keepRunning(program: string, env: { WORKER_NAME?: string } = {}):
     const [exitCode] = await once(child, 'exit')
     signal.removeEventListener('abort', stop)
     if (signal.aborted) return
-    if (exitCode !== null) throw new Error(`${name} has ended with exit code ${exitCode}`)
+    if (exitCode !== null) throw new Error(`${name} exited with code ${exitCode}`)
     await sleep(500)
   }
 }

@@ -1,6 +1,6 @@
-// The HTTP service: takes webhooks, answers at once, and says later what became of them.
+// The HTTP service: accepts webhooks, responds immediately, and reports their status later.
 //
-//   POST /webhooks {url, body}  202, and where to ask for its status
+//   POST /webhooks {url, body}  202, with the URL of its status
 //   GET /webhooks/:id           the status
 
 import { once } from 'node:events'
@@ -16,10 +16,10 @@ const { KAFKA_BROKERS = '127.0.0.1:9092', PORT = '8080' } = process.env
 const kafka = new Kafka({ clientId: 'webhook-service', brokers: KAFKA_BROKERS, logger: 'warn' })
 await createTopics(kafka)
 
-// Whoever waits for an HTTP answer does not wait for two minutes.
+// An HTTP client will not wait for the default delivery timeout of two minutes.
 await using producer = kafka.producer({ key: string(), value: json(), deliveryTimeoutMs: 10_000 })
 
-// Every instance of the service reads all statuses, from the beginning: the topic is the database.
+// Every instance of the service reads all statuses from the beginning: the topic is the database.
 const statuses = new Map<string, Status>()
 await using reader = kafka.consumer({
   topics: [topics.statuses],
@@ -42,7 +42,7 @@ app.post('/webhooks', async context => {
   if (!asked.success) return context.json({ error: z.prettifyError(asked.error) }, 400)
   const id = crypto.randomUUID()
   const status: Status = { id, state: 'waiting', attempts: 0 }
-  // The status first: what a worker says of the webhook then comes after it.
+  // Write the status first, so that a worker's update comes after it.
   await producer.send({ topic: topics.statuses, messages: [{ key: id, value: status }] })
   statuses.set(id, status)
   await producer.send({ topic: topics.due, messages: [{ key: id, value: { id, ...asked.data } }] })
@@ -56,7 +56,7 @@ app.get('/webhooks/:id', context => {
 
 app.onError((error, context) => {
   if (KafkaError.is(error)) {
-    // Otherwise the cluster was not there in time, and it is worth another try.
+    // Any other error means that the cluster was unavailable, so the client should retry.
     const status = error.code === 'MESSAGE_TOO_LARGE' ? 413 : 503
     return context.json({ error: error.message }, status)
   }

@@ -1,13 +1,13 @@
-// When a program of this example is to end.
+// The shutdown signal for the programs of this example.
 
-/** Aborts on Ctrl-C, on SIGTERM, and when the process that started this one is gone. */
+/** Aborts on Ctrl-C, on SIGTERM, and when the parent process exits. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController()
   const onStop = (): void => stop.abort()
   process.on('SIGINT', onStop)
   process.on('SIGTERM', onStop)
   process.on('disconnect', onStop)
-  // The channel to the parent is no reason to keep running.
+  // The IPC channel must not keep this process alive.
   process.channel?.unref()
   return stop.signal
 }

@@ -1,14 +1,14 @@
-// What the service and the workers agree on: which topics there are, and what is in them.
+// The topics and message types that the service and the workers share.
 
 import type { Kafka } from 'klamm'
 import { z } from 'zod'
 
-/** A background task: to post `body` to `url`. */
+/** A background task: POST `body` to `url`. */
 export const Webhook = z.object({
   id: z.uuid(),
   url: z.url({ protocol: /^https?$/ }),
   body: z.json(),
-  /** Attempts that have failed so far. */
+  /** The number of failed attempts. */
   failures: z.int().default(0),
 })
 export type Webhook = z.output<typeof Webhook>
@@ -22,17 +22,20 @@ export const Status = z.object({
 })
 export type Status = z.output<typeof Status>
 
-/** Waits after each failure; then it has failed for good. Short, so that you can watch it. */
+/**
+ * The backoff after each failure; after the last, the webhook has failed. Short, so that you can
+ * watch it.
+ */
 export const retryDelaysMs = [500, 2_000, 5_000]
 
 export const topics = {
-  /** What is to be posted now. */
+  /** Webhooks that are due now. */
   due: 'webhooks.due',
-  /** What has failed and waits: in partition 0 after the first failure, and so on. */
+  /** Webhooks that wait for a retry: in partition 0 after the first failure, and so on. */
   retries: 'webhooks.retries',
-  /** What has failed for good, to be looked at and perhaps put back. */
+  /** Dead letters: webhooks that failed permanently, to inspect and perhaps resend. */
   failed: 'webhooks.failed',
-  /** What became of each, by id; the last one counts. */
+  /** The status of each webhook, keyed by id; the latest record counts. */
   statuses: 'webhooks.statuses',
 }
 
@@ -41,12 +44,12 @@ export async function createTopics(kafka: Kafka): Promise<void> {
   await admin.createTopics({
     ifNotExists: true,
     topics: [
-      // As many webhooks as there are partitions can be posted at the same time.
+      // The number of partitions limits how many webhooks are posted concurrently.
       { topic: topics.due, numPartitions: 12 },
-      // All that wait in one partition wait equally long, so the first is always the next one due.
+      // All webhooks in one partition have the same backoff, so the first is always due next.
       { topic: topics.retries, numPartitions: retryDelaysMs.length },
       { topic: topics.failed, numPartitions: 1 },
-      // Whoever has not asked within a day will not.
+      // A status expires after a day.
       { topic: topics.statuses, numPartitions: 1, configs: { 'retention.ms': 86_400_000 } },
     ],
   })

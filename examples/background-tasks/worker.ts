@@ -1,5 +1,5 @@
-// A worker: posts webhooks. Start as many as you like, on any machine: they share the work, and
-// what one leaves unfinished when it dies, another one does.
+// A worker, which posts webhooks. Start any number on any machine: they share the work, and take
+// over the unfinished webhooks of one that crashes.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { json, Kafka, string } from 'klamm'
@@ -13,9 +13,9 @@ await createTopics(kafka)
 await using producer = kafka.producer({ key: string(), value: json() })
 
 const options = {
-  // Webhooks that were accepted before the first worker ever ran count as well.
+  // Also process the webhooks that were accepted before the first worker started.
   fromBeginning: true,
-  // Started again under the same name it goes on at once, and the other workers are not disturbed.
+  // Static membership: a worker that restarts under the same name resumes without a rebalance.
   groupInstanceId: WORKER_NAME,
   value: json(Webhook),
   onRecordError: 'deadLetter',
@@ -28,8 +28,8 @@ await using retries = kafka.consumer({
   topics: [topics.retries],
 })
 
-// A webhook is done when its handler has ended, and only then. If this process is killed before,
-// the webhook is handed to another worker: it is posted at least once.
+// A webhook is committed only after its handler returns. If this process is killed earlier, another
+// worker gets it: delivery is at least once.
 await Promise.all([
   due.run({
     signal,
@@ -42,7 +42,7 @@ await Promise.all([
     eachMessage: async ({ value: webhook, partition, timestamp }, { signal: revoked }) => {
       if (webhook === null) return
       const dueAt = timestamp + (retryDelaysMs[partition] ?? 0)
-      // Whoever has the partition next waits for the rest of the time.
+      // The partition's next owner waits for the remaining time.
       await sleep(Math.max(0, dueAt - Date.now()), undefined, { signal: revoked })
       await send(topics.due, webhook)
     },
@@ -60,7 +60,7 @@ async function deliver(webhook: Webhook): Promise<void> {
   const { reason, isFinal } = failure
   const mayRetry = !isFinal && failures < retryDelaysMs.length
   const state = mayRetry ? 'retrying' : 'failed'
-  // The status first: what comes of the next attempt is then told after it.
+  // Write the status first, so that the result of the next attempt comes after it.
   await send(topics.statuses, { id, state, attempts, reason })
   const failed = { ...webhook, failures: attempts }
   if (mayRetry) await send(topics.retries, failed, failures)
@@ -69,16 +69,16 @@ async function deliver(webhook: Webhook): Promise<void> {
 
 interface Failure {
   readonly reason: string
-  /** Trying again would not help. */
+  /** A retry would fail too. */
   readonly isFinal: boolean
 }
 
-/** One attempt; undefined when it has arrived. */
+/** Makes one attempt; resolves with undefined on success. */
 async function post({ id, url, body }: Webhook): Promise<Failure | undefined> {
   try {
     const response = await fetch(url, {
       method: 'POST',
-      // By its id the receiver can tell a webhook that comes twice.
+      // The id lets the receiver detect duplicates.
       headers: { 'content-type': 'application/json', 'webhook-id': id },
       body: JSON.stringify(body),
       signal: AbortSignal.timeout(10_000),

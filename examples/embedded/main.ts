@@ -1,4 +1,4 @@
-// A guest book that needs nothing beside itself: the cluster that keeps it runs within the service.
+// A self-contained guest book: the cluster that stores it runs inside the service.
 //
 //   GET /         the guest book, for a browser
 //   POST /entries {name, text}
@@ -19,20 +19,20 @@ const stop = new AbortController()
 process.on('SIGINT', () => stop.abort())
 process.on('SIGTERM', () => stop.abort())
 
-// Three brokers, each in a thread of its own, each with all of the data. An entry counts as written
-// when it is on the disks of all that are up.
+// Three brokers in worker threads, each with a replica of all data. An entry is acknowledged when
+// all in-sync replicas have flushed it.
 await using cluster = await startCluster({ dataDirectory: DATA })
 await cluster.ready()
 
-// Reaches the brokers within the process, without sockets.
+// An in-process client, which needs no sockets.
 const kafka = cluster.client({ clientId: 'guest-book' })
 const topic = 'entries'
 await using admin = kafka.admin()
-// For ever: without this they would be deleted after a week.
+// Unlimited retention; the default is a week.
 const configs = { 'retention.ms': -1 }
 await admin.createTopics({ topics: [{ topic, numPartitions: 1, configs }], ifNotExists: true })
 await using producer = kafka.producer({ value: json(Entry) })
-// Whoever reads does so until the service stops.
+// Each reader streams until the service stops.
 const readers = cluster.client({ clientId: 'guest-book-reader', signal: stop.signal })
 
 const app = new Hono()
@@ -55,7 +55,7 @@ app.get('/entries', context =>
       value: json(Entry),
     })
     stream.onAbort(() => reader.close())
-    // A browser that comes back says what it had last: the id of an entry is its offset.
+    // A reconnecting browser sends the id of its last entry, which is that entry's offset.
     const last = context.req.header('Last-Event-ID')
     if (last !== undefined) reader.seek({ topic, partition: 0, offset: Number(last) + 1 })
     for await (const { offset, value } of reader.messages()) {

@@ -1,9 +1,12 @@
-// A certificate for all brokers of the example, signed by itself. Yours come from your authority.
+// A self-signed certificate for all brokers of the example. In production, use your own CA.
 
 import { writeFile } from 'node:fs/promises'
 import { generate } from 'selfsigned'
 
-/** Writes it with its key to `path`; resolves with what clients have to believe. */
+/**
+ * Writes the certificate and its key to `path`; resolves with the certificate that clients must
+ * trust.
+ */
 export async function makeCertificate(path: string, hosts: readonly string[]): Promise<string> {
   const altNames = hosts.map(ip => ({ type: 7 as const, ip }))
   const { cert, private: key } = await generate([{ name: 'commonName', value: 'shop' }], {

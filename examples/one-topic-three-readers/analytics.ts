@@ -1,10 +1,10 @@
-// Analytics adds up what was sold in each hour. When the way to count changes, it reads again from
-// the time on at which that matters.
+// Analytics sums the revenue per hour. When the formula changes, it replays the orders from the
+// time of the change.
 
 import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
-/** Cents by hour, in ms since 1970. */
+/** Cents per hour; the key is in ms since the epoch. */
 export const revenue = new Map<number, number>()
 
 const hourMs = 3_600_000
@@ -28,7 +28,9 @@ export async function countRevenue(kafka: Kafka, worthOf: (order: Order) => numb
   ])
 }
 
-/** The next `countRevenue` begins with the first order of that time; other groups do not notice. */
+/**
+ * The next `countRevenue` starts at the first order of that time. Other groups are not affected.
+ */
 export async function countAgainFrom(kafka: Kafka, time: number): Promise<void> {
   await using admin = kafka.admin()
   await admin.resetOffsets({ groupId: 'analytics', topic, to: time })

@@ -1,10 +1,10 @@
-// Billing writes one invoice per order. After a crash an order may be read a second time; the
-// invoice has the order's id, so it is written a second time and not twice.
+// Billing writes one invoice per order. After a crash an order may be redelivered; the invoice has
+// the order's id, so it is overwritten and not duplicated.
 
 import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
-/** In a database, in a real shop. */
+/** A real shop would use a database. */
 export const invoices = new Map<string, number>()
 
 export async function writeInvoices(kafka: Kafka): Promise<void> {
@@ -20,7 +20,7 @@ export async function writeInvoices(kafka: Kafka): Promise<void> {
         if (order !== null) invoices.set(order.id, order.cents - order.discountCents)
       },
     }),
-    // Ends when everything is billed. A service would leave this out, and go on with what comes.
+    // Stop when all orders are billed. A service would omit this and keep consuming.
     consumer.caughtUp().then(() => consumer.stop()),
   ])
 }

@@ -1,4 +1,4 @@
-// A day in a shop: what is sold goes into one topic; three departments read it, each for itself.
+// A day in a shop: orders go into one topic, which three consumer groups read independently.
 
 import { startCluster } from 'klamm'
 import { countAgainFrom, countRevenue, revenue } from './analytics.ts'
@@ -10,7 +10,7 @@ await using cluster = await startCluster({ config: { 'group.initial.rebalance.de
 await cluster.ready()
 const kafka = cluster.client({ clientId: 'shop' })
 await using admin = kafka.admin()
-// Orders are kept for ever: whoever comes later can still read all of them.
+// Unlimited retention, so that a group added later can still read all orders.
 const configs = { 'retention.ms': -1 }
 await admin.createTopics({ topics: [{ topic, numPartitions: 3, configs }] })
 

@@ -1,4 +1,4 @@
-// The topic that everybody reads: orders of a shop, in the order in which they came.
+// The topic that all three groups read: the orders of a shop.
 
 import { json, type Kafka, string } from 'klamm'
 import { z } from 'zod'
@@ -10,7 +10,7 @@ export const Order = z.object({
   customer: z.string(),
   item: z.string(),
   cents: z.int(),
-  /** What the customer did not have to pay. */
+  /** The discount, in cents. */
   discountCents: z.int().default(0),
 })
 export type Order = z.output<typeof Order>
@@ -30,13 +30,13 @@ export async function sell(kafka: Kafka, fromHour: number, toHour: number): Prom
       cents,
       ...(fromHour >= 12 ? { discountCents: cents / 10 } : {}),
     }
-    // Records of one key keep their order: those of a customer are read as they were made.
+    // Records with the same key keep their order, so each customer's orders are read in sequence.
     return { key: order.customer, value: order, timestamp: timeOf(fromHour) + i * 600_000 }
   })
   await producer.send({ topic, messages })
 }
 
-/** An hour of the day in question, in ms since 1970. */
+/** An hour of the example's day, in ms since the epoch. */
 export function timeOf(hour: number): number {
   return Date.UTC(2026, 10, 2, hour)
 }

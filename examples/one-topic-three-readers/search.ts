@@ -1,5 +1,5 @@
-// Search keeps an index of all orders. It takes them by the batch: one transaction for many is what
-// databases like.
+// Search indexes all orders. It consumes batches, so that one database transaction covers many
+// orders.
 
 import { DatabaseSync } from 'node:sqlite'
 import { json, type Kafka } from 'klamm'

@@ -25,7 +25,8 @@ export function resultsPage(run: Run): string {
   const lost = summaries.filter(({ metric, ratio }) => !wins(metric, ratio.median))
   const losses = lost.map(({ row, metric }) => `${row} (${metric})`).join(', ')
   const failed = run.rows.filter(name => !summaries.some(({ row }) => row === name))
-  const gaps = failed.length === 0 ? '' : ` No round completed on both systems: ${failed.join(', ')}.`
+  const gaps =
+    failed.length === 0 ? '' : ` No round completed on both systems: ${failed.join(', ')}.`
   const lines = summaries.map(({ row, metric, klamm, other, ratio, rounds }) => {
     const cells = [numberText(klamm.median), numberText(other.median), spreadText(ratio)]
     return `| ${[row, metric, ...cells, rounds].join(' | ')} |`
