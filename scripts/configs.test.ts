@@ -13,7 +13,7 @@ type Definitions = ReadonlyMap<string, ConfigDefinition>
 
 /** Tests, the tables, and code that sets or describes configs without acting on them. */
 const notReaders =
-  /\.test\.ts$|\/testing\/|config\/broker\/|(topic|group|own)-configs\.ts$|config\/(effective|broker-key|listener-changes)\.ts$|config-defaults\.ts$|provision\/(settings|broker-types)\.ts$/
+  /\.test\.ts$|\/testing\/|config\/broker\/|(topic|group|describe)-configs\.ts$|config\/(effective|broker-key|listener-changes)\.ts$|config-defaults\.ts$|provision\/(settings|broker-types)\.ts$/
 
 const source = filesBelow(['packages/broker/src', 'packages/cluster/src'], ['.ts'])
   .filter(path => !notReaders.test(path))

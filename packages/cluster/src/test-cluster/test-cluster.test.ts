@@ -71,6 +71,24 @@ describe('a shared test cluster', () => {
     await running
   })
 
+  test('aborted records and markers are neither records nor lag', async () => {
+    const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
+    await cluster.seed({ [topic]: { messages: ['plain'] } })
+    await using producer = cluster.client().producer({ transactionalId: topic })
+    const aborted = await producer.beginTransaction()
+    await aborted.send({ topic, messages: [{ value: 'aborted' }] })
+    await aborted.abort()
+    await using admin = cluster.client().admin()
+    await admin.setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: 1 }] })
+    await cluster.waitForZeroLag(groupId, topic, patient)
+    await producer.transaction(tx => tx.send({ topic, messages: [{ value: 'committed' }] }))
+    const found = await cluster.waitForRecords(topic, { ...patient, count: 2 })
+    expect(found.map(({ value }) => value)).toEqual(['plain', 'committed'])
+    await expect(cluster.waitForZeroLag(groupId, topic, { timeoutMs: 300 })).rejects.toThrow(
+      'timed out',
+    )
+  })
+
   test('a test may leave faults and stopped brokers behind', async () => {
     await cluster.faults.answer({ api: 'Produce', error: 'INVALID_RECORD' })
     await expect(cluster.seed({ orders: { messages: ['x'] } })).rejects.toThrow()

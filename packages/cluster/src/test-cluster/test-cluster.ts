@@ -37,11 +37,14 @@ interface TestHelpers {
 
 export type TestCluster = Cluster & TestHelpers
 
-/** Kafka's defaults make a new group wait 3 s, and give each internal topic 50 partitions. */
+/** Kafka's defaults make rebalances take seconds, and give each internal topic 50 partitions. */
 const testConfig = {
   'group.initial.rebalance.delay.ms': 0,
   'group.min.session.timeout.ms': 100,
+  'group.consumer.assignment.interval.ms': 0,
+  'group.consumer.heartbeat.interval.ms': 100,
   'offsets.topic.num.partitions': 1,
+  'transaction.state.log.num.partitions': 1,
 }
 
 const autoCommitIntervalMs = 50

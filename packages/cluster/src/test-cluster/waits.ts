@@ -21,7 +21,7 @@ export interface RecordQuery<K = string, V = string> extends WaitOptions {
 }
 
 const defaultTimeoutMs = 4_000
-const lagPollMs = 20
+const pollMs = 20
 
 const utf8: Deserializer<string> = { deserialize: bytes => new TextDecoder().decode(bytes) }
 
@@ -44,6 +44,7 @@ export async function waitForRecords<K = string, V = string>(
     return `for ${count} record(s) in topic '${topic}': found ${found}`
   }
   await withDeadline(clock, timeoutMs, describe, async signal => {
+    await waitForTopic(kafka, clock, topic, signal)
     const topics = [topic]
     await using consumer = kafka.consumer({
       ...committedRecords,
@@ -61,6 +62,14 @@ export async function waitForRecords<K = string, V = string>(
     throw new ConfigError(`the cluster was closed while waiting ${describe()}`)
   })
   return matches
+}
+
+/** A consumer would notice a new topic only after seconds. */
+async function waitForTopic(kafka: Kafka, clock: Clock, topic: string, signal: AbortSignal) {
+  await using admin = kafka.admin()
+  while (!(await admin.listTopics({ includeInternal: true, signal })).includes(topic)) {
+    await clock.sleep(pollMs, signal)
+  }
 }
 
 const committedRecords = { fromBeginning: true, isolationLevel: 'read_committed' } as const
@@ -92,7 +101,7 @@ export async function waitForZeroLag(
       if (lags.length === 0) return
       state = describeLags(lags)
       if (state !== previous && (await areOnlyMarkers(kafka, lags, signal))) return
-      await clock.sleep(lagPollMs, signal)
+      await clock.sleep(pollMs, signal)
     }
   })
 }
