@@ -35,7 +35,7 @@ async function service(voterCount: number) {
       voters: Array.from({ length: voterCount }, (_, i) => `${i}@${addressOf(i)}`).join(),
       dataDirectory: dataOf(id),
       peers: { secret, advertise: addressOf(id) },
-      config: { 'offsets.topic.num.partitions': 1 },
+      config: { 'offsets.topic.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0 },
       mode: 'inline',
       logger,
       env: {},
@@ -59,9 +59,13 @@ async function send(broker: ServiceBroker, value: string, partitions = [0]): Pro
   await producer.send({ topic: 'orders', messages })
 }
 
-async function read(broker: ServiceBroker, count: number): Promise<string[]> {
+async function read(
+  broker: ServiceBroker,
+  count: number,
+  groupProtocol?: 'consumer',
+): Promise<string[]> {
   const options = { groupId: 'g', topics: ['orders'], fromBeginning: true, value: string() }
-  await using consumer = broker.client().consumer({ ...options, autoCommit: false })
+  await using consumer = broker.client().consumer({ ...options, groupProtocol, autoCommit: false })
   const values: string[] = []
   for await (const { value } of consumer.messages()) if (values.push(`${value}`) === count) break
   return values.sort()
@@ -160,5 +164,5 @@ test('with mutual TLS the client uses the certificate of its broker', async () =
     peers: { tls: { keystore, truststore, name: 'CN=broker-{id}' } },
   })
   await send(broker, 'a')
-  expect(await read(broker, 1)).toEqual(['a'])
+  expect(await read(broker, 1, 'consumer')).toEqual(['a'])
 })

@@ -80,6 +80,10 @@ test('a value can come from a file, however it was saved', () => {
     const { peers } = settingsOf({ ...variables, KLAMM_BROKER_PEERS_SECRET: undefined })
     expect(peers.secrets).toEqual([secret])
   }
+  const { users } = settingsOf({
+    KLAMM_BROKER_USERS_FILE: fileWith('  - name: a\n    password: b'),
+  })
+  expect(users).toEqual([{ name: 'a', password: 'b' }])
 })
 
 test('options override variables, and variables override the file, key by key', () => {

@@ -50,7 +50,11 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       const setting = direct ?? settingOf(plainName, settings) ?? unknown(plainName, settings)
       if (direct === undefined && own.some(other => other.name === plainName))
         throw new ConfigError(`${plainName} must not be set as well`)
-      setAt(values, setting.path, parsed(direct === undefined ? contentOf(text) : text, setting))
+      setAt(
+        values,
+        setting.path,
+        parsed(direct === undefined ? contentOf(text, setting) : text, setting),
+      )
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
@@ -92,11 +96,11 @@ function unknown(name: string, settings: ReadonlyMap<string, Setting>): never {
   throw new ConfigError(`${problem} (see docs/reference/broker-file.md)`)
 }
 
-/** Editors and `echo` end a file with a line break, which is not part of the value. */
-function contentOf(path: string): string {
-  const text = readTextFile(path).trim()
-  if (text === '') throw new ConfigError(`${path} is empty`)
-  return text
+/** Editors and `echo` add a line break, which is not part of the value. YAML needs its indent. */
+function contentOf(path: string, { schema }: Setting): string {
+  const text = readTextFile(path)
+  if (text.trim() === '') throw new ConfigError(`${path} is empty`)
+  return schema.type === 'array' ? text : text.trim()
 }
 
 function parsed(text: string, { path: [first, config], schema }: Setting): unknown {

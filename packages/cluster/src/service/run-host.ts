@@ -26,7 +26,7 @@ export async function runHost(parent: HostParent, settings: BrokerSettings): Pro
     if (message.kind !== 'stop') return
     void broker
       .stop(handOverMs(message.how))
-      .catch(failed)
+      .catch((error: unknown) => log.error('the graceful shutdown failed', { error }))
       .then(() => parent.post({ kind: 'stopped' }))
   })
   parent.post({ kind: 'started', ports: [] })

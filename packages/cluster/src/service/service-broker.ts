@@ -17,7 +17,12 @@ import { ObserveServer } from '../metrics/http.ts'
 import { reportTimeoutMs } from '../metrics/node-state.ts'
 import { Supervisor } from '../supervise/supervisor.ts'
 import { type BrokerMode, type HostHandle, launchHost } from './host-launch.ts'
-import { clientNetwork, type ServiceClientOptions, serviceClient } from './service-client.ts'
+import {
+  clientNetwork,
+  type ServiceClientOptions,
+  serviceClient,
+  watching,
+} from './service-client.ts'
 
 export interface ServiceHealth {
   /** For a liveness probe: false only if the broker crashed and cannot be restarted. */
@@ -39,6 +44,12 @@ export interface ReadyOptions {
 /** How long `close` waits for open consumers, and then for open producers, in ms. */
 const clientsTimeoutMs = 5_000
 
+/**
+ * The time between a consumer's leaving and the transfer of leaderships, in ms. A group whose
+ * coordinator moves during the rebalance has to start it again, and its partitions wait for both.
+ */
+const rebalanceMs = 1_000
+
 export class ServiceBroker implements AsyncDisposable {
   readonly #mode: BrokerMode
   readonly #settings: BrokerSettings
@@ -52,6 +63,7 @@ export class ServiceBroker implements AsyncDisposable {
   #host: HostHandle | undefined
   #server: ObserveServer | undefined
   #lastFailure: Error | undefined
+  #consumerClosedMs = Number.NEGATIVE_INFINITY
   #hasBeenReady = false
   #isLost = false
   #closed: Promise<void> | undefined
@@ -115,7 +127,11 @@ export class ServiceBroker implements AsyncDisposable {
     if (this.#clients.isClosed) this.#assertOpen('create a client')
     const env = { network: this.#network, ...options.env }
     const logger = options.logger ?? this.#log
-    return serviceClient(this.#settings, { ...options, logger, env }, this.#clients)
+    const onConsumerClosed = (): void => {
+      this.#consumerClosedMs = nodeClock.monotonicMs()
+    }
+    const owner = watching(this.#clients, onConsumerClosed)
+    return serviceClient(this.#settings, { ...options, logger, env }, owner)
   }
 
   /**
@@ -168,7 +184,7 @@ export class ServiceBroker implements AsyncDisposable {
     const { timeoutMs = clientsTimeoutMs } = options
     if (timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
     const clientsClosed = this.#clients.close(timeoutMs)
-    this.#closed ??= this.#shutDown(clientsClosed)
+    this.#closed ??= this.#shutDown(clientsClosed, timeoutMs)
     await this.#closed
   }
 
@@ -176,10 +192,13 @@ export class ServiceBroker implements AsyncDisposable {
     await this.close()
   }
 
-  async #shutDown(clientsClosed: Promise<void>): Promise<void> {
+  async #shutDown(clientsClosed: Promise<void>, timeoutMs: number): Promise<void> {
     await using _server = this.#server
     await this.#supervisor.close()
     await clientsClosed
+    const leftMs = this.#consumerClosedMs + rebalanceMs - nodeClock.monotonicMs()
+    if (leftMs > 0 && this.#settings.voters.size > 1)
+      await nodeClock.sleep(Math.min(leftMs, timeoutMs))
     await this.#host?.stop()
     this.#host = undefined
   }

@@ -33,9 +33,24 @@ export function serviceClient(
   return new ServiceKafka({ ...options, brokers }, owner)
 }
 
+/** `owner`, with a callback for the end of each consumer. */
+export function watching(owner: ClientOwner, onConsumerClosed: () => void): ClientOwner {
+  return {
+    get isClosed() {
+      return owner.isClosed
+    },
+    adopt(client) {
+      if (client.isConsumer) client.closed.addEventListener('abort', onConsumerClosed)
+      owner.adopt(client)
+    },
+  }
+}
+
 /** With Kafka's default, the partitions of a killed instance would wait for 45 s. */
 function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
-  if ((given?.sessionTimeoutMs ?? given?.heartbeatIntervalMs) !== undefined) return given
+  const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
+  // Under KIP-848 the brokers set both.
+  if ((sessionTimeoutMs ?? interval) !== undefined || groupProtocol === 'consumer') return given
   return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs }
 }
 

@@ -1,0 +1,51 @@
+// The application's pino logger receives the logs of clusters and clients.
+
+import { startCluster } from '@klamm/cluster'
+import { pino } from 'pino'
+import { expect, test } from 'vitest'
+
+function recorded(level: string) {
+  const entries: Record<string, unknown>[] = []
+  const root = pino({ level, base: null }, { write: line => entries.push(JSON.parse(line)) })
+  return { entries, logger: root.child({ app: 'shop' }) }
+}
+
+test.each(['inline', 'worker', 'process'] as const)(
+  "brokers in mode %s log at the logger's level, with its bindings",
+  async mode => {
+    const { entries, logger } = recorded('info')
+    await using cluster = await startCluster({ mode, zones: 1, logger })
+    await cluster.ready()
+    expect(entries.find(({ msg }) => msg === 'registered')).toEqual({
+      level: 30,
+      time: expect.any(Number),
+      app: 'shop',
+      broker: 1,
+      brokerEpoch: expect.any(Number),
+      msg: 'registered',
+    })
+  },
+)
+
+test('a client passes pino the fields first, and any other logger the message', async () => {
+  await using cluster = await startCluster({ mode: 'inline', zones: 1, logLevel: 'silent' })
+  await cluster
+    .client()
+    .producer()
+    .send({ topic: 't', messages: [{ value: 'a' }] })
+  const { entries, logger: ofPino } = recorded('warn')
+  const calls: unknown[][] = []
+  const warn = (...args: unknown[]): void => void calls.push(args)
+  const other = { debug() {}, info() {}, warn, error() {}, child: () => other }
+  const error = new Error('out of lamps')
+  for (const logger of [ofPino, other]) {
+    const options = { topics: ['t'], partitions: 'all', fromBeginning: true } as const
+    const consumer = cluster
+      .client({ logger })
+      .consumer({ ...options, restart: { maxRestarts: 1 } })
+    await expect(consumer.run({ eachMessage: () => Promise.reject(error) })).rejects.toThrow()
+  }
+  const msg = 'a handler threw; retrying after a backoff'
+  expect(calls[0]).toMatchObject([msg, { topic: 't', error }])
+  expect(entries[0]).toMatchObject({ app: 'shop', msg, error: { message: 'out of lamps' } })
+})

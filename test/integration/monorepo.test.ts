@@ -1,0 +1,180 @@
+// examples/monorepo, installed by pnpm from the tarball: three workers form the cluster and are
+// restarted and killed while the API accepts orders.
+
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { promisify } from 'node:util'
+import { json, Kafka } from '@klamm/client'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readFile, repositoryRoot } from '../../scripts/repository.ts'
+import { eventually } from './eventually.ts'
+import { freePorts } from './free-ports.ts'
+import { buildTimeoutMs, builtPackages } from './package/installed.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'klamm-monorepo-'))
+const workspace = join(root, 'examples', 'monorepo')
+const ids = [0, 1, 2]
+const children: ChildProcess[] = []
+let output = ''
+let firstPort = 0
+
+const addressOf = (kind: 'peers' | 'clients' | 'metrics' | 'api', id = 0): string =>
+  `127.0.0.1:${firstPort + 3 * ['peers', 'clients', 'metrics', 'api'].indexOf(kind) + id}`
+
+beforeAll(async () => {
+  const { klamm } = await builtPackages()
+  cpSync(klamm, join(root, 'dist', basename(klamm)))
+  const filter = (path: string) => !/^(?:node_modules|data|pnpm-lock\.yaml)$/.test(basename(path))
+  cpSync(join(repositoryRoot, 'examples', 'monorepo'), workspace, { recursive: true, filter })
+  const pnpm = ['-y', '--prefer-offline', JSON.parse(readFile('package.json')).packageManager]
+  const install = ['install', '--prefer-offline', '--no-frozen-lockfile']
+  await promisify(execFile)('npx', [...pnpm, ...install], { cwd: workspace })
+  firstPort = await freePorts(10)
+}, buildTimeoutMs)
+
+afterAll(async () => {
+  const running = children.filter(child => child.kill('SIGKILL'))
+  await Promise.all(running.map(child => once(child, 'exit')))
+  rmSync(root, { recursive: true, force: true })
+})
+
+/** No signal to the test run reaches a detached process, so it watches its standard input. */
+const exitWithTest =
+  "data:text/javascript,import { isMainThread } from 'node:worker_threads';" +
+  "if (isMainThread) process.stdin.on('end', () => process.exit(1)).resume().unref()"
+
+function start(service: 'api' | 'worker', variables: Record<string, string>): ChildProcess {
+  const args = ['--import', exitWithTest, '--env-file=local.env', `services/${service}/main.js`]
+  const env = { ...process.env, ...variables }
+  // Linux shares the CPU among sessions, so a detached service competes less with parallel tests.
+  const child = spawn(process.execPath, args, { cwd: workspace, env, detached: true })
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', chunk => {
+      output += chunk
+    })
+  }
+  children.push(child)
+  return child
+}
+
+function startWorker(id: number): ChildProcess {
+  return start('worker', {
+    HOSTNAME: `worker-${id}`,
+    KLAMM_BROKER_ID: 'hostname',
+    KLAMM_BROKER_VOTERS: ids.map(each => `${each}@${addressOf('peers', each)}`).join(),
+    KLAMM_BROKER_DATA_DIRECTORY: `data/${id}`,
+    KLAMM_BROKER_CLIENTS_LISTEN: addressOf('clients', id),
+    KLAMM_BROKER_METRICS: addressOf('metrics', id),
+    // Lets this test read the invoices.
+    KLAMM_BROKER_CONFIG_ALLOW_EVERYONE_IF_NO_ACL_FOUND: 'true',
+  })
+}
+
+function until(what: string, holds: () => boolean | Promise<boolean>): Promise<true> {
+  const describe = () => `${what}\n${output.slice(-6_000)}`
+  return eventually(async () => (await holds()) || undefined, describe, 120_000)
+}
+
+function isReady(id: number): Promise<boolean> {
+  const status = fetch(`http://${addressOf('metrics', id)}/readyz`, { method: 'HEAD' })
+  return status.then(({ ok }) => ok).catch(() => false)
+}
+
+/** Posts 25 orders a second, without waiting for responses. */
+function startLoad() {
+  const statuses: Promise<number | string>[] = []
+  const timer = setInterval(() => {
+    const id = statuses.length
+    const body = JSON.stringify({ id: `${id}`, customer: customers[id % 6], cents: 100 })
+    const response = fetch(`http://${addressOf('api')}/orders`, { method: 'POST', body })
+    statuses.push(response.then(async r => (await r.text()) && r.status).catch(String))
+  }, 40)
+  return { statuses, [Symbol.dispose]: () => clearInterval(timer) }
+}
+
+/** One for each partition. */
+const customers = ['bob', 'gus', 'fay', 'lea', 'cem', 'ada']
+
+interface Invoice {
+  readonly partition: number
+  readonly issuedBy: number
+  readonly orderedAtMs: number
+  readonly atMs: number
+}
+
+/** The longest wait from the API's `send` to the invoice, among invoices of this period, in ms. */
+function longestPauseMs(invoices: readonly Invoice[], fromMs: number, toMs: number): number {
+  const within = invoices.filter(({ atMs }) => atMs >= fromMs && atMs < toMs)
+  expect(new Set(within.map(({ partition }) => partition)).size).toBe(customers.length)
+  return Math.max(...within.map(({ orderedAtMs, atMs }) => atMs - orderedAtMs))
+}
+
+test('a rolling restart and a kill -9 under load lose nothing and pause briefly', async () => {
+  const workers = ids.map(startWorker)
+  const brokers = ids.map(id => addressOf('clients', id)).join()
+  const api = start('api', { KAFKA_BROKERS: brokers, PORT: `${firstPort + 9}` })
+  await until('the start', () => output.match(/worker is running|API is listening/g)?.length === 4)
+
+  const sasl = {
+    mechanism: 'scram-sha-512',
+    username: 'api',
+    password: 'only-for-a-trial',
+  } as const
+  await using consumer = new Kafka({ brokers, sasl }).consumer({
+    topics: ['invoices'],
+    partitions: 'all',
+    fromBeginning: true,
+    value: json<{ orderId: string; issuedBy: number; orderedAtMs: number }>(),
+  })
+  /** The first invoice of each order. */
+  const byOrder = new Map<string, Invoice>()
+  const reading = consumer.run({
+    eachMessage({ partition, timestamp: atMs, value }) {
+      const { orderId, ...invoice } = value!
+      if (!byOrder.has(orderId)) byOrder.set(orderId, { ...invoice, partition, atMs })
+    },
+  })
+  /** Resolves with the time, once these workers have invoiced new orders in all partitions. */
+  const untilWorking = async (running: readonly number[]): Promise<number> => {
+    const sinceMs = Date.now()
+    await until(`invoices from the workers ${running}`, async () => {
+      const recent = [...byOrder.values()].filter(({ orderedAtMs }) => orderedAtMs > sinceMs)
+      const count = (key: keyof Invoice) => new Set(recent.map(each => each[key])).size
+      const isWhole = count('partition') === 6 && count('issuedBy') >= running.length
+      return isWhole && (await Promise.all(running.map(isReady))).every(Boolean)
+    })
+    return Date.now()
+  }
+
+  using load = startLoad()
+  const restartMs = await untilWorking(ids)
+  for (const id of ids) {
+    workers[id]!.kill('SIGTERM')
+    expect(await once(workers[id]!, 'exit'), output.slice(-6_000)).toEqual([0, null])
+    workers[id] = startWorker(id)
+    await untilWorking(ids)
+  }
+  const killMs = Date.now()
+  workers[0]!.kill('SIGKILL')
+  await once(workers[0]!, 'exit')
+  await untilWorking([1, 2])
+  load[Symbol.dispose]()
+
+  expect(new Set(await Promise.all(load.statuses))).toEqual(new Set([202]))
+  await until('an invoice for every order', () => byOrder.size === load.statuses.length)
+  await consumer.close()
+  await reading
+  const invoices = [...byOrder.values()]
+  const pausesMs = {
+    restart: longestPauseMs(invoices, restartMs, killMs),
+    kill: longestPauseMs(invoices, killMs, Number.POSITIVE_INFINITY),
+  }
+  console.log(`${invoices.length} orders, longest pauses in ms:`, pausesMs)
+  expect(pausesMs.restart).toBeLessThan(3_000)
+  expect(pausesMs.kill).toBeLessThan(10_000)
+  api.kill('SIGTERM')
+  expect(await once(api, 'exit')).toEqual([0, null])
+})
