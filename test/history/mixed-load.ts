@@ -16,7 +16,7 @@ export interface MixedLoadOptions extends Place {
   readonly recordsPerCall: number
   /** After each call; 0 by default, which is full load. */
   readonly sendPauseMs?: number
-  /** How long a member of a group lives, at most, in ms. */
+  /** How long a member of a group lives, at most, in ms. Read again for each member. */
   readonly maxLifeMs: number
   /** Whether members go without a word: their group waits until their sessions end. */
   readonly membersVanish: boolean
@@ -135,10 +135,10 @@ export class MixedLoad {
   }
 
   async #consumeWith(client: RecordedClient): Promise<void> {
-    const { random, maxLifeMs, membersVanish } = this.#options
+    const { random, membersVanish } = this.#options
     const live = async (): Promise<void> => {
       const member = await client.member(this.#options, this.#groupOf(client))
-      await this.#pause(maxLifeMs * (0.2 + 0.8 * random.float()))
+      await this.#pause(this.#options.maxLifeMs * (0.2 + 0.8 * random.float()))
       await member.close({ hurry: membersVanish && random.chance(0.5) })
     }
     while (!this.#isStopping) await (client === klamm ? live() : this.#tolerate(live))

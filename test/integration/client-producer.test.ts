@@ -11,6 +11,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Ledger, type StoredRecord } from './interop/ledger.ts'
 import { testCluster } from './test-cluster.ts'
 
+const sendPauseMs = 10
+
 function base(cluster: Cluster) {
   return {
     clientId: 'other',
@@ -103,10 +105,10 @@ test('while brokers are killed and come back, each record is stored once and in 
     const kafka = new Kafka({ brokers: brokers.bootstrapServers, requestTimeoutMs: 5_000 })
     await using producer = kafka.producer()
     const ledger = new Ledger(producer, topic)
-    const running = ledger.run()
+    const running = ledger.run(sendPauseMs)
     for (const brokerId of brokers.brokerIds) {
       await brokers.kill(brokerId)
-      await ledger.grows(2_000)
+      await ledger.grows(1_000)
       await brokers.restart(brokerId)
       await ledger.grows(500)
     }

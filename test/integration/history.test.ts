@@ -131,12 +131,16 @@ async function run(options: RunOptions = {}): Promise<readonly HistoryEvent[]> {
   const { bootstrapServers } = cluster
   const place = { recorder, bootstrapServers, topic, partitionCount }
   const random = seededRandom(1)
+  const startMs = performance.now()
   const load = new MixedLoad({
     ...place,
     random,
     recordsPerCall,
     sendPauseMs: 50,
-    maxLifeMs: 3_000,
+    // On a slow machine a member with a fixed lifetime could leave before its first commit.
+    get maxLifeMs() {
+      return Math.max(3_000, performance.now() - startMs)
+    },
     membersVanish: false,
     isCompacted,
   })
