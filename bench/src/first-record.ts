@@ -2,7 +2,7 @@
 // the source of another checkout. Each run is a new process, and the two take turns.
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -38,9 +38,9 @@ export function benchFirstRecord(checkout: string, rounds: number): void {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-first-record-'))
   const source = pathToFileURL(resolve(checkout, 'packages/cluster/src/index.ts')).href
   const measure = (specifier: string, mode: string): Cost => {
-    const args = ['--input-type=module', '-e', program(specifier, mode)]
-    const options = { cwd: directory, encoding: 'utf8' } as const
-    return JSON.parse(execFileSync(process.execPath, args, options)) as Cost
+    const file = join(directory, 'program.mjs')
+    writeFileSync(file, program(specifier, mode))
+    return JSON.parse(execFileSync(process.execPath, [file], { encoding: 'utf8' })) as Cost
   }
   try {
     execFileSync(process.execPath, [release, directory])
