@@ -69,7 +69,8 @@ test.each(programs.map(each => [each.name, each.file] as const))('%s runs', asyn
   // KafkaJS sets timers into the past, which Node warns of.
   const args = ['--disable-warning=TimeoutNegativeWarning', file]
   const { stderr } = await run(process.execPath, args, { env, timeout: 240_000 })
-  expect(stderr).toBe('')
+  // Embedded brokers log warnings there, such as for a broker that the program has killed.
+  expect(stderr.replaceAll(/^\{"level":"warn".*\n/gm, '')).toBe('')
 })
 
 /** Every line stays where it is on its page, so that errors are told with the page's own lines. */
