@@ -7,6 +7,11 @@ import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 /** Kafka's defaults wait longer than a test should. */
 export const testConfig = {
   'group.initial.rebalance.delay.ms': 0,
+  'group.consumer.assignment.interval.ms': 0,
+  'group.consumer.min.heartbeat.interval.ms': 500,
+  'group.consumer.heartbeat.interval.ms': 500,
+  'group.consumer.min.session.timeout.ms': 6_000,
+  'group.consumer.session.timeout.ms': 6_000,
   'offsets.topic.num.partitions': 5,
   'transaction.state.log.num.partitions': 5,
   'broker.session.timeout.ms': 2_000,

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import type { CompressionName } from '@klamm/protocol'
 import { eventually } from '../eventually.ts'
-import type { InteropAdmin, InteropClient, Seen, Sent } from './client.ts'
-import { groupStory } from './group-story.ts'
+import { type InteropAdmin, type InteropClient, kip848, type Seen, type Sent } from './client.ts'
+import { groupStory, migrationStory } from './group-story.ts'
 import type { Site } from './site.ts'
 import { TransactionWriter } from './transactions.ts'
 import { Unsupported } from './unsupported.ts'
@@ -18,7 +18,14 @@ export interface Behaviour {
 }
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
-const assignors = ['cooperative-sticky', 'sticky', 'range', 'roundrobin', 'RoundRobinAssigner']
+const assignors = [
+  'cooperative-sticky',
+  'sticky',
+  'range',
+  'roundrobin',
+  'RoundRobinAssigner',
+  kip848,
+]
 
 export const behaviours: readonly Behaviour[] = [
   ...codecs.map(codec => ({
@@ -38,6 +45,12 @@ export const behaviours: readonly Behaviour[] = [
     isOffered: (client: InteropClient) => client.assignors.includes(assignor),
     check: (site: Site, client: InteropClient) => groupStory(site, client, assignor),
   })),
+  {
+    name: 'a running classic group migrates to KIP-848 and back',
+    // Its classic member sends OffsetFetch with epoch -1, which Apache Kafka then rejects.
+    isOffered: ({ name }) => name !== 'platformatic',
+    check: migrationStory,
+  },
   { name: 'a topic comes into being with its first record', check: createdBySending },
   { name: 'topics are created, given partitions and deleted', ...administered(topics) },
   { name: 'configs of a topic are set and told', ...administered(configs) },

@@ -78,7 +78,10 @@ export interface InteropClient {
   readonly admin?: InteropAdmin
 }
 
-/** Of members: long enough for a busy machine, and the least that a broker allows by default. */
+/** As the `assignor` of `join`: the KIP-848 protocol, with the coordinator's default assignor. */
+export const kip848 = 'KIP-848'
+
+/** Of classic members: enough for a busy machine, and the least that a broker allows by default. */
 export const sessionTimeoutMs = 6_000
 export const heartbeatIntervalMs = 300
 /** A consumer that stops waits for its fetch. */

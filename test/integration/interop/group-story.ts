@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { eventually } from '../eventually.ts'
-import type { InteropClient, Member, Seen } from './client.ts'
+import { type InteropClient, kip848, type Member, type Seen } from './client.ts'
 import { openKlamm } from './klamm.ts'
 import type { Site } from './site.ts'
 
@@ -17,6 +17,7 @@ export async function groupStory(
   other: InteropClient,
   assignor: string,
 ): Promise<void> {
+  if (assignor === kip848) await site.demand('ConsumerGroupHeartbeat')
   const klamm = openKlamm(site.brokers)
   const group = new Group(site, await site.newTopic(partitions.length))
   const place = [site.newName(), group.topic, assignor] as const
@@ -31,6 +32,30 @@ export async function groupStory(
     await group.loses(mortal, mortal.die)
     await group.loses(second, () => second.leave())
     await group.loses(late, () => late.leave())
+  } finally {
+    await group.ends()
+  }
+}
+
+/** A classic member of the other client stays while KIP-848 members of ours come and go. */
+export async function migrationStory(site: Site, other: InteropClient): Promise<void> {
+  await site.demand('ConsumerGroupHeartbeat')
+  const klamm = openKlamm(site.brokers)
+  const group = new Group(site, await site.newTopic(partitions.length))
+  const groupId = site.newName()
+  const join = (client: InteropClient, assignor = '') => {
+    return group.joins(client.join(groupId, group.topic, assignor))
+  }
+  const describe = async () => (await site.admin.describeGroups([groupId]))[0]
+  try {
+    await join(other, other.assignors[0])
+    const first = await join(klamm, kip848)
+    const second = await join(klamm, kip848)
+    const protocols = (await describe())?.members.map(({ groupProtocol }) => groupProtocol)
+    assert.deepEqual(protocols?.sort(), ['classic', 'consumer', 'consumer'])
+    await group.loses(first, () => first.leave())
+    await group.loses(second, () => second.leave())
+    assert.equal((await describe())?.groupType, 'classic')
   } finally {
     await group.ends()
   }

@@ -4,7 +4,13 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import { type InteropClient, type MortalMember, type Seen, sessionTimeoutMs } from './client.ts'
+import {
+  type InteropClient,
+  kip848,
+  type MortalMember,
+  type Seen,
+  sessionTimeoutMs,
+} from './client.ts'
 
 /** Undefined when there are none. */
 export const kafkaHome = process.env.KAFKA_HOME
@@ -38,11 +44,11 @@ export function openJava(brokers: readonly string[]): InteropClient {
   }
   const join = (groupId: string, topic: string, assignor: string): MortalMember => {
     const group = ['--group-id', groupId, '--topic', topic, '--verbose']
-    return member([...bootstrap, ...group], assignors[assignor as keyof typeof assignors])
+    return member([...bootstrap, ...group, ...protocolOptions(assignor)])
   }
   return {
     name: 'java',
-    assignors: Object.keys(assignors),
+    assignors: [...Object.keys(assignors), kip848],
     setsTimestamps: false,
     readsCommitted: true,
 
@@ -150,10 +156,14 @@ interface ConsumerEvent {
   readonly partitions: readonly { readonly partition: number }[]
 }
 
-function member(args: readonly string[], assignor: string): MortalMember {
-  const strategy = `org.apache.kafka.clients.consumer.${assignor}`
-  const session = ['--session-timeout', `${sessionTimeoutMs}`]
-  const options = [...args, '--assignment-strategy', strategy, ...session]
+function protocolOptions(assignor: string): string[] {
+  if (assignor === kip848) return ['--group-protocol', 'consumer']
+  const name = assignors[assignor as keyof typeof assignors]
+  const strategy = ['--assignment-strategy', `org.apache.kafka.clients.consumer.${name}`]
+  return [...strategy, '--session-timeout', `${sessionTimeoutMs}`]
+}
+
+function member(options: readonly string[]): MortalMember {
   const child = start('VerifiableConsumer', options)
   const exited = new Promise(resolve => child.once('exit', resolve))
   const seen: Seen[] = []

@@ -4,6 +4,7 @@ import { type Admin, Kafka, type Message, string } from '@klamm/client'
 import {
   heartbeatIntervalMs,
   type InteropClient,
+  kip848,
   maxWaitMs,
   type Seen,
   sessionTimeoutMs,
@@ -20,7 +21,14 @@ export function openKlamm(brokers: readonly string[]): InteropClient {
   }
   return {
     name: 'klamm',
-    assignors: ['cooperative-sticky', 'sticky', 'range', 'roundrobin', 'RoundRobinAssigner'],
+    assignors: [
+      'cooperative-sticky',
+      'sticky',
+      'range',
+      'roundrobin',
+      'RoundRobinAssigner',
+      kip848,
+    ],
     setsTimestamps: true,
     readsCommitted: true,
 
@@ -48,13 +56,12 @@ export function openKlamm(brokers: readonly string[]): InteropClient {
     },
 
     async join(groupId, topic, assignor) {
+      const classic = { assignors: [assignor as 'range'], sessionTimeoutMs, heartbeatIntervalMs }
       const consumer = kafka.consumer({
         groupId,
         topics: [topic],
         fromBeginning: true,
-        assignors: [assignor as 'range'],
-        sessionTimeoutMs,
-        heartbeatIntervalMs,
+        ...(assignor === kip848 ? { groupProtocol: 'consumer' } : classic),
         maxWaitMs,
         ...text,
       })

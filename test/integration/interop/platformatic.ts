@@ -11,6 +11,7 @@ import {
 import {
   heartbeatIntervalMs as heartbeatInterval,
   type InteropClient,
+  kip848,
   maxWaitMs as maxWaitTime,
   type Seen,
   sessionTimeoutMs as sessionTimeout,
@@ -41,7 +42,7 @@ export function openPlatformatic(brokers: readonly string[]): InteropClient {
   }
   return {
     name: 'platformatic',
-    assignors: Object.keys(assigners),
+    assignors: [...Object.keys(assigners), kip848],
     setsTimestamps: true,
     // Of several aborted transactions of one producer in a fetch it leaves out the last only.
     readsCommitted: false,
@@ -91,11 +92,14 @@ export function openPlatformatic(brokers: readonly string[]): InteropClient {
     },
 
     async join(groupId, topic, assignor) {
+      const classic = {
+        protocols: [{ name: assignor, version: 1 }],
+        partitionAssigner: assigners[assignor as keyof typeof assigners],
+      }
       const consumer = new Consumer({
         ...base,
         groupId,
-        protocols: [{ name: assignor, version: 1 }],
-        partitionAssigner: assigners[assignor as keyof typeof assigners],
+        ...(assignor === kip848 ? { groupProtocol: 'consumer' } : classic),
         sessionTimeout,
         heartbeatInterval,
         rebalanceTimeout: 10_000,
