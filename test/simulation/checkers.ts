@@ -178,6 +178,15 @@ export class Checkers {
     checker?.consumed(offset, value)
   }
 
+  /** Of the first topic with this name. */
+  committedBatches(
+    topicName: string,
+    partitionIndex: number,
+  ): PartitionChecker['committedBatches'] {
+    const topicId = this.#firstTopicIds.get(topicName)
+    return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedBatches ?? []
+  }
+
   /** Exclusive end of what is known to be committed. */
   committedEnd(topicId: string, partitionIndex: number): number {
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedEnd ?? 0

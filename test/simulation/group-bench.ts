@@ -84,7 +84,8 @@ export class GroupBench {
     const env = this.#world.node(`consumer-${this.#machineCount}`).start()
     const topics = Array.isArray(options.partitions) ? [] : ['t']
     const defaults = { groupId: 'g', topics, key: string(), value: string() }
-    return this.#kafka(env, client).consumer({ ...defaults, sessionTimeoutMs: 6_000, ...options })
+    const session = options.groupProtocol === 'consumer' ? {} : { sessionTimeoutMs: 6_000 }
+    return this.#kafka(env, client).consumer({ ...defaults, ...session, ...options })
   }
 
   /** Starts a consumer that adds its values to `seen`, and waits until it has joined. */

@@ -6,6 +6,7 @@
 // GRP-8 at least once: nobody is given a message, and nothing is committed, before all messages
 //       before it were dealt with by somebody
 
+import type { GroupOwnership } from './group-ownership.ts'
 import { demand } from './violation.ts'
 
 /** A member in one generation. */
@@ -36,6 +37,8 @@ interface Progress {
 export type IsNeedless = (partition: number, from: number, to: number) => boolean
 
 export class GroupGhost {
+  /** Set if the group may have KIP-848 members. */
+  readonly ownership: GroupOwnership | undefined
   readonly #isNeedless: IsNeedless
   readonly #owners = new Map<string, string>()
   readonly #progress = new Map<number, Progress>()
@@ -43,14 +46,18 @@ export class GroupGhost {
   /** Somebody in each generation that was left behind, oldest first. */
   readonly #past: MemberIdentity[] = []
   #present: MemberIdentity | undefined
+  /** By member id: the identity with which it last had partition 0, which zombies commit. */
+  readonly #withFirstPartition = new Map<string, MemberIdentity>()
 
-  constructor(isNeedless: IsNeedless) {
+  constructor(isNeedless: IsNeedless, ownership?: GroupOwnership) {
+    this.ownership = ownership
     this.#isNeedless = isNeedless
   }
 
   assigned(member: MemberIdentity, partitions: readonly number[]): void {
     const { generation, groupInstanceId: name = member.memberId } = member
-    if (generation > this.#newestGeneration) {
+    if (this.ownership !== undefined) this.#notePastEpoch(member, partitions)
+    else if (generation > this.#newestGeneration) {
       this.#newestGeneration = generation
       if (this.#present !== undefined) this.#past.push(this.#present)
       this.#present = member
@@ -143,6 +150,19 @@ export class GroupGhost {
   /** A member goes back: what it commits from now on may be less than what is committed. */
   sought(generation: number, partition: number, offset: number): void {
     this.#of(partition).doubtful.push({ generation, offset })
+  }
+
+  /**
+   * In a KIP-848 group each member has its own epoch, and an older one stays valid for partitions
+   * that the member has held ever since.
+   */
+  #notePastEpoch(member: MemberIdentity, partitions: readonly number[]): void {
+    const earlier = this.#withFirstPartition.get(member.memberId)
+    if (partitions.includes(0)) this.#withFirstPartition.set(member.memberId, member)
+    else if (earlier !== undefined && earlier.generation < member.generation) {
+      this.#withFirstPartition.delete(member.memberId)
+      this.#past.push(earlier)
+    }
   }
 
   /** Nothing of an older generation can be stored after it. */

@@ -17,6 +17,7 @@ import { Tuning } from './clients/tuning.ts'
 import { Watching } from './clients/watching.ts'
 import type { Ghost } from './ghost.ts'
 import { GroupGhost } from './group-ghost.ts'
+import { GroupOwnership } from './group-ownership.ts'
 import { expireProducers, IdleProducer } from './idle-producers.ts'
 import { agePartitions, type KnownProducer } from './old-partitions.ts'
 import { RawLeaver } from './raw/raw-leaver.ts'
@@ -69,13 +70,17 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options
-    this.#group = new GroupGhost((partition, from, to) => {
-      return options.checkers.isNeedless(this.#topicId, partition, from, to)
-    })
     this.#auditor = options.cluster.world.node('auditor').start()
     const { name } = options.swarm.rarities ?? {}
     this.#topic = name ?? usualTopic
     this.#groupId = name ?? usualGroup
+    const { checkers, swarm } = options
+    const logs = () => [0, 1].map(index => checkers.committedBatches('__consumer_offsets', index))
+    const isClassic = (swarm.groupProtocols ?? 'classic') === 'classic'
+    this.#group = new GroupGhost(
+      (partition, from, to) => checkers.isNeedless(this.#topicId, partition, from, to),
+      isClassic ? undefined : new GroupOwnership(this.#groupId, logs),
+    )
   }
 
   get machines(): readonly ClientMachine[] {
@@ -247,7 +252,8 @@ export class Load {
       const env = cluster.world.node(machine).start()
       return new Kafka({ brokers: this.#bootstrap, clientId: machine, env, ...times })
     }
-    const changing = new ChangingTopic({ ...this.#raw('changing'), ghost, kafka })
+    const { groupProtocols: protocols = 'classic' } = swarm
+    const changing = new ChangingTopic({ ...this.#raw('changing'), ghost, kafka, protocols })
     await changing.prepare()
     this.#writers.push(changing)
   }
@@ -305,7 +311,8 @@ export class Load {
       },
       member: (process, i) => {
         const assignors = swarm.assignors[i % swarm.assignors.length] ?? []
-        return new Consuming(process, { ...consuming, assignors, isStatic: swarm.hasStaticMembers })
+        const { groupProtocols: protocols = 'classic', hasStaticMembers: isStatic } = swarm
+        return new Consuming(process, { ...consuming, protocols, assignors, isStatic })
       },
     }
   }

@@ -10,6 +10,7 @@ const attentive = { metadataMaxAgeMs: 1_000 }
 
 test.each<TextOptions>([
   {},
+  { groupProtocol: 'consumer' },
   { assignors: ['range'], autoCommit: false },
   { groupId: undefined, partitions: 'all' },
   { partitions: [0, 1].map(partition => ({ topic: 't', partition })) },
@@ -57,6 +58,26 @@ test.each([true, false])('a later member reads the new partitions; autoCommit: %
   }),
 )
 
+test('a second KIP-848 member starts where the first one committed, not at the beginning', () =>
+  GroupBench.run(4, async bench => {
+    const options = { groupProtocol: 'consumer' } as const
+    const members = await Promise.all([bench.consume(options), bench.consume(options)])
+    for (const partition of [0, 1, 2, 3]) await bench.send(partition, 'new')
+    expect(await bench.settled()).toEqual(Array(4).fill('new'))
+    expect(members.map(member => member.assignment().length)).toEqual([2, 2])
+  }))
+
+test('a classic group whose topic has grown can still migrate to KIP-848 while it runs', () =>
+  GroupBench.run(1, async bench => {
+    const [staying, restarting] = [await bench.consume({}, attentive), await bench.consume()]
+    await bench.grow(2)
+    await bench.settled()
+    await restarting.close()
+    await bench.settled()
+    const migrated = await bench.consume({ groupProtocol: 'consumer' })
+    expect([staying, migrated].map(member => member.assignment().length)).toEqual([1, 1])
+  }))
+
 test('a member that crashes right after joining misses nothing', () =>
   GroupBench.run(2, async bench => {
     await bench.consume()
@@ -66,7 +87,7 @@ test('a member that crashes right after joining misses nothing', () =>
     expect(await bench.settled()).toEqual(['new'])
   }))
 
-test.each<TextOptions>([{}, { partitions: 'all' }])(
+test.each<TextOptions>([{}, { partitions: 'all' }, { groupProtocol: 'consumer' }])(
   'a partition added while no consumer runs is read from its beginning: %j',
   options =>
     GroupBench.run(2, async bench => {

@@ -70,6 +70,10 @@ export class PartitionChecker {
     return this.#options.minIsr
   }
 
+  get committedBatches(): readonly CommittedBatch[] {
+    return this.#committed.batches
+  }
+
   get committedEnd(): number {
     return this.#committed.end
   }

@@ -29,6 +29,10 @@ const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> 
   ({ hasOperator }) => (hasOperator ? { hasOperator: false } : undefined),
   ({ rarities = {} }) => (Object.keys(rarities).length > 0 ? { rarities: {} } : undefined),
   ({ hasZombie }) => (hasZombie ? { hasZombie: false } : undefined),
+  ({ groupProtocols = 'classic' }) => {
+    if (groupProtocols === 'classic') return undefined
+    return { groupProtocols: groupProtocols === 'mixed' ? 'consumer' : 'classic' }
+  },
   ({ hasStaticMembers }) => (hasStaticMembers ? { hasStaticMembers: false } : undefined),
   ({ cleanup }) => {
     return cleanup.hasDeleter ? { cleanup: { ...cleanup, hasDeleter: false } } : undefined

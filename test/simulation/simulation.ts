@@ -6,6 +6,7 @@ import { ClientNemesis } from '../../packages/cluster/src/simulation/client-neme
 import { Nemesis } from '../../packages/cluster/src/simulation/nemesis.ts'
 import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
 import { Checkers } from './checkers.ts'
+import { consumerGroupConfigs } from './clients/group-protocols.ts'
 import { groupDifference } from './derived-state.ts'
 import { Ghost } from './ghost.ts'
 import { Load } from './load.ts'
@@ -40,6 +41,7 @@ const config: ReadonlyMap<string, string> = new Map([
   ['offsets.topic.num.partitions', '2'],
   ['group.min.session.timeout.ms', '1000'],
   ['group.initial.rebalance.delay.ms', '100'],
+  ...Object.entries(consumerGroupConfigs),
   ['log.dir.min.free.bytes', '64000000'],
 ])
 

@@ -8,6 +8,7 @@ import {
   type FaultSettings,
   withFlips,
 } from '../../packages/cluster/src/simulation/faults.ts'
+import { type GroupProtocols, groupProtocols } from './clients/group-protocols.ts'
 import { type Rarities, rarities } from './rarities.ts'
 
 export interface SwarmOptions extends FaultSettings, Conditions {
@@ -24,6 +25,8 @@ export interface SwarmOptions extends FaultSettings, Conditions {
   readonly memberCount: number
   /** What each member has, in turns. */
   readonly assignors: readonly (readonly AssignorName[])[]
+  /** Classic if absent. */
+  readonly groupProtocols?: GroupProtocols
   readonly hasStaticMembers: boolean
   /** Whether somebody commits in the name of members that are no more. */
   readonly hasZombie: boolean
@@ -94,6 +97,7 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
     maxInFlight: 1 + random.below(5),
     memberCount: random.below(5),
     assignors: random.pick(groups),
+    groupProtocols: groupProtocols(random.fork('group protocols')),
     hasStaticMembers: random.chance(0.2),
     hasZombie: random.chance(0.2),
     hasPlainReader: random.fork('plain reader').chance(0.5),

@@ -15,9 +15,11 @@ import { BatchBuilder, DeleteTopics, errorNameOf, Produce } from '@klamm/protoco
 import type { Ghost } from '../ghost.ts'
 import { RawClient, type RawClientOptions, requestTimeoutMs } from '../raw/raw-client.ts'
 import { TopicProgress } from '../topic-progress.ts'
+import { type GroupProtocols, protocolOptions } from './group-protocols.ts'
 
 export interface ChangingTopicOptions extends RawClientOptions {
   readonly ghost: Ghost
+  readonly protocols: GroupProtocols
   /** A client on a new machine. */
   readonly kafka: (machine: string) => Kafka
 }
@@ -110,16 +112,19 @@ export class ChangingTopic {
   }
 
   #addMember(): Consumer<unknown, string> {
-    const { kafka, random, ghost } = this.#options
+    const { kafka, random, ghost, protocols } = this.#options
     this.#memberCount += 1
     const name = `changing-member-${this.#memberCount}`
     const consumer = kafka(name).consumer<unknown, string>({
       groupId,
       topics: [random.chance(0.5) ? topic : /^changing$/],
       value: string(),
-      assignors: [this.#assignor],
-      sessionTimeoutMs: 4_000,
-      heartbeatIntervalMs: 1_000,
+      // User data about new partitions would prevent a migration.
+      ...protocolOptions(
+        protocols === 'consumer' ? protocols : 'classic',
+        [this.#assignor],
+        random,
+      ),
       rebalanceTimeoutMs: 4_000,
       autoCommitIntervalMs: random.pick([200, 5_000]),
     })

@@ -5,6 +5,7 @@
 import { type AssignorName, type Consumer, KafkaError, type Message, string } from '@klamm/client'
 import type { Checkers } from '../checkers.ts'
 import type { GroupGhost } from '../group-ghost.ts'
+import { type GroupProtocols, protocolOptions } from './group-protocols.ts'
 import type { ClientProcess, Program } from './machine.ts'
 import { MemberRecorder } from './member-recorder.ts'
 
@@ -14,6 +15,8 @@ export interface ConsumingOptions {
   readonly topic: string
   readonly topicId: string
   readonly groupId: string
+  readonly protocols: GroupProtocols
+  /** Of a classic member. */
   readonly assignors: readonly AssignorName[]
   /** Whether its partitions wait for its next process (KIP-345). */
   readonly isStatic: boolean
@@ -37,6 +40,7 @@ class Trouble extends Error {}
 const tooLate: ReadonlySet<string> = new Set([
   'ILLEGAL_GENERATION',
   'UNKNOWN_MEMBER_ID',
+  'STALE_MEMBER_EPOCH',
   'FENCED_INSTANCE_ID',
   'ERR_CLOSED',
   'ERR_INVALID_ARGUMENT',
@@ -117,16 +121,14 @@ export class Consuming implements Program {
 
   #newConsumer(): Consumer<unknown, string> {
     const { kafka, random } = this.#process
-    const { groupId, topic, assignors } = this.#options
+    const { groupId, topic, protocols, assignors } = this.#options
     return kafka.consumer<unknown, string>({
       groupId,
       topics: [topic],
       fromBeginning: true,
       value: string(),
       groupInstanceId: this.#groupInstanceId,
-      assignors,
-      sessionTimeoutMs: 4_000,
-      heartbeatIntervalMs: 1_000,
+      ...protocolOptions(protocols, assignors, random),
       rebalanceTimeoutMs: random.pick([4_000, 8_000]),
       autoCommit: this.#commitsByItself,
       autoCommitIntervalMs: random.pick([200, 1_000, 5_000]),

@@ -51,6 +51,9 @@ export class MemberRecorder {
   readonly #lastGenerations = new Map<number, number>()
   readonly #paused = new Set<number>()
   #generation = -1
+  #memberId = ''
+  /** The partitions that the current assignment has added. */
+  #added: readonly number[] = []
 
   constructor(consumer: Consumer<unknown, string>, options: MemberRecorderOptions) {
     this.#options = options
@@ -123,6 +126,7 @@ export class MemberRecorder {
 
   #rebalanced({ assigned, revoked, lost }: ConsumerEvents['rebalance']): void {
     this.#gone([...revoked, ...lost].map(({ partition }) => partition))
+    this.#added = assigned.map(({ partition }) => partition)
     for (const { partition } of assigned) {
       const { name } = this.#options
       demand('GRP-2', !this.#readings.has(partition), () => `${name} had ${partition} already`)
@@ -133,12 +137,14 @@ export class MemberRecorder {
   #gone(partitions: Iterable<number>): void {
     for (const partition of partitions) {
       this.#readings.delete(partition)
+      this.#options.ghost.ownership?.released(this.#memberId, partition)
       this.#lastGenerations.set(partition, this.#generation)
     }
   }
 
   #joined({ memberId, generationId, assignment }: ConsumerEvents['join']): void {
     this.#generation = generationId
+    this.#memberId = memberId
     const { name, ghost, groupInstanceId } = this.#options
     const partitions = assignment.map(({ partition }) => partition)
     const hasNoOther = this.#readings.size === partitions.length
@@ -146,6 +152,7 @@ export class MemberRecorder {
       return `${name} has ${[...this.#readings.keys()]}, it was assigned ${partitions}`
     })
     ghost.assigned({ memberId, groupInstanceId, generation: generationId }, partitions)
+    for (const partition of this.#added) ghost.ownership?.acquired(memberId, partition)
   }
 
   #committed({ offsets, error }: ConsumerEvents['commit']): void {

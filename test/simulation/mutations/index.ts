@@ -4,6 +4,7 @@ import { accessMutations } from './access.ts'
 import { cleanupMutations } from './cleanup.ts'
 import { clientMutations } from './clients.ts'
 import { consensusMutations } from './consensus.ts'
+import { consumerGroupMutations } from './consumer-groups.ts'
 import { diskMutations } from './disks.ts'
 import { groupMutations } from './groups.ts'
 import { inSyncMutations } from './in-sync.ts'
@@ -22,6 +23,7 @@ export const mutations: readonly Mutation[] = [
   ...consensusMutations,
   ...cleanupMutations,
   ...groupMutations,
+  ...consumerGroupMutations,
   ...clientMutations,
   ...accessMutations,
   ...javascriptMutations,
