@@ -31,12 +31,14 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (request.generationId !== group.generationId) return 'ILLEGAL_GENERATION'
+  // Before the protocol is checked: a member may have joined while this was a consumer group, where
+  // each member has its own protocol, and INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
+  if (group.state === 'preparingRebalance') return 'REBALANCE_IN_PROGRESS'
   const { protocolType, protocolName } = request
   const isConsistent =
     (protocolType === undefined || protocolType === group.protocolType) &&
     (protocolName === undefined || protocolName === group.protocolName)
-  if (!isConsistent) return 'INCONSISTENT_GROUP_PROTOCOL'
-  return group.state === 'preparingRebalance' ? 'REBALANCE_IN_PROGRESS' : 'NONE'
+  return isConsistent ? 'NONE' : 'INCONSISTENT_GROUP_PROTOCOL'
 }
 
 /** The additional memory that the leader's assignment makes the group use; never negative. */

@@ -69,6 +69,20 @@ test('the group converts back with its last KIP-848 member, and rebalances after
   expect(a.send({ memberEpoch: 3 }).error).toBe('UNKNOWN_MEMBER_ID')
 })
 
+test('a member whose group converts back between its JoinGroup and SyncGroup rejoins', () => {
+  const shard = newShard()
+  classicGroup(shard)
+  const a = new TestMember(shard, 'a')
+  a.join()
+  const protocols = [{ name: 'sticky', metadata: claim(1, []) }, ...owning([])]
+  const { generationId, protocolName } = shard.join({ protocols }, 'second').reply
+  rejoin(shard, [])
+  a.send({ memberEpoch: -1 })
+  expect([typeOf(shard), protocolName]).toEqual(['classic', 'sticky'])
+  const { reply } = shard.sync({ memberId: 'second', generationId, protocolName: 'sticky' })
+  expect(reply.error).toBe('REBALANCE_IN_PROGRESS')
+})
+
 test('it converts back only when all classic members have the latest epoch', () => {
   const shard = newShard()
   classicGroup(shard)
