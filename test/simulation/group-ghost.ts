@@ -72,6 +72,11 @@ export class GroupGhost {
     }
   }
 
+  /** The coordinator has confirmed that partition 0 no longer belongs to this identity. */
+  superseded(member: MemberIdentity): void {
+    this.#past.push(member)
+  }
+
   /** Members that may not commit any more in the generation that they were in. */
   get past(): readonly MemberIdentity[] {
     return this.#past

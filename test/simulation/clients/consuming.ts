@@ -54,6 +54,7 @@ export class Consuming implements Program {
   #consumer: Consumer<unknown, string>
   #recorder: MemberRecorder
   #stopped: Promise<void> | undefined
+  #isKip848 = false
   #isCalm = false
   #isClosed = false
 
@@ -122,13 +123,15 @@ export class Consuming implements Program {
   #newConsumer(): Consumer<unknown, string> {
     const { kafka, random } = this.#process
     const { groupId, topic, protocols, assignors } = this.#options
+    const protocol = protocolOptions(protocols, assignors, random)
+    this.#isKip848 = protocol.groupProtocol === 'consumer'
     return kafka.consumer<unknown, string>({
       groupId,
       topics: [topic],
       fromBeginning: true,
       value: string(),
       groupInstanceId: this.#groupInstanceId,
-      ...protocolOptions(protocols, assignors, random),
+      ...protocol,
       rebalanceTimeoutMs: random.pick([4_000, 8_000]),
       autoCommit: this.#commitsByItself,
       autoCommitIntervalMs: random.pick([200, 1_000, 5_000]),
@@ -145,7 +148,7 @@ export class Consuming implements Program {
     const report = (violation: unknown): void => spawn(() => Promise.reject(violation))
     const groupInstanceId = this.#groupInstanceId
     const watched = { ghost, checkers, topicId, name, groupInstanceId, report }
-    return new MemberRecorder(this.#consumer, watched)
+    return new MemberRecorder(this.#consumer, { ...watched, isKip848: this.#isKip848 })
   }
 
   get #groupInstanceId(): string | undefined {

@@ -18,6 +18,7 @@ export interface MemberRecorderOptions {
   readonly name: string
   /** Of a static member. */
   readonly groupInstanceId: string | undefined
+  readonly isKip848: boolean
   /** Neither listeners nor handlers may throw: a consumer takes that for the program's trouble. */
   readonly report: (violation: unknown) => void
 }
@@ -52,6 +53,10 @@ export class MemberRecorder {
   readonly #paused = new Set<number>()
   #generation = -1
   #memberId = ''
+  /** As of the last heartbeat. */
+  #epoch = -1
+  /** The member epoch in which partition 0 was revoked, until a higher one confirms that. */
+  #revokedEpoch: number | undefined
   /** The partitions that the current assignment has added. */
   #added: readonly number[] = []
 
@@ -60,6 +65,8 @@ export class MemberRecorder {
     consumer.on('rebalance', event => this.#check(() => this.#rebalanced(event)))
     consumer.on('join', event => this.#check(() => this.#joined(event)))
     consumer.on('stop', () => this.#gone(this.#readings.keys()))
+    consumer.on('stop', () => this.#forgetRevocation())
+    consumer.on('heartbeat', ({ generationId }) => this.#heartbeat(generationId))
     consumer.on('commit', event => this.#check(() => this.#committed(event)))
   }
 
@@ -126,12 +133,28 @@ export class MemberRecorder {
 
   #rebalanced({ assigned, revoked, lost }: ConsumerEvents['rebalance']): void {
     this.#gone([...revoked, ...lost].map(({ partition }) => partition))
+    const isFirstRevoked = revoked.some(({ partition }) => partition === 0)
+    if (isFirstRevoked && this.#options.isKip848) this.#revokedEpoch = this.#epoch
     this.#added = assigned.map(({ partition }) => partition)
     for (const { partition } of assigned) {
       const { name } = this.#options
       demand('GRP-2', !this.#readings.has(partition), () => `${name} had ${partition} already`)
       this.#readings.set(partition, { next: undefined, work: undefined })
     }
+  }
+
+  #heartbeat(epoch: number): void {
+    this.#epoch = epoch
+    const generation = this.#revokedEpoch
+    if (generation === undefined || epoch <= generation) return
+    const { ghost, groupInstanceId } = this.#options
+    ghost.superseded({ memberId: this.#memberId, groupInstanceId, generation })
+    this.#forgetRevocation()
+  }
+
+  /** A consumer that runs again has another member id. */
+  #forgetRevocation(): void {
+    this.#revokedEpoch = undefined
   }
 
   #gone(partitions: Iterable<number>): void {
