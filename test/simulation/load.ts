@@ -286,6 +286,7 @@ export class Load {
     const { partitionCount, meanPauseMs, maxRecordsPerBatch: maxRecordsPerCall } = swarm
     const { isCompacted, hasDeleter } = swarm.cleanup
     const used = { topic, topicId, partitionCount }
+    const started = new Set<number>()
     const churn = { ghost, checkers, usedTopicIds: new Set<string>() }
     const consuming = { ghost: this.#group, checkers, topic, topicId, groupId }
     return {
@@ -311,7 +312,10 @@ export class Load {
       },
       member: (process, i) => {
         const assignors = swarm.assignors[i % swarm.assignors.length] ?? []
-        const { groupProtocols: protocols = 'classic', hasStaticMembers: isStatic } = swarm
+        const { groupProtocols = 'classic', hasStaticMembers: isStatic } = swarm
+        // A mixed group starts as a classic one, so that it is converted while it runs.
+        const protocols = groupProtocols === 'mixed' && !started.has(i) ? 'classic' : groupProtocols
+        started.add(i)
         return new Consuming(process, { ...consuming, protocols, assignors, isStatic })
       },
     }

@@ -95,14 +95,14 @@ export function openPlatformatic(brokers: readonly string[]): InteropClient {
       const classic = {
         protocols: [{ name: assignor, version: 1 }],
         partitionAssigner: assigners[assignor as keyof typeof assigners],
+        sessionTimeout,
+        heartbeatInterval,
+        rebalanceTimeout: 10_000,
       }
       const consumer = new Consumer({
         ...base,
         groupId,
         ...(assignor === kip848 ? { groupProtocol: 'consumer' } : classic),
-        sessionTimeout,
-        heartbeatInterval,
-        rebalanceTimeout: 10_000,
       })
       const stream = await consumer.consume({
         topics: [topic],
