@@ -18,7 +18,9 @@ function copier(during: (value: string | null, attempt: number) => unknown = () 
   })
   bench.produce(0, ['a', 'b', 'c'])
   const handled: (string | null)[] = []
+  const stop = new AbortController()
   const running = pipeline.run({
+    signal: stop.signal,
     async eachMessage({ value }, output) {
       handled.push(value)
       void output.enqueue({ topic: 'out', value })
@@ -31,7 +33,7 @@ function copier(during: (value: string | null, attempt: number) => unknown = () 
     expect([fake.requests(OffsetCommit), fake.pendingTimers]).toEqual([[], 0])
   }
   const sleep = (ms: number) => fake.env.clock.sleep(ms)
-  return { fake, group, coordinator, pipeline, running, handled, finish, sleep }
+  return { fake, group, coordinator, pipeline, running, handled, finish, sleep, stop }
 }
 
 test('the output and the offsets of a batch commit together, as a member of the group', async () => {
@@ -77,10 +79,12 @@ test('offsets that a rebalance overtakes are resent while the partition stays', 
   expect(sent.map(({ request }) => request.generationIdOrMemberEpoch)).toEqual([1, 2])
 })
 
-test('close commits the messages that were handled, and handles no more', async () => {
+test.for(['close', 'signal'])('%s commits the handled messages, and handles no more', async how => {
   const all = copier(() => all.sleep(50))
   await all.fake.until(() => all.handled.length > 0)
-  await all.fake.settle(Promise.all([all.pipeline.close(), all.running]))
+  await all.fake.settle(
+    Promise.all([how === 'close' ? all.pipeline.close() : all.stop.abort(), all.running]),
+  )
   expect([values(all.fake, 'out'), all.coordinator.committed]).toEqual([['a'], [1]])
 })
 

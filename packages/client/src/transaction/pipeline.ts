@@ -173,10 +173,11 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     handlers: PipelineHandlers<K, V, OutK, OutV>,
   ): Promise<void> {
     const { topic, partition, messages } = batch
+    const mustStop = (): boolean => context.signal.aborted || this.#closing.signal.aborted
     let next = 0
-    while (next < messages.length && !context.signal.aborted) {
+    while (next < messages.length && !mustStop()) {
       const last = await this.#producer.transaction(async transaction => {
-        next = await this.#handle(batch, next, transaction, context.signal, handlers)
+        next = await this.#handle(batch, next, transaction, mustStop, handlers)
         const message = messages[next - 1] as Message<K, V>
         const offset = next === messages.length ? batch.nextOffset : message.offset + 1
         const { leaderEpoch } = message
@@ -192,7 +193,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     batch: Batch<K, V>,
     from: number,
     output: PipelineOutput<OutK, OutV>,
-    revoked: AbortSignal,
+    mustStop: () => boolean,
     { eachMessage, eachBatch }: PipelineHandlers<K, V, OutK, OutV>,
   ): Promise<number> {
     if (eachMessage === undefined) {
@@ -207,7 +208,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
       next += 1
     } while (
       next < batch.length &&
-      !revoked.aborted &&
+      !mustStop() &&
       !output.signal.aborted &&
       clock.monotonicMs() < endMs
     )

@@ -97,6 +97,12 @@ export async function commitOffsets(
         coordinators.forget('group', groupId)
         throw error
       })
+    if (countOf(response.topics) !== countOf(topics)) {
+      throw new KafkaError(
+        'ERR_PROTOCOL',
+        `broker ${brokerId} omitted partitions of group ${groupId}`,
+      )
+    }
     for (const { name: topic, partitions } of response.topics) {
       for (const { partitionIndex: partition, errorCode } of partitions) {
         const action = `committing the offset of ${topic}-${partition} for group ${groupId}`
@@ -123,6 +129,10 @@ function topicsOf(offsets: readonly OffsetToCommit[]): TxnOffsetCommitRequest['t
       committedMetadata: metadata,
     })),
   }))
+}
+
+function countOf(topics: readonly { readonly partitions: readonly unknown[] }[]): number {
+  return topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
 }
 
 function retriable({ code, message }: KafkaError, isRetriable = true): KafkaError {

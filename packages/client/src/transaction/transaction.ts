@@ -124,7 +124,10 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
     return this.#write(async () => {
       const committer = committerOf(consumer, offsets)
       if (offsets.length === 0) return
-      const copy = offsets.map(each => ({ ...each }))
+      // The last offset of a partition counts.
+      const copy = [
+        ...new Map(offsets.map(at => [`${at.topic}-${at.partition}`, { ...at }])).values(),
+      ]
       const { signal } = this
       const sent = this.#lastOffsets.then(() =>
         commitOffsets(this.#driver, committer, copy, signal),
