@@ -72,6 +72,10 @@ async function platformatic(site: Site): Promise<void> {
     serializers: stringSerializers,
     idempotent: true,
     transactionalId: topic,
+    producerId: -1n,
+    producerEpoch: -1,
+    // Also the transaction timeout.
+    timeout: 60_000,
     retries: 100,
     retryDelay: 100,
   })
@@ -87,7 +91,9 @@ async function platformatic(site: Site): Promise<void> {
 /** kcat commits at the end of its input. The first one is killed, and the second one aborts it. */
 async function kcat(site: Site): Promise<void> {
   const topic = await site.newTopic()
-  const args = ['-b', site.brokers.join(','), '-P', '-t', topic, '-X', `transactional.id=${topic}`]
+  const place = ['-b', site.brokers.join(','), '-P', '-t', topic]
+  // -m is how long it waits for the coordinator, in seconds.
+  const args = [...place, '-m', '60', '-X', `transactional.id=${topic}`]
   const start = () => spawn('kcat', args, { stdio: ['pipe', 'ignore', 'ignore'] })
   const killed = start()
   try {

@@ -26,7 +26,10 @@ export const transactionScenarios: readonly Scenario[] = [
       'records and offsets commit or abort together': atomic,
       'a second producer fences the first': fencing,
       'a failed send or a timeout aborts, and the producer continues': recovery,
-      'a pipeline is exactly-once across errors and rebalances': pipelines,
+      'a pipeline is exactly-once in a classic group': (site: Site, options: object) =>
+        pipelines(site, options, { sessionTimeoutMs, heartbeatIntervalMs }),
+      'a pipeline is exactly-once in a KIP-848 group': (site: Site, options: object) =>
+        pipelines(site, options, { groupProtocol: 'consumer' }),
     }).map(([name, check]) => ({
       name: `transactions ${version}: ${name}`,
       check: (site: Site) => check(site, options),
@@ -97,10 +100,11 @@ async function recovery(site: Site, options: object): Promise<void> {
   assert.deepEqual(await committedValues(site, topic), ['next', 'next'])
 }
 
+/** Handlers fail, the input has aborted records, one pipeline joins and the other leaves. */
 async function pipelines(
   site: Site,
   options: object,
-  group: Partial<PipelineOptions['consumer']> = { sessionTimeoutMs, heartbeatIntervalMs },
+  group: Partial<PipelineOptions['consumer']>,
 ): Promise<void> {
   const [input, output, groupId] = [await site.newTopic(4), await site.newTopic(2), site.newName()]
   await using source = site.kafka.producer({ transactionalId: input })
@@ -110,7 +114,8 @@ async function pipelines(
     const consumer = { groupId, topics: [input], maxWaitMs, restart: { maxRestarts: 100 } }
     const pipeline = site.kafka.pipeline({
       consumer: { ...group, ...consumer, key: string(), value: string() },
-      producer: options,
+      // A busy machine must not get a version 1 producer fenced.
+      producer: { ...options, transactionTimeoutMs: 60_000 },
     })
     const running = pipeline.run({
       async eachMessage({ value }, out) {
@@ -134,7 +139,8 @@ async function pipelines(
   }
   await using first = start()
   await feed()
-  await eventually(async () => failed.size > 0 || undefined, 'the first handler error')
+  const hasFailed = async () => failed.size > 0 || undefined
+  await Promise.race([first.running, eventually(hasFailed, 'the first handler error')])
   await using second = start()
   await feed()
   const hasPartitions = async () => second.consumer.assignment().length > 0 || undefined
@@ -142,8 +148,9 @@ async function pipelines(
   await feed()
   await Promise.all([first.close(), first.running])
   await feed()
-  const isDone = async () => (await readStable(site, output)).length >= expected.length || undefined
-  await Promise.race([second.running, eventually(isDone, `${expected.length} outputs`)])
+  const hasAll = async () => second.consumer.assignment().length === 4 || undefined
+  await Promise.race([second.running, eventually(hasAll, 'the second pipeline taking over')])
+  await second.consumer.caughtUp({ signal: AbortSignal.timeout(120_000) })
   await second.close()
   assert.deepEqual(await committedValues(site, output), expected.sort())
 }

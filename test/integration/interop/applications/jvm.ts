@@ -41,7 +41,11 @@ export class Jvms implements AsyncDisposable {
       '-Dorg.slf4j.simpleLogger.showDateTime=true',
     ]
     const args = [...flags, ...settings, '-cp', this.#classPath, mainClass, file]
-    this.#running.set(name, spawn('java', args, { stdio: ['ignore', log, log] }))
+    const child = spawn('java', args, { stdio: ['ignore', log, log] })
+    this.#running.set(name, child)
+    const kill = (): void => void child.kill('SIGKILL')
+    process.once('exit', kill)
+    child.once('exit', () => process.off('exit', kill))
     closeSync(log)
   }
 

@@ -36,6 +36,9 @@ if (options.app.includes('mirror') && options.source === undefined) {
   program.error('--app mirror needs --source, the bootstrap servers of the cluster to copy from')
 }
 
+// Exiting, unlike dying of the signal, also kills the JVMs.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+
 const directory = mkdtempSync(join(tmpdir(), 'klamm-apps-'))
 try {
   await runAll(options.libs ?? (await fetchJars()))
