@@ -87,6 +87,12 @@ test('text of more than 32767 bytes is a DecodeError even when it is there', () 
   expect(() => new Reader(bytes).utf8(0x8000)).toThrow(DecodeError)
 })
 
+test('invalid UTF-8 that grows beyond 32767 bytes is a DecodeError', () => {
+  const bytes = new Uint8Array(10_923).fill(0xff)
+  expect(new Reader(bytes).utf8(10_922)).toHaveLength(10_922)
+  expect(() => new Reader(bytes).utf8(10_923)).toThrow(DecodeError)
+})
+
 test('a view shares the memory of what is read', () => {
   const bytes = Uint8Array.of(9, 1, 2, 3)
   const view = new Reader(bytes, 1).view(2)

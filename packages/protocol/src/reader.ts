@@ -128,7 +128,7 @@ export class Reader {
     }
     const start = this.#take(byteLength)
     const end = start + byteLength
-    if (byteLength > shortStringBytes) return this.#bytes.toString('utf8', start, end)
+    if (byteLength > shortStringBytes) return this.#longUtf8(start, end)
     const bytes = this.#bytes
     let text = ''
     for (let at = start; at < end; at++) {
@@ -137,6 +137,13 @@ export class Reader {
       text += String.fromCharCode(byte)
     }
     return text
+  }
+
+  /** U+FFFD takes three bytes, so invalid input could yield a string that no Writer accepts. */
+  #longUtf8(start: number, end: number): string {
+    const text = this.#bytes.toString('utf8', start, end)
+    if (3 * text.length <= maxStringBytes || Buffer.byteLength(text) <= maxStringBytes) return text
+    throw new DecodeError(`invalid UTF-8 grows beyond the limit of ${maxStringBytes} bytes`, start)
   }
 
   /** A view of the next bytes; it keeps the whole frame's memory alive. */

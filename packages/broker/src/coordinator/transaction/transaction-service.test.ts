@@ -341,10 +341,9 @@ test('idle ids expire and free their memory, but an id with pending markers stay
   expect([...world.service.runtime.machines()].map(({ usedBytes }) => usedBytes)).toEqual([0])
 })
 
-test('invalid ids, and all ids before the feature is enabled, are rejected without a record', async () => {
+test('the empty id, and all ids before the feature is enabled, are rejected without a record', async () => {
   const world = await World.start()
   expect(await errorOf(world.init(''))).toBe('INVALID_REQUEST')
-  expect(await errorOf(world.init('\ufffd'.repeat(11_000)))).toBe('INVALID_REQUEST')
   world.isEnabled = false
   expect(await errorOf(world.init())).toBe('UNSUPPORTED_VERSION')
   expect(world.log.logEndOffset).toBe(0)

@@ -28,7 +28,7 @@ import { transactionCodec } from './transaction-codec.ts'
  * What the API handlers call. Every method runs its operation synchronously, and resolves when the
  * response may be sent. All reject with KafkaError if this broker cannot decide: NOT_COORDINATOR,
  * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE (the operation may still take effect),
- * INVALID_REQUEST for an invalid id, UNSUPPORTED_VERSION while transactions are not enabled.
+ * INVALID_REQUEST for an empty id, UNSUPPORTED_VERSION while transactions are not enabled.
  */
 export interface TransactionCoordinator {
   initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply>
@@ -56,9 +56,6 @@ export const transactionsDisabledMessage =
   'Transactions are not enabled (transaction.version is 0): upgrade all brokers, then run "klamm cluster upgrade".'
 
 const commitTimeoutMs = 5_000
-
-/** The limit of a record key. Invalid UTF-8 in a request can grow beyond it when it is decoded. */
-const maxIdBytes = 0x7fff
 
 export class TransactionService implements TransactionCoordinator, AsyncDisposable {
   readonly runtime: CoordinatorRuntime<
@@ -147,8 +144,8 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
     signal: AbortSignal,
   ): Promise<Reply> {
     const { image, hasCaughtUp } = this.#options
-    if (!isValidId(transactionalId)) {
-      const message = `a transactional id must have 1 to ${maxIdBytes} bytes`
+    if (transactionalId === '') {
+      const message = 'a transactional id must not be empty'
       return Promise.reject(new KafkaError('INVALID_REQUEST', message))
     }
     if (!transactionsEnabled(image()) && hasCaughtUp()) {
@@ -156,11 +153,4 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
     }
     return this.runtime.run(transactionalId, make, signal)
   }
-}
-
-function isValidId(id: string): boolean {
-  // A UTF-16 unit takes at most 3 bytes.
-  return (
-    id !== '' && (3 * id.length <= maxIdBytes || new TextEncoder().encode(id).length <= maxIdBytes)
-  )
 }
