@@ -69,9 +69,14 @@ function joining(request: Partial<JoinRequest> = {}): JoinRequest {
 }
 
 /** Joins with an id of its own and brings its own assignment. */
-async function joinAlone(groups: GroupService, clock: ManualClock, groupId = 'g') {
-  const { memberId } = await groups.joinGroup(joining({ groupId }), never)
-  const joined = groups.joinGroup(joining({ groupId, memberId }), never)
+async function joinAlone(
+  groups: GroupService,
+  clock: ManualClock,
+  groupId = 'g',
+  clientId = 'client',
+) {
+  const { memberId } = await groups.joinGroup(joining({ groupId, clientId }), never)
+  const joined = groups.joinGroup(joining({ groupId, clientId, memberId }), never)
   clock.advance(0)
   const { generationId } = await joined
   const who = { groupId, generationId, memberId, groupInstanceId: undefined }
@@ -99,6 +104,12 @@ async function offsetOf(groups: GroupService, groupId = 'g'): Promise<number | u
   const reply = await groups.fetchOffsets({ groupId, topics, requireStable: false }, never)
   return reply.topics[0]?.partitions[0]?.offset
 }
+
+test('a member with the longest possible client id can be stored', async () => {
+  const { clock, groups } = await leading()
+  const { synced } = await joinAlone(groups, clock, 'g', 'c'.repeat(32_767))
+  expect(synced.error).toBe('NONE')
+})
 
 test('a member joins, gets its assignment, commits and is described', async () => {
   const { clock, groups } = await leading()

@@ -50,6 +50,9 @@ export interface GroupServiceOptions extends CoordinatorContext {
   readonly runId?: string | undefined
 }
 
+/** A longer client or instance id is left out of the member id, which must fit in 32767 bytes. */
+const maxMemberNameLength = 10_000
+
 export class GroupService implements GroupCoordinator, AsyncDisposable {
   readonly runtime: CoordinatorRuntime<
     Groups,
@@ -123,7 +126,8 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   joinGroup({ isInProcess, ...joining }: JoinGroupCall, signal: AbortSignal): Promise<JoinReply> {
     const request = { ...joining, runId: isInProcess === true ? this.#options.runId : undefined }
     const { groupId, groupInstanceId, clientId } = request
-    const newMemberId = `${groupInstanceId ?? clientId}-${this.#uuid()}`
+    const name = groupInstanceId ?? clientId
+    const newMemberId = `${name.length <= maxMemberNameLength ? name : ''}-${this.#uuid()}`
     return this.#runNamed(
       groupId,
       ticket => ({
