@@ -150,7 +150,7 @@ export const maxPendingVerifications = 8_000
 export const maxRejectedSequences = 10_000
 
 /** How long WriteTxnMarkers waits for its markers to be committed, in ms. The sender retries. */
-export const markerTimeoutMs = 30_000
+export const markerTimeoutMs = 4_000
 
 /** Batches per partition whose corrected max timestamp the leader caches; about 50 bytes each. */
 export const maxCorrectedTimestamps = 10_000

@@ -16,6 +16,7 @@ import {
   type WriteTxnMarkersRequest,
   type WriteTxnMarkersResponse,
 } from '@klamm/protocol'
+import { markerTimeoutMs } from '../../limits.ts'
 import { type MetadataImage, noLeader } from '../../metadata/index.ts'
 import type { MarkerRequest } from './core/types.ts'
 
@@ -51,9 +52,18 @@ interface Part {
   readonly topics: readonly { readonly name: string; readonly partitionIndexes: number[] }[]
 }
 
-const requestTimeoutMs = 5_000
+/**
+ * Longer than the leader waits. Its response then names the partitions that need a retry, and
+ * abandoned requests do not pile up on the connection, which Raft and replication share.
+ */
+const requestTimeoutMs = markerTimeoutMs + 1_000
 const retryDelayMs = { first: 5, max: 500 } as const
-const maxMarkersPerRequest = 500
+
+/**
+ * A leader appends all markers of a request without yielding, and closes the connection if the
+ * request exceeds `maxListedItems`. A larger transaction gets a request of its own.
+ */
+const maxPartitionsPerRequest = 2_000
 
 /** A job is logged after this many attempts, which takes a few seconds: more than a fail-over. */
 const attemptsBeforeWarning = 16
@@ -155,8 +165,7 @@ export class MarkerSender implements AsyncDisposable {
     const queued = this.#queued
     this.#queued = new Map()
     for (const [brokerId, parts] of queued) {
-      for (let i = 0; i < parts.length; i += maxMarkersPerRequest) {
-        const some = parts.slice(i, i + maxMarkersPerRequest)
+      for (const some of splitIntoRequests(parts)) {
         this.#spawn('write markers', signal => this.#send(brokerId, some, signal))
       }
     }
@@ -215,6 +224,21 @@ export class MarkerSender implements AsyncDisposable {
       }
     })
   }
+}
+
+function splitIntoRequests(parts: readonly Part[]): Part[][] {
+  const requests: Part[][] = []
+  let freeCount = 0
+  for (const part of parts) {
+    const count = part.topics.reduce((sum, topic) => sum + topic.partitionIndexes.length, 0)
+    if (count > freeCount) {
+      requests.push([])
+      freeCount = maxPartitionsPerRequest
+    }
+    requests.at(-1)?.push(part)
+    freeCount -= count
+  }
+  return requests
 }
 
 /** INVALID_PRODUCER_EPOCH is final too: the partition has seen a later epoch of the producer. */
