@@ -2,6 +2,7 @@
 
 import { errorCodes, errorNameOf, type TxnOffsetCommitRequest } from '@klamm/protocol'
 import { expect, onTestFinished, test } from 'vitest'
+import { imageAfter } from '../metadata/index.ts'
 import type { TransactionClaim, Verified } from '../produce/transaction-verifier.ts'
 import { offsetFetch } from './offset-fetch.ts'
 import type { BrokerServices } from './services.ts'
@@ -78,6 +79,16 @@ test.each<[Partial<Verified>, number, string]>([
     expect([await commit(version), needs.log.logEndOffset]).toEqual([[error, error], 0])
   },
 )
+
+test('a topic id that was unknown to the ACL check is not committed', async () => {
+  const { needs, commit } = await broker()
+  const { image } = needs.metadata
+  const deletion = { kind: 'removeTopic', topicId: idOfT } as const
+  needs.metadata.image = imageAfter(image, [deletion], image.position)
+  const errors = commit(6)
+  needs.metadata.image = image
+  expect([(await errors)?.[0], needs.log.logEndOffset]).toEqual(['COORDINATOR_LOAD_IN_PROGRESS', 0])
+})
 
 test('a member of an unknown group gets the error that its version knows', async () => {
   const { commit } = await broker()

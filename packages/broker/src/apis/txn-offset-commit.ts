@@ -43,9 +43,14 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
+    // The ACL check has passed unknown topic ids, and they may become known during the wait.
+    const isKnown = ({ topicId }: { readonly topicId: string }) =>
+      metadata.image.topics.byId(topicId) !== undefined
+    const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
     // No await from here to the append: offsets after the marker would stay pending for ever.
-    const error = verified.error === 'NONE' && !verified.holds() ? retriable : verified.error
+    const isOutdated = !verified.holds() || unchecked.some(isKnown)
+    const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {
       throw new KafkaError(errorFor(error, apiVersion), 'the transaction could not be verified')
     }
