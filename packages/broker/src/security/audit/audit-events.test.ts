@@ -7,6 +7,7 @@ import {
   DeleteRecords,
   Fetch,
   IncrementalAlterConfigs,
+  WriteTxnMarkers,
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { accessOf } from '../authorization/testing/access-of.ts'
@@ -59,6 +60,12 @@ test.each<[ApiSchema, object, object, readonly string[]]>([
       ],
     },
     ['a TOPIC_AUTHORIZATION_FAILED', 'b NONE'],
+  ],
+  [
+    WriteTxnMarkers,
+    { markers: [{ producerId: 7, transactionResult: false, topics: [{ name: 'a' }] }] },
+    { markers: [{ producerId: 7, topics: [{ name: 'a', partitions: [{ errorCode: 47 }] }] }] },
+    ['a: abort producer 7 INVALID_PRODUCER_EPOCH'],
   ],
   [
     CreateAcls,

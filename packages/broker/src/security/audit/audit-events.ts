@@ -26,6 +26,7 @@ import {
   type ResponseOf,
   UnregisterBroker,
   UpdateFeatures,
+  WriteTxnMarkers,
 } from '@klamm/protocol'
 import { aclOf } from '../../metadata/acl-codes.ts'
 import type { Access } from '../authorization/access.ts'
@@ -98,6 +99,11 @@ changes(AlterPartitionReassignments, ({ topics }) => topics.map(({ name }) => na
 changes(ElectLeaders, ({ topicPartitions }) => topicPartitions?.map(({ topic }) => topic) ?? ['*'])
 changes(UpdateFeatures, ({ featureUpdates }) =>
   featureUpdates.map(({ feature, maxVersionLevel }) => `${feature}: ${maxVersionLevel}`),
+)
+changes(WriteTxnMarkers, ({ markers }) =>
+  markers.map(({ topics, transactionResult: isCommit, producerId }) =>
+    topics.map(({ name }) => `${name}: ${isCommit ? 'commit' : 'abort'} producer ${producerId}`),
+  ),
 )
 changes(UnregisterBroker, ({ brokerId }) => [`${brokerId}`])
 changes(AddRaftVoter, ({ voterId }) => [`${voterId}`])
