@@ -78,6 +78,7 @@ export class Partition {
   readonly #followersWaiting = new Set<Wake>()
   /** Parked fetches of consumers: woken when the high watermark or last stable offset rises. */
   readonly #consumersWaiting = new Set<Wake>()
+  /** According to the metadata that a follower got last. */
   #isFullyReplicated = false
   #consumedMs = Number.NEGATIVE_INFINITY
 
@@ -141,7 +142,9 @@ export class Partition {
 
   /** Whether every assigned replica is in the ISR, and so has all committed records. */
   get isFullyReplicated(): boolean {
-    return this.#isFullyReplicated
+    // A leader knows of an ISR change before its metadata does.
+    const state = this.#leader?.partition
+    return state === undefined ? this.#isFullyReplicated : state.isr.length >= state.replicas.length
   }
 
   /** See PartitionOptions. */
@@ -166,7 +169,6 @@ export class Partition {
   /** Becomes the leader, or applies an ISR change in the current leader epoch. */
   lead(partition: PartitionImage, brokers: BrokersView): void {
     const { leader: current } = this
-    this.#isFullyReplicated = partition.isr.length >= partition.replicas.length
     if (current !== undefined && current.leaderEpoch === partition.leaderEpoch) {
       current.controllerUpdate(partition)
       this.#perform(current)
@@ -207,6 +209,7 @@ export class Partition {
       leaderEpoch,
       offsets: this.#offsets(),
       epochs: this.log.epochs,
+      firstOpenOffset: () => this.log.transactions.firstOpenOffset,
       lossIsAccepted: leaderRecoveryState === 'recovering' || !isCountedOn,
     })
     return true

@@ -25,6 +25,11 @@ export class OpenTransactions {
     return this.#oldest()?.openedMs
   }
 
+  /** Of the oldest open transaction; undefined if none is open. */
+  get firstOpenOffset(): number | undefined {
+    return this.#oldest()?.offsets[0]
+  }
+
   /** Undefined if the producer has no open transaction. */
   firstOffsetOf(producerId: number): number | undefined {
     return this.#open.get(producerId)?.offsets[0]
@@ -56,7 +61,7 @@ export class OpenTransactions {
    */
   lastStableOffset(logStartOffset: number, highWatermark: number): number {
     if (this.#open.size === 0 && this.#decided.length === 0) return highWatermark
-    const open = this.#oldest()?.offsets[0] ?? highWatermark
+    const open = this.firstOpenOffset ?? highWatermark
     const decided = this.#decided[this.#countBelow(highWatermark)]?.firstOffset ?? highWatermark
     return Math.min(highWatermark, Math.max(logStartOffset, Math.min(open, decided)))
   }
@@ -72,7 +77,7 @@ export class OpenTransactions {
    * equals a replay of the remaining log. Returns the ids of the affected producers.
    */
   deletedBefore(offset: number): readonly number[] {
-    if ((this.#oldest()?.offsets[0] ?? offset) >= offset) return []
+    if ((this.firstOpenOffset ?? offset) >= offset) return []
     const affected: number[] = []
     const remaining: [number, Open][] = []
     for (const [producerId, open] of this.#open) {

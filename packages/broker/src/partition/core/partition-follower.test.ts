@@ -1,7 +1,11 @@
 import { InvariantError } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { EpochCache } from '../../log/core/epoch-cache.ts'
-import { type FetchedPartition, PartitionFollower } from './partition-follower.ts'
+import {
+  type FetchedPartition,
+  PartitionFollower,
+  type ReplicatedBatch,
+} from './partition-follower.ts'
 
 const answer: FetchedPartition = {
   error: 'NONE',
@@ -95,4 +99,29 @@ test('appends and truncations that were not asked for are caught', () => {
   expect(() => machine.truncated(9)).toThrow(InvariantError)
   expect(() => machine.restarted(10)).toThrow(InvariantError)
   expect(() => machine.durable(9)).toThrow(InvariantError)
+})
+
+test.each([
+  ['from before this leader', 4, { kind: 'restart', logStartOffset: 0 }],
+  ['fetched from this leader', 10, { kind: 'append', batchCount: 1, restartAt: undefined }],
+  ['none', undefined, { kind: 'append', batchCount: 1, restartAt: undefined }],
+])('a gap may have held the marker of an open transaction: %s', (_what, firstOffset, action) => {
+  let firstOpenOffset: number | undefined = 4
+  const machine = new PartitionFollower({
+    leaderEpoch: 4,
+    offsets,
+    epochs: new EpochCache([{ epoch: 1, startOffset: 0 }]),
+    lossIsAccepted: true,
+    firstOpenOffset: () => firstOpenOffset,
+  })
+  const [next, afterGap] = [10, 20].map(baseOffset => {
+    return { baseOffset, lastOffsetDelta: 0, partitionLeaderEpoch: 1 }
+  }) as [ReplicatedBatch, ReplicatedBatch]
+  // The batch before the gap may be the marker.
+  const first = machine.fetched(ask(machine), { ...answer, batches: [next, afterGap] })
+  expect(first).toMatchObject({ kind: 'append', batchCount: 1 })
+  machine.appended(11)
+  machine.durable(11)
+  firstOpenOffset = firstOffset
+  expect(machine.fetched(ask(machine), { ...answer, batches: [afterGap] })).toEqual(action)
 })

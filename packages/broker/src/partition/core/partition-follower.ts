@@ -17,6 +17,8 @@ export interface FollowerOptions {
    * that the leader lacks, even below its own high watermark. If false, it fails instead.
    */
   readonly lossIsAccepted: boolean
+  /** The first offset of the oldest transaction that is open in the log; undefined if none is. */
+  readonly firstOpenOffset?: () => number | undefined
 }
 
 /** The fetch parameters for this partition. */
@@ -87,6 +89,9 @@ export class PartitionFollower {
   readonly leaderEpoch: number
   readonly #epochs: EpochCache
   readonly #lossIsAccepted: boolean
+  readonly #firstOpenOffset: FollowerOptions['firstOpenOffset']
+  /** The records from this offset on were fetched from the current leader. */
+  #fetchedFrom: number
   #logStartOffset: number
   #highWatermark: number
   #durableEndOffset: number
@@ -103,6 +108,8 @@ export class PartitionFollower {
     this.leaderEpoch = options.leaderEpoch
     this.#epochs = options.epochs
     this.#lossIsAccepted = options.lossIsAccepted
+    this.#firstOpenOffset = options.firstOpenOffset
+    this.#fetchedFrom = offsets.logEndOffset
     this.#logStartOffset = offsets.logStartOffset
     this.#highWatermark = offsets.highWatermark
     this.#durableEndOffset = offsets.durableEndOffset
@@ -219,6 +226,7 @@ export class PartitionFollower {
     this.#durableEndOffset = logEndOffset
     this.#highWatermark = Math.min(this.#highWatermark, logEndOffset)
     this.#logStartOffset = Math.min(this.#logStartOffset, logEndOffset)
+    this.#fetchedFrom = Math.min(this.#fetchedFrom, logEndOffset)
     this.#leaderHighWatermark = -1
     this.#leaderLogStartOffset = -1
     this.#state = 'fetching'
@@ -257,7 +265,21 @@ export class PartitionFollower {
     return { kind: 'truncate', toOffset }
   }
 
+  /**
+   * Whether a gap that compaction left on the leader may have held the marker of a transaction that
+   * is open here. A leader keeps its markers while a replica is out of sync, but this replica may
+   * have the records from another leader, or may have lost the marker with the tail of its log.
+   */
+  #mayMissMarker(): boolean {
+    if (!this.#lossIsAccepted) return false
+    return (this.#firstOpenOffset?.() ?? this.#fetchedFrom) < this.#fetchedFrom
+  }
+
   #agreed(answer: FetchedPartition): FollowerAction {
+    const isGapNext = (answer.batches[0]?.baseOffset ?? -1) > this.#logEndOffset
+    if (isGapNext && this.#mayMissMarker()) {
+      return this.#restart(Math.max(this.#logStartOffset, answer.logStartOffset))
+    }
     this.#leaderHighWatermark = answer.highWatermark
     this.#leaderLogStartOffset = answer.logStartOffset
     this.#adopt()
@@ -278,9 +300,11 @@ export class PartitionFollower {
     let nextOffset = this.#logEndOffset
     let epoch = this.#epochs.latestEpoch ?? 0
     let count = 0
+    const stopsAtGap = this.#mayMissMarker()
     for (const { baseOffset, lastOffsetDelta, partitionLeaderEpoch } of batches) {
       const isSplit = count === 0 && this.#logEndOffset === this.#logStartOffset
       if (baseOffset < nextOffset && !isSplit) break
+      if (baseOffset > nextOffset && stopsAtGap) break
       if (lastOffsetDelta < 0 || baseOffset + lastOffsetDelta < nextOffset) break
       if (partitionLeaderEpoch < epoch || partitionLeaderEpoch > this.leaderEpoch) break
       nextOffset = baseOffset + lastOffsetDelta + 1
