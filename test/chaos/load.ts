@@ -7,6 +7,7 @@ import { Kafka } from '@klamm/client'
 import { HistoryFile, readHistory } from '../history/history-file.ts'
 import { MixedLoad } from '../history/mixed-load.ts'
 import { Recorder } from '../history/recorder.ts'
+import { TransactionalLoad } from '../history/transactional-load.ts'
 import { verdictOf } from '../history/verdict.ts'
 import { eventually } from '../integration/eventually.ts'
 import { GapMeter, type Gaps } from './gaps.ts'
@@ -19,6 +20,7 @@ const compaction = {
   'min.cleanable.dirty.ratio': '0.1',
   'segment.ms': '1000',
 }
+const transactional = { topic: 'chaos-transactions', copyTopic: 'chaos-copies', partitionCount: 3 }
 const recordsPerCall = 100
 const maxLifeMs = 30_000
 
@@ -44,6 +46,7 @@ export class Load {
   readonly #recorder: Recorder
   readonly #load: MixedLoad
   readonly #compacted: MixedLoad
+  readonly #transactions: TransactionalLoad
   readonly #meter: GapMeter
 
   constructor({ bootstrapServers, partitionCount, directory, seed }: LoadOptions) {
@@ -80,6 +83,11 @@ export class Load {
       otherClients: [],
       isCompacted: true,
     })
+    this.#transactions = new TransactionalLoad({
+      ...common,
+      ...transactional,
+      random: random.fork('transactions'),
+    })
   }
 
   async start(): Promise<void> {
@@ -89,15 +97,23 @@ export class Load {
       topics: [
         { topic, numPartitions, replicationFactor: 3 },
         { topic: compactedTopic, numPartitions: 1, replicationFactor: 3, configs: compaction },
+        ...[transactional.topic, transactional.copyTopic].map(name => {
+          return { topic: name, numPartitions: transactional.partitionCount, replicationFactor: 3 }
+        }),
       ],
     })
     this.#load.start()
     this.#compacted.start()
+    this.#transactions.start()
   }
 
   async compactedTopicIds(): Promise<readonly string[]> {
     await using admin = this.#kafka.admin()
     return (await admin.describeTopics([compactedTopic])).map(({ topicId }) => topicId)
+  }
+
+  get transactionCount(): number {
+    return this.#transactions.committedCount
   }
 
   get ackedCount(): number {
@@ -122,7 +138,7 @@ export class Load {
 
   /** Resolves when nothing more is sent. */
   async stop(): Promise<void> {
-    await Promise.all([this.#load.stop(), this.#compacted.stop()])
+    await Promise.all([this.#load.stop(), this.#compacted.stop(), this.#transactions.stop()])
   }
 
   /** Who leads how many partitions, the most first. */
@@ -152,6 +168,7 @@ export class Load {
   /** Reads everything back, and compares it with all that any client was told. */
   async check(): Promise<Findings> {
     const recordCount = (await this.#load.readAll()) + (await this.#compacted.readAll())
+    await this.#transactions.readAll()
     this.#recorder.flush()
     this.#file[Symbol.dispose]()
     const { eventCount, explanations } = await verdictOf(() => readHistory(this.#file.path))

@@ -100,6 +100,7 @@ async function main(options: Options): Promise<number> {
     const { recordCount, eventCount } = findings
     const compactedTopicIds = await load.compactedTopicIds()
     print(`${load.ackedCount} records acknowledged, ${recordCount} stored, ${eventCount} events`)
+    print(`${load.transactionCount} transactions committed`)
     for (const id of brokers.brokerIds) {
       const end = await brokers.end(id, 'SIGTERM')
       if (end !== '0') violations.push(`broker ${id} ended with ${end}`)
