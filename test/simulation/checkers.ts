@@ -19,6 +19,7 @@ import type { Ghost } from './ghost.ts'
 import type { Replica } from './log-reading.ts'
 import { MetadataChecker } from './metadata-checker.ts'
 import { PartitionChecker } from './partition-checker.ts'
+import { CoordinatorChecker } from './transactions/coordinator-checker.ts'
 import { demand } from './violation.ts'
 
 /** A broker that runs, and what was seen of it. */
@@ -36,6 +37,7 @@ interface Seen {
   readonly replica: Replica
   readonly checker: PartitionChecker
   highWatermark: number
+  lastStableOffset: number
   leaderEpoch: number
   /** While it led. */
   isrSize: number
@@ -70,6 +72,7 @@ export class Checkers {
   #running: readonly Broker[] = []
   #watched: readonly Watched[] = []
   readonly #metadata: MetadataChecker
+  readonly #coordinators = new CoordinatorChecker()
   /** Producer ids below this were allocated before some broker had its first replica. */
   #oldProducerIdsEnd = 0
   #checkedAcks = 0
@@ -159,6 +162,7 @@ export class Checkers {
         replica,
         checker: this.#checkerOf(replica),
         highWatermark: 0,
+        lastStableOffset: 0,
         leaderEpoch: -1,
         isrSize: 0,
         partitionEpoch: -1,
@@ -185,6 +189,31 @@ export class Checkers {
   ): PartitionChecker['committedBatches'] {
     const topicId = this.#firstTopicIds.get(topicName)
     return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedBatches ?? []
+  }
+
+  /** A read_committed reader went from `from` to `to`, and delivered the records at `offsets`. */
+  readCommitted(
+    topicId: string,
+    partitionIndex: number,
+    from: number,
+    to: number,
+    offsets: ReadonlySet<number>,
+  ): void {
+    this.#partitions.get(`${topicId}-${partitionIndex}`)?.readCommitted(from, to, offsets)
+  }
+
+  /** The values of the committed transactions of a partition. */
+  committedValues(topicId: string, partitionIndex: number): string[] {
+    return [
+      ...(this.#partitions.get(`${topicId}-${partitionIndex}`)?.transactions.committedValues() ??
+        []),
+    ]
+  }
+
+  /** Whether any partition or coordinator has a transaction that is not complete. */
+  get hasOpenTransaction(): boolean {
+    if (!this.#coordinators.isIdle) return true
+    return [...this.#partitions.values()].some(({ transactions }) => transactions.hasOpen)
   }
 
   /** Exclusive end of what is known to be committed. */
@@ -217,6 +246,12 @@ export class Checkers {
         this.onElected?.(broker.brokerId)
       }
     }
+    if (leader === undefined && seen.highWatermark > replica.log.logEndOffset) {
+      // A replica outside the ISR that may lack a transaction marker empties its log (decision 33).
+      const isRefilled = checker.transactions.isUsed && replica.log.sizeBytes === 0
+      if (isRefilled && highWatermark > replica.log.logEndOffset) return
+      if (isRefilled) seen.highWatermark = highWatermark
+    }
     if (highWatermark !== seen.highWatermark) {
       demand('REP-4', highWatermark > seen.highWatermark, () => {
         const fall = `from ${seen.highWatermark} to ${highWatermark}`
@@ -224,14 +259,18 @@ export class Checkers {
       })
       checker.committedUpTo(broker.brokerId, replica, seen, elrOf(broker, replica))
       seen.highWatermark = highWatermark
+      seen.lastStableOffset = -1
     }
     this.#lookAtDeletions(broker, replica, seen)
+    const { lastStableOffset } = replica
+    if (lastStableOffset !== seen.lastStableOffset) checker.stableOffsetIs(broker.brokerId, replica)
+    seen.lastStableOffset = lastStableOffset
     seen.isrSize = leader?.partition.isr.length ?? 0
     seen.partitionEpoch = leader?.partition.partitionEpoch ?? -1
     this.#lookAtProposals(broker.brokerId, leader, seen)
     if (leader === undefined || leaderEpoch < checker.newestLeaderEpoch) return
     const told = leader.clientHighWatermark()
-    if (told !== undefined) checker.told(broker.brokerId, told)
+    if (told !== undefined) checker.told(broker.brokerId, told, lastStableOffset)
   }
 
   /** What the log got last may have been acknowledged before. */
@@ -304,6 +343,7 @@ export class Checkers {
         topicId,
         partitionIndex,
         ghost,
+        coordinators: this.#coordinators,
         hasSentRecords: !isInternalTopic(topicName),
         minIsr,
         durable: this.#durable,
@@ -316,6 +356,7 @@ export class Checkers {
         },
       })
       this.#partitions.set(key, checker)
+      this.#coordinators.watch(nameOf(replica), checker)
     }
     return checker
   }
@@ -341,6 +382,7 @@ export class Checkers {
         checkDerivedState(who, replica, this.#options.ghost.expiredProducerIds)
       }
     }
+    this.#options.ghost.transactions.checkSettled()
   }
 }
 

@@ -2,7 +2,7 @@
 // deleted at the start, and the records that later ones make needless (REP-16). Compaction may take
 // records out of a batch; it changes none and moves none.
 
-import type { BatchHeader } from '@klamm/protocol'
+import { type BatchHeader, isTransactionalBatch } from '@klamm/protocol'
 import type { StoredBatches } from './durable-batches.ts'
 import { type ReadBatch, type ReadRecord, readBatch, recordsOf } from './log-reading.ts'
 import { demand } from './violation.ts'
@@ -29,6 +29,8 @@ export class CommittedLog {
   readonly #rightVersions = new Set<number>()
   /** Offset of the last record of each key. */
   readonly #latest = new Map<string, number>()
+  /** The base offsets of the batches of aborted transactions. */
+  readonly #aborted = new Set<number>()
   #start = 0
   #end = 0
 
@@ -55,10 +57,23 @@ export class CommittedLog {
     const committed = { ...batch, records, committedAtMs }
     this.#batches.push(committed)
     this.#end = batch.endOffset
-    if (this.#options.isCompacted) {
-      for (const { key, offset } of records) if (key !== null) this.#latest.set(key, offset)
-    }
+    if (!isTransactionalBatch(batch.header)) this.#noteKeys(committed)
     return committed
+  }
+
+  /** A committed marker has decided these batches. Until then they supersede no record. */
+  decided(batches: readonly CommittedBatch[], isCommit: boolean): void {
+    for (const batch of batches) {
+      if (isCommit) this.#noteKeys(batch)
+      else this.#aborted.add(batch.baseOffset)
+    }
+  }
+
+  #noteKeys({ records }: CommittedBatch): void {
+    if (!this.#options.isCompacted) return
+    for (const { key, offset } of records) {
+      if (key !== null) this.#latest.set(key, Math.max(offset, this.#latest.get(key) ?? 0))
+    }
   }
 
   deletedBefore(offset: number): void {
@@ -155,8 +170,11 @@ export class CommittedLog {
     return undefined
   }
 
-  #isNeedless({ offset, key, value }: ReadRecord, { committedAtMs }: CommittedBatch): boolean {
-    if (offset < this.#start) return true
+  #isNeedless(
+    { offset, key, value }: ReadRecord,
+    { baseOffset, committedAtMs }: CommittedBatch,
+  ): boolean {
+    if (offset < this.#start || this.#aborted.has(baseOffset)) return true
     if (!this.#options.isCompacted || key === null) return false
     if ((this.#latest.get(key) ?? -1) > offset) return true
     return value === null && this.#options.mayTombstoneGo(committedAtMs)

@@ -31,7 +31,10 @@ export function checkDerivedState(
   })
   const producers = new ProducerStates()
   for (const batch of [...log.retainedHeaders(), ...batches]) {
-    if (batch.producerId >= 0) producers.applied({ ...batch, isTransactional: false }, 0)
+    const { marker, producerId, baseOffset: offset } = batch
+    if (marker !== undefined)
+      producers.appliedMarker({ ...batch, ...marker, offset, timestamp: 0 }, 0)
+    else if (producerId >= 0) producers.applied({ ...batch, isTransactional: false }, 0)
   }
   const expected = producers.producers().flatMap(entry => {
     if (!expiredProducerIds.has(entry.producerId)) return [entry]

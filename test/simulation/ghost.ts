@@ -3,6 +3,7 @@
 // with it.
 
 import { assert } from '@klamm/base'
+import { TransactionGhost } from './transactions/transaction-ghost.ts'
 import { demand } from './violation.ts'
 
 /** A record is told apart by its value, which is unique in a run. */
@@ -35,6 +36,7 @@ export interface Deletion {
 const noDeletion: Deletion = { askedBefore: 0, deletedBefore: 0 }
 
 export class Ghost {
+  readonly transactions = new TransactionGhost()
   readonly #sent = new Map<string, SentRecord>()
   readonly #ackedValues = new Set<string>()
   readonly #refusedValues = new Set<string>()

@@ -26,6 +26,7 @@ import { RawReader } from './raw/raw-reader.ts'
 import { RawZombie } from './raw/raw-zombie.ts'
 import { stalledPauseMs } from './stalled-links.ts'
 import { type ProgramSpec, programsOf, type SwarmOptions } from './swarm.ts'
+import { prepareTransactions, type TransactionLoad } from './transactions/transaction-load.ts'
 import { demand } from './violation.ts'
 
 export interface LoadOptions {
@@ -64,6 +65,7 @@ export class Load {
   readonly #auditor: Env
   readonly #topic: string
   readonly #groupId: string
+  #transactions: TransactionLoad | undefined
   #topicId = ''
   #notConsumedMs = 0
   #killsLeft = maxCoordinatorKills
@@ -90,7 +92,7 @@ export class Load {
   /** Throws the first thing that any client has found out. */
   check(): void {
     for (const { failures } of this.#writers) if (failures.length > 0) throw failures[0]
-    for (const { failures } of this.#members) if (failures.length > 0) throw failures[0]
+    for (const { failures } of this.#machines) if (failures.length > 0) throw failures[0]
   }
 
   async start(): Promise<void> {
@@ -109,7 +111,32 @@ export class Load {
     this.#addRawClients(rarities?.isOld === true ? await this.#age() : undefined)
     this.#addPrograms()
     await this.#addGroupChanges()
-    for (const client of [...this.#writers, ...this.#members]) client.start()
+    const { copiers = [] } = (await this.#addTransactions(admin)) ?? {}
+    for (const client of [...this.#writers, ...this.#members, ...copiers]) client.start()
+  }
+
+  async #addTransactions(admin: Admin): Promise<TransactionLoad | undefined> {
+    const { swarm, ghost, checkers } = this.#options
+    if (swarm.transactions === undefined) return undefined
+    this.#transactions = await prepareTransactions(admin, {
+      ...swarm.transactions,
+      cleanup: swarm.cleanup,
+      ghost,
+      checkers,
+      raw: name => this.#raw(name),
+      machine: (name, open) => this.#machine(name, open),
+    })
+    this.#writers.push(...this.#transactions.writers)
+    return this.#transactions
+  }
+
+  /** TXN-8: the copiers have committed an output for every committed input. */
+  isCopied(): boolean {
+    return this.#transactions?.isCopied() ?? true
+  }
+
+  async stopCopiers(): Promise<void> {
+    await Promise.all(this.#transactions?.copiers.map(copier => copier.stop()) ?? [])
   }
 
   /** Who has sent to each partition long before. */

@@ -3,7 +3,13 @@
 
 import { Buffer } from 'node:buffer'
 import type { Broker } from '@klamm/broker'
-import { type BatchHeader, readBatches, readRecords, splitBatches } from '@klamm/protocol'
+import {
+  type BatchHeader,
+  isControlBatch,
+  readBatches,
+  readRecords,
+  splitBatches,
+} from '@klamm/protocol'
 import { fingerprintOf } from './durable-batches.ts'
 
 export type Replica = ReturnType<Broker['partitions']['get']> & object
@@ -42,7 +48,9 @@ export function* batchesOf(partition: Replica, from: number, to: number): Genera
   }
 }
 
+/** A transaction marker has none. */
 export function recordsOf({ bytes, header }: ReadBatch): ReadRecord[] {
+  if (isControlBatch(header)) return []
   return [...readRecords(bytes, header)].map(({ offset, timestamp, key, value, headers }) => {
     const id = value ?? headers.find(each => each.key === idHeader)?.value ?? null
     return { offset, timestamp, key: textOf(key), value: textOf(value), id: textOf(id) ?? '' }

@@ -1,11 +1,13 @@
 // What must hold for all replicas of one partition for ever: the ghost of what was committed, and
 // the rules of replication and of idempotent producers that are looked at when something changes.
 
-import { addToSequence } from '@klamm/protocol'
+import { addToSequence, isControlBatch } from '@klamm/protocol'
 import { type CommittedBatch, CommittedLog, type CommittedLogOptions } from './committed-log.ts'
 import type { DurableBatches, StoredBatches } from './durable-batches.ts'
 import type { AckedRecord, Deletion, Ghost } from './ghost.ts'
 import { batchesOf, type ReadBatch, type Replica } from './log-reading.ts'
+import type { CoordinatorChecker } from './transactions/coordinator-checker.ts'
+import { PartitionTransactions } from './transactions/partition-transactions.ts'
 import { demand } from './violation.ts'
 
 export interface PartitionCheckerOptions extends CommittedLogOptions {
@@ -16,6 +18,7 @@ export interface PartitionCheckerOptions extends CommittedLogOptions {
   /** Whether a leader may assume that the producer wrote to an earlier topic of the same name. */
   readonly mayContinue: (producerId: number) => boolean
   readonly ghost: Ghost
+  readonly coordinators: CoordinatorChecker
   /** Whether its records are those of the ghost, not of a coordinator. */
   readonly hasSentRecords: boolean
   /** min.insync.replicas, at most the number of replicas. */
@@ -43,6 +46,7 @@ interface LastSequence {
 }
 
 export class PartitionChecker {
+  readonly transactions: PartitionTransactions
   readonly #options: PartitionCheckerOptions
   readonly #committed: CommittedLog
   #lastEpoch = -1
@@ -64,6 +68,19 @@ export class PartitionChecker {
   constructor(options: PartitionCheckerOptions) {
     this.#options = options
     this.#committed = new CommittedLog(options)
+    const { name, ghost, coordinators } = options
+    const committed = this.#committed
+    this.transactions = new PartitionTransactions({
+      name,
+      committed,
+      coordinators,
+      ghost: ghost.transactions,
+    })
+  }
+
+  /** Whether a leader that stopped has committed batches that could not be read yet. */
+  get hasUnseen(): boolean {
+    return this.#committed.end < this.#unseenEnd
   }
 
   get minIsr(): number {
@@ -137,11 +154,18 @@ export class PartitionChecker {
       return `${who} has ${this.#options.name} up to ${logEndOffset}, committed is ${end}`
     })
     this.#mustAgree('REP-1', who, replica, 0, end)
+    this.transactions.checkReplica(`${who}, ${this.#options.name}`, replica)
   }
 
   /** What a replica knows to be committed is what all others have, also after its compaction. */
   mustAgree(broker: number, replica: Replica): void {
     this.#mustAgree('REP-2', `broker ${broker}`, replica, 0, replica.highWatermark)
+    this.transactions.checkReplica(this.#where(broker), replica)
+  }
+
+  /** The replica's high watermark or last stable offset has changed. */
+  stableOffsetIs(broker: number, replica: Replica): void {
+    this.transactions.checkStableOffset(this.#where(broker), replica)
   }
 
   /** The high watermark of a replica has risen: all below it is what all others have. */
@@ -219,7 +243,10 @@ export class PartitionChecker {
   }
 
   /** What the newest leader tells clients. */
-  told(broker: number, highWatermark: number): void {
+  told(broker: number, highWatermark: number, lastStableOffset: number): void {
+    // The next leader may still have the deleted records of an open transaction.
+    const isComparable = this.transactions.isUsed && this.#deletion.askedBefore === 0
+    if (isComparable) this.transactions.told(this.#where(broker), lastStableOffset)
     demand('REP-4', highWatermark >= this.#clientHighWatermark, () => {
       return `${this.#where(broker)}: told ${this.#clientHighWatermark}, now ${highWatermark}`
     })
@@ -271,6 +298,12 @@ export class PartitionChecker {
     })
   }
 
+  /** See `PartitionTransactions.read`. */
+  readCommitted(from: number, to: number, offsets: ReadonlySet<number>): void {
+    if (this.hasUnseen) this.#deferred.push(() => this.readCommitted(from, to, offsets))
+    else this.transactions.read(from, to, offsets)
+  }
+
   #mustAgree(rule: string, who: string, replica: Replica, from: number, upTo: number): void {
     const start = Math.max(from, replica.log.logStartOffset)
     const end = Math.min(upTo, this.#committed.end)
@@ -289,7 +322,9 @@ export class PartitionChecker {
     })
     this.#lastEpoch = header.partitionLeaderEpoch
     const committed = this.#committed.add(batch, this.#options.nowMs())
-    if (!this.#options.hasSentRecords) return
+    this.transactions.add(committed)
+    this.#options.coordinators.committed(this.#options.name, batch.bytes)
+    if (!this.#options.hasSentRecords || isControlBatch(header)) return
     this.#checkSequence(batch)
     this.#checkRecords(committed)
   }

@@ -8,6 +8,7 @@ import {
 } from '../../packages/cluster/src/simulation/faults.ts'
 import { stalledLinks } from './stalled-links.ts'
 import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
+import { transactionFaults, transactionMachines } from './transactions/transaction-options.ts'
 
 export interface Scenario extends FaultSchedule {
   /** Of everything that is drawn while it runs. */
@@ -33,11 +34,21 @@ export function scenarioOf(seed: number, durationMs: number): Scenario {
     .filter(({ kind }) => kind === 'producer' && swarm.hasStalledLinks)
     .map(({ name }) => name)
   const stalls = stalledLinks(random.fork('stalls'), stalled, brokerIds, durationMs)
+  const others = transactionFaults(random.fork('transaction faults'), swarm, brokerIds, durationMs)
   return {
     seed,
     durationMs,
     swarm,
     ...schedule,
-    clientFaults: [...schedule.clientFaults, ...stalls],
+    clientFaults: [...schedule.clientFaults, ...stalls, ...others],
   }
+}
+
+/** The run that the seed would give if it had drawn no transactional load. */
+export function withoutTransactions(scenario: Scenario): Scenario {
+  const { transactions, ...swarm } = scenario.swarm
+  if (transactions === undefined) return scenario
+  const machines = Object.values(transactionMachines(transactions)).flat()
+  const clientFaults = scenario.clientFaults.filter(({ client }) => !machines.includes(client))
+  return { ...scenario, swarm, clientFaults }
 }

@@ -28,6 +28,11 @@ const simplifications: readonly ((swarm: SwarmOptions) => Partial<SwarmOptions> 
   ({ hasIdleProducers }) => (hasIdleProducers ? { hasIdleProducers: false } : undefined),
   ({ hasOperator }) => (hasOperator ? { hasOperator: false } : undefined),
   ({ rarities = {} }) => (Object.keys(rarities).length > 0 ? { rarities: {} } : undefined),
+  ({ transactions }) => (transactions === undefined ? undefined : { transactions: undefined }),
+  ({ transactions: all }) =>
+    all?.copierCount ? { transactions: { ...all, copierCount: 0 } } : undefined,
+  ({ transactions: all }) =>
+    all?.clientCount ? { transactions: { ...all, clientCount: 0 } } : undefined,
   ({ hasZombie }) => (hasZombie ? { hasZombie: false } : undefined),
   ({ groupProtocols = 'classic' }) => {
     if (groupProtocols === 'classic') return undefined

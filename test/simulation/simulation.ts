@@ -11,6 +11,7 @@ import { groupDifference } from './derived-state.ts'
 import { Ghost } from './ghost.ts'
 import { Load } from './load.ts'
 import { brokerIds, type Scenario } from './scenario.ts'
+import { transactionConfigs } from './transactions/transaction-options.ts'
 import { Violation } from './violation.ts'
 
 export interface SimulationResult {
@@ -27,6 +28,9 @@ const healLimitMs = 120_000
 
 /** A broker that has started has read all its logs by then, and found what is damaged. */
 const scrubMs = 5_000
+
+/** After its timeout, a transaction in a healed cluster is aborted within this time. */
+const abortWithinMs = 10_000
 
 const minInsyncReplicas = 2
 /** More than any run writes. */
@@ -103,7 +107,11 @@ class Run {
     const cluster = new SimCluster({
       world,
       brokerIds,
-      config: new Map([...config, ...Object.entries(swarm.cleanup.brokerConfigs)]),
+      config: new Map([
+        ...config,
+        ...Object.entries(swarm.cleanup.brokerConfigs),
+        ...transactionConfigs(swarm.transactions),
+      ]),
     })
     this.#cluster = cluster
     const { ghost } = this
@@ -143,6 +151,7 @@ class Run {
     await this.#until('LIV heal', () => this.#cluster.isReady(), healLimitMs)
     this.#load.calm()
     await this.#done('LIV-P1 writers end', this.#load.stopWriters())
+    await this.#settleTransactions()
     await this.#until('GRP-6 all is consumed', () => this.#load.isConsumed(), healLimitMs)
     await this.#done('GRP-8 all is committed', this.#load.whenCommitted())
     await this.#done('GRP-6 members end', this.#load.stopMembers())
@@ -154,6 +163,18 @@ class Run {
     }
     await this.#until('STO-4 coordinators serve what their logs say', isLoaded, healLimitMs)
     this.#checkers.checkConverged()
+  }
+
+  /** The producers have stopped, some in the middle of a transaction. */
+  async #settleTransactions(): Promise<void> {
+    const { transactions } = this.#scenario.swarm
+    if (transactions === undefined) return
+    const isSettled = (): boolean => !this.#checkers.hasOpenTransaction
+    const limitMs = transactions.timeoutMs + abortWithinMs
+    await this.#until('TXN-3 no transaction stays open', isSettled, limitMs)
+    await this.#until('TXN-8 every input is copied', () => this.#load.isCopied(), healLimitMs)
+    await this.#done('TXN-8 copiers end', this.#load.stopCopiers())
+    await this.#until('TXN-3 no transaction stays open', isSettled, limitMs)
   }
 
   /** Runs until it has succeeded. */

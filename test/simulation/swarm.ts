@@ -10,6 +10,7 @@ import {
 } from '../../packages/cluster/src/simulation/faults.ts'
 import { type GroupProtocols, groupProtocols } from './clients/group-protocols.ts'
 import { type Rarities, rarities } from './rarities.ts'
+import { type TransactionOptions, transactionOptions } from './transactions/transaction-options.ts'
 
 export interface SwarmOptions extends FaultSettings, Conditions {
   readonly partitionCount: number
@@ -48,6 +49,7 @@ export interface SwarmOptions extends FaultSettings, Conditions {
   /** Whether producers continue after their state has expired. */
   readonly hasIdleProducers?: boolean
   readonly rarities?: Rarities
+  readonly transactions?: TransactionOptions | undefined
 }
 
 /** What becomes of old records, of the topic that programs use and of what coordinators store. */
@@ -111,6 +113,7 @@ function anySwarm(random: Random, brokerCount: number): SwarmOptions {
     hasStalledLinks: random.fork('stalled links').chance(0.15),
     hasIdleProducers: random.fork('idle producers').chance(0.2),
     rarities: rarities(random.fork('rarities')),
+    transactions: transactionOptions(random.fork('transactions')),
     meanFaultMs: 300 + random.below(5_000),
     maxFaultMs: random.chance(0.5) ? 20_000 : 500 + random.below(5_000),
     weights: {

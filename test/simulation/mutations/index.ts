@@ -13,6 +13,7 @@ import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
 import { replicationMutations } from './replication.ts'
 import { storageMutations } from './storage.ts'
+import { transactionMutations } from './transactions.ts'
 
 export const mutations: readonly Mutation[] = [
   ...replicationMutations,
@@ -24,6 +25,7 @@ export const mutations: readonly Mutation[] = [
   ...cleanupMutations,
   ...groupMutations,
   ...consumerGroupMutations,
+  ...transactionMutations,
   ...clientMutations,
   ...accessMutations,
   ...javascriptMutations,

@@ -1,7 +1,7 @@
 // A known bug that can be switched on for the brokers of a simulation. It lives in tests alone: for
 // as long as it is applied, one method of one class of the broker does the wrong thing.
 
-import { scenarioOf } from '../scenario.ts'
+import { scenarioOf, withoutTransactions } from '../scenario.ts'
 import { simulate } from '../simulation.ts'
 
 /** Takes a change back. */
@@ -13,6 +13,8 @@ export interface Mutation {
   /** What is done wrong, and who did it before where that is known. */
   readonly what: string
   readonly apply: () => Undo
+  /** Only seeds with transactions are tried. Other bugs are searched without that costly load. */
+  readonly needsTransactions?: boolean
   /** What it breaks, by seed, when the simulation of whole clusters is not where it would show. */
   readonly hunt?: (seed: number) => Promise<Error | undefined>
 }
@@ -38,7 +40,8 @@ export interface Find {
 export async function search(mutation: Mutation, options: Search): Promise<Find | undefined> {
   const find = await firstFind(mutation, options)
   if (find === undefined || mutation.hunt !== undefined) return find
-  const { faultsMs, passingSeeds } = options
+  const { faultsMs } = options
+  const passingSeeds = mutation.needsTransactions ? undefined : options.passingSeeds
   if (passingSeeds?.has(find.seed)) return find
   const cause = await found(mutation, find.seed, faultsMs)
   if (cause !== undefined) {
@@ -65,12 +68,14 @@ async function firstFind(
 }
 
 async function found(
-  { hunt }: Mutation,
+  { hunt, needsTransactions }: Mutation,
   seed: number,
   faultsMs: number,
 ): Promise<Error | undefined> {
   if (hunt !== undefined) return hunt(seed)
-  return (await simulate(scenarioOf(seed, faultsMs))).failure
+  const scenario = scenarioOf(seed, faultsMs)
+  if (!needsTransactions) return (await simulate(withoutTransactions(scenario))).failure
+  return scenario.swarm.transactions && (await simulate(scenario)).failure
 }
 
 /** The type of a method whose body knows what `this` is. */

@@ -24,6 +24,8 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'idem-state-lost-on-failover',
   'idem-idle-producer-rejected',
   'idem-producer-ids-given-twice',
+  'txn-lso-passes-uncommitted-marker',
+  'txn-offsets-lost-on-commit',
   'acl-deny-is-ignored',
   'acl-change-is-not-noticed',
   'acl-topic-ids-are-not-looked-up',

@@ -1,0 +1,69 @@
+// The transactional load of one seed. Most seeds have none.
+
+import type { Random } from '@klamm/base'
+import {
+  type FaultSchedule,
+  type FaultSettings,
+  randomFaultSchedule,
+} from '../../../packages/cluster/src/simulation/faults.ts'
+
+export interface TransactionOptions {
+  /** One raw producer each. Producers with the same id fence each other. */
+  readonly rawProducers: readonly { readonly id: string; readonly version: 1 | 2 }[]
+  /** Machines that call `producer.transaction()`. */
+  readonly clientCount: number
+  /** Machines that run the consume-transform-produce copier, as one group. */
+  readonly copierCount: number
+  readonly timeoutMs: number
+  /** Between two transactions of a producer, in ms. */
+  readonly meanPauseMs: number
+  /** If set, producer ids rotate after this epoch instead of 32766. */
+  readonly maxEpoch?: number
+}
+
+/** Such a seed takes about twice the CPU time of another. */
+const share = 0.2
+
+export function transactionOptions(random: Random): TransactionOptions | undefined {
+  if (!random.chance(share)) return undefined
+  const rawProducers = Array.from({ length: 1 + random.below(3) }, () => ({
+    id: random.pick(['raw-a', 'raw-a', 'raw-b', 'raw-c']),
+    version: random.pick([1, 2] as const),
+  }))
+  return {
+    rawProducers,
+    clientCount: random.below(2),
+    copierCount: random.pick([0, 0, 1, 2]),
+    timeoutMs: random.pick([1_000, 2_000, 4_000]),
+    meanPauseMs: rawProducers.length * (100 + random.below(400)),
+    ...(random.chance(0.6) ? { maxEpoch: 4 } : {}),
+  }
+}
+
+/** The static broker configs that the load needs. */
+export function transactionConfigs(options: TransactionOptions | undefined): [string, string][] {
+  if (options === undefined) return []
+  const configs: [string, string][] = [['transaction.state.log.num.partitions', '2']]
+  if (options.maxEpoch !== undefined)
+    configs.push(['transaction.max.producer.epoch', `${options.maxEpoch}`])
+  return configs
+}
+
+/** The names of the machines, which the nemesis needs before the run starts. */
+export function transactionMachines({ clientCount, copierCount }: TransactionOptions) {
+  const named = (kind: string, length: number) =>
+    Array.from({ length }, (_, i) => `${kind}-${i + 1}`)
+  return { clients: named('transacting', clientCount), copiers: named('copier', copierCount) }
+}
+
+/** Faults of those machines. They are drawn separately, so that those of other clients stay. */
+export function transactionFaults(
+  random: Random,
+  settings: FaultSettings & { readonly transactions?: TransactionOptions | undefined },
+  brokerIds: readonly number[],
+  durationMs: number,
+): FaultSchedule['clientFaults'] {
+  if (settings.transactions === undefined) return []
+  const clients = Object.values(transactionMachines(settings.transactions)).flat()
+  return randomFaultSchedule(random, { settings, brokerIds, clients, durationMs }).clientFaults
+}
