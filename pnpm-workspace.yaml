@@ -3,7 +3,7 @@ packages:
   - bench
   - examples/*
   # A workspace of its own, which installs the built package.
-  - '!examples/monorepo'
+  - "!examples/monorepo"
   - test
 
 # Dependencies of the root that must not be in package.json, which npm reads when it installs Klamm
