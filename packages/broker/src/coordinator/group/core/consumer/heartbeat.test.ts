@@ -1,7 +1,8 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { formGroup, settle, TestMember } from '../../../testing/test-member.ts'
 import { consumerHeartbeatDefaults, TestShard } from '../../../testing/test-shard.ts'
 import type { ListedGroup } from '../types.ts'
+import { assignors } from './assignors/index.ts'
 import { ConsumerGroup } from './group.ts'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from './types.ts'
 
@@ -200,6 +201,23 @@ test('a pattern matches the topics that its subscriber may describe, also later 
   expect(settle(a)).toEqual([`${all} t2-0`])
   a.send({ pattern: '' })
   expect([a.partitions, groupOf(shard)?.patterns.size]).toEqual(['', 0])
+})
+
+test('members with equal subscriptions share one list of topics in the assignor', () => {
+  const shard = newShard()
+  shard.context.setTopic('u', 1)
+  const subscriptions = { a: [], b: [], c: ['u'] }
+  const members = Object.entries(subscriptions).map(([memberId, topics]) => {
+    return new TestMember(shard, memberId, { topics, pattern: 't.*' })
+  })
+  for (const member of members) member.join()
+  resolve(shard)
+  const uniform = vi.spyOn(assignors, 'uniform')
+  onTestFinished(() => uniform.mockRestore())
+  settle(...members)
+  const [a, b, c] = uniform.mock.lastCall?.[0] ?? []
+  expect([a, c].map(each => each?.topics.map(({ name }) => name))).toEqual([['t'], ['t', 'u']])
+  expect(b?.topics).toBe(a?.topics)
 })
 
 test('the group uses the assignor that most members ask for', () => {

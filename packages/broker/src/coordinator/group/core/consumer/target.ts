@@ -8,6 +8,7 @@ import type { Draft } from './draft.ts'
 import type { ConsumerGroup } from './group.ts'
 import { isOrphaned, removeMember } from './members.ts'
 import { isSame } from './partitions.ts'
+import type { MemberMetadata } from './records.ts'
 import { settingsOf } from './settings.ts'
 import type { ConsumerGroupConfig } from './types.ts'
 
@@ -98,10 +99,17 @@ function assign(draft: Draft): void {
 function subscribersOf(group: ConsumerGroup, context: GroupContext): Subscriber[] {
   const existing = new Map<string, Topic | undefined>()
   for (const name of group.subscribedTopics()) existing.set(name, context.topicByName(name))
+  // A pattern may match thousands of topics, which must not be sorted again for each member.
+  const lists = new Map<string, readonly Topic[]>()
+  const topicsOf = (member: MemberMetadata): readonly Topic[] => {
+    const names = new Set([...member.topics, ...group.matchedTopics(member)])
+    return [...names].sort().flatMap(name => existing.get(name) ?? [])
+  }
   return [...group.members]
     .map(([memberId, member]) => {
-      const names = new Set([...member.topics, ...group.matchedTopics(member)])
-      const topics = [...names].sort().flatMap(name => existing.get(name) ?? [])
+      const key = JSON.stringify([member.pattern, ...member.topics])
+      const topics = lists.get(key) ?? topicsOf(member)
+      lists.set(key, topics)
       const order = `${member.instanceId ?? ''} ${memberId}`
       return { memberId, topics, previous: group.targetOf(memberId), order }
     })

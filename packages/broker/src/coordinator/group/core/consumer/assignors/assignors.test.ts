@@ -1,5 +1,5 @@
-import { type Random, seededRandom } from '@klamm/base'
-import { describe, expect, test } from 'vitest'
+import { Heap, type Random, seededRandom } from '@klamm/base'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Topic } from '../../context.ts'
 import { countOf, entriesOf, has, listOf, type PartitionSet } from '../partitions.ts'
 import { assignors } from './index.ts'
@@ -91,6 +91,38 @@ test('uniform balances 1,000 members with 50,000 partitions', () => {
   const topics = Array.from({ length: 50 }, (_, i) => topic(`t${i}`, 1_000))
   const result = assignors.uniform(members(1_000, topics, assignors.uniform(members(1, topics))))
   expect(new Set(loads(result))).toEqual(new Set([50]))
+})
+
+/** Members with distinct subscriptions: each has a topic of its own besides `shared`. */
+function distinctMembers(count: number, shared: Topic, previous?: Result): Subscriber[] {
+  return members(count, [], previous).map(member => {
+    return { ...member, topics: [shared, topic(member.memberId, 1)] }
+  })
+}
+
+test('uniform does not visit every subscription for each free partition', () => {
+  const peek = vi.spyOn(Heap.prototype, 'peek')
+  onTestFinished(() => peek.mockRestore())
+  const result = assignors.uniform(distinctMembers(50, topic('a', 1_000)))
+  expect(new Set(loads(result))).toEqual(new Set([21]))
+  expect(peek.mock.calls.length).toBeLessThan(10 * 1_050)
+})
+
+test('uniform stops balancing at its limit, assigns everything, and continues next time', () => {
+  const shared = topic('a', 100)
+  const subscribers = distinctMembers(10, shared, assignors.uniform(distinctMembers(1, shared)))
+  const first = assignors.uniform(subscribers, 500)
+  expect(loads(first).reduce((sum, load) => sum + load)).toBe(110)
+  expect(Math.max(...loads(first))).toBeGreaterThan(11)
+  let result = first
+  for (let i = 0; i < 3; i++) result = assignors.uniform(again(subscribers, result), 500)
+  expect(new Set(loads(result))).toEqual(new Set([11]))
+})
+
+test('the limit of uniform does not apply to members with equal subscriptions', () => {
+  const topics = [topic('a', 50), topic('b', 50)]
+  const result = assignors.uniform(members(10, topics, assignors.uniform(members(1, topics))), 1)
+  expect(new Set(loads(result))).toEqual(new Set([10]))
 })
 
 test('range starts with contiguous ranges', () => {

@@ -6,7 +6,7 @@ import type { PartitionSet } from '../partitions.ts'
 
 export interface Subscriber {
   readonly memberId: string
-  /** The subscribed topics that exist, sorted by name. */
+  /** The subscribed topics that exist, sorted by name. Members may share one array. */
   readonly topics: readonly Topic[]
   /** The member's previous target assignment. */
   readonly previous: PartitionSet
@@ -32,11 +32,13 @@ export function groupBySubscription(subscribers: readonly Subscriber[]): {
 } {
   const cohorts = new Map<string, Cohort>()
   const topics = new Map<string, SubscribedTopic>()
+  const keys = new Map<readonly Topic[], string>()
   for (const subscriber of subscribers) {
-    const topicIds = subscriber.topics.map(({ id }) => id)
-    const key = topicIds.join()
+    const key = keys.get(subscriber.topics) ?? subscriber.topics.map(({ id }) => id).join()
+    keys.set(subscriber.topics, key)
     let cohort = cohorts.get(key)
     if (cohort === undefined) {
+      const topicIds = subscriber.topics.map(({ id }) => id)
       cohort = { index: cohorts.size, members: [], topicIds: new Set(topicIds) }
       cohorts.set(key, cohort)
       for (const topic of subscriber.topics) {

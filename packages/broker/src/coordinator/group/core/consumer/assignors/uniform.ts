@@ -14,7 +14,21 @@ import {
 /** How many of a member's topics are compared to choose the partition that it gives away. */
 const maxCandidates = 16
 
-export function assignUniformly(subscribers: readonly Subscriber[]): Map<string, PartitionSet> {
+/**
+ * Balancing compares each member with every other subscription, on the event loop. It stops after
+ * this many comparisons of subscriptions and topics; the next assignment continues from there.
+ */
+const maxComparisons = 10_000_000
+
+/** The comparisons that balancing may still make. Equal subscriptions need none. */
+interface Budget {
+  left: number
+}
+
+export function assignUniformly(
+  subscribers: readonly Subscriber[],
+  comparisons = maxComparisons,
+): Map<string, PartitionSet> {
   const { cohorts, topics } = groupBySubscription(subscribers)
   const pools = cohorts.map(cohort => new Pool(cohort))
   const holders = pools.flatMap(pool => pool.holders)
@@ -23,16 +37,10 @@ export function assignUniformly(subscribers: readonly Subscriber[]): Map<string,
   const sorted = topics
     .map(topic => ({ topic, count: subscriberCount(topic) }))
     .sort((a, b) => a.count - b.count)
-  for (const { topic } of sorted) {
-    const eligible = topic.cohorts.flatMap(({ index }) => pools[index] ?? [])
-    for (let partition = 0; partition < topic.partitionCount; partition++) {
-      if (has(taken, topic.id, partition)) continue
-      const poorest = eligible.map(pool => pool.poorest).reduce((a, b) => (b.load < a.load ? b : a))
-      poorest.give(topic.id, partition)
-    }
-  }
+  for (const { topic } of sorted) giveFree(topic, taken, pools)
+  const budget = { left: comparisons }
   // Every move lowers the sum of the squared loads, so this ends.
-  while (balance(holders, pools) > 0);
+  while (balance(holders, pools, budget) > 0);
   return new Map(
     holders.map(({ subscriber, partitions }) => [
       subscriber.memberId,
@@ -119,16 +127,32 @@ function keepPrevious(holders: readonly Holder[]): PartitionSet {
   return taken
 }
 
+/** Gives each partition that is not taken to the subscriber with the fewest. */
+function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly Pool[]): void {
+  if (taken.get(topic.id)?.size === topic.partitionCount) return
+  const eligible = new Heap<Holder>()
+  const offer = ({ poorest }: Pool) => eligible.push(poorest.load, poorest)
+  for (const { index } of topic.cohorts) offer(present(pools[index], 'a cohort must have a pool'))
+  for (let partition = 0; partition < topic.partitionCount; partition++) {
+    if (has(taken, topic.id, partition)) continue
+    const poorest = present(eligible.pop(), 'a subscribed topic must have a subscriber')
+    poorest.give(topic.id, partition)
+    offer(poorest.pool)
+  }
+}
+
 /** Lets the members give away partitions, the most loaded first. Returns the number of moves. */
-function balance(holders: readonly Holder[], pools: readonly Pool[]): number {
+function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Budget): number {
   const donors = new Heap<Holder>()
   for (const holder of holders) donors.push(-holder.load, holder)
   let moves = 0
-  for (let donor = donors.pop(); donor !== undefined; donor = donors.pop()) {
+  for (let donor = donors.pop(); donor !== undefined && budget.left > 0; donor = donors.pop()) {
+    budget.left -= pools.length - 1
     let best: { readonly recipient: Holder; readonly topicId: string } | undefined
     for (const { poorest: recipient } of pools) {
       if (recipient.load >= (best?.recipient.load ?? donor.load - 1)) continue
-      const topicId = topicToMove(donor, recipient)
+      if (budget.left <= 0) break
+      const topicId = topicToMove(donor, recipient, budget)
       if (topicId !== undefined) best = { recipient, topicId }
     }
     if (best === undefined) continue
@@ -142,11 +166,12 @@ function balance(holders: readonly Holder[], pools: readonly Pool[]): number {
 /**
  * Prefers the topic that is spread least evenly between the two, since topics differ in traffic.
  */
-function topicToMove(donor: Holder, recipient: Holder): string | undefined {
+function topicToMove(donor: Holder, recipient: Holder, budget: Budget): string | undefined {
   let best: string | undefined
   let bestSurplus = Number.NEGATIVE_INFINITY
   let candidates = 0
   for (const [topicId, { length }] of donor.partitions) {
+    if (recipient.pool !== donor.pool) budget.left -= 1
     if (!recipient.pool.topicIds.has(topicId)) continue
     const surplus = length - (recipient.partitions.get(topicId)?.length ?? 0)
     if (surplus > bestSurplus) [best, bestSurplus] = [topicId, surplus]
