@@ -34,7 +34,12 @@ test('an expensive pattern is resolved over several event loop iterations', asyn
   const nextTurn = async () => {
     turns += 1
   }
-  const resolver = new PatternResolver({ image: () => many, metadataVersion: () => 3, nextTurn })
+  const resolver = new PatternResolver({
+    image: () => many,
+    metadataVersion: () => 3,
+    nextTurn,
+    isInUse: () => true,
+  })
   const request = { groupId: 'g', pattern: 't{1,1000}[04]', mayDescribe: () => true }
   const resolution = await resolver.resolve(request, new AbortController().signal)
   expect(resolution).toEqual({ topics: new Set([names[0], names[4]]), version: 3 })

@@ -73,15 +73,20 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
       image: options.image,
       metadataVersion: () => context.metadataVersion(),
       nextTurn: () => options.pacer.nextTurn(),
+      isInUse: ({ groupId, pattern }) => {
+        const machines = [...this.runtime.machines()]
+        return machines.some(({ table }) => table.consumer.get(groupId)?.isPatternUsed(pattern))
+      },
     })
     this.runtime = new CoordinatorRuntime({
       ...options,
       topic: offsetsTopic,
       codec: groupCodec,
       createMachine: () => new Groups(this.#config, context),
-      send: async (request, signal): Promise<GroupOperation> => {
+      send: async (request, signal): Promise<GroupOperation | undefined> => {
         const { groupId, pattern } = request
         const resolution = await patterns.resolve(request, signal)
+        if (resolution === undefined) return undefined
         const availableBytes = this.#availableBytes
         return { kind: 'patternResolved', groupId, pattern, ...resolution, availableBytes }
       },

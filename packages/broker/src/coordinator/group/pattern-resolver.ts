@@ -14,6 +14,8 @@ export interface PatternResolverOptions {
   readonly metadataVersion: () => number
   /** Resolves in a later event loop iteration. */
   readonly nextTurn: () => Promise<void>
+  /** Whether a member of the group still subscribes to the pattern. */
+  readonly isInUse: (request: PatternRequest) => boolean
 }
 
 export interface Resolution {
@@ -22,18 +24,29 @@ export interface Resolution {
   readonly version: number
 }
 
-/** The queue has at most one entry for each pattern of each group. */
+/**
+ * A member may change its pattern faster than patterns are matched. Its outdated requests are
+ * skipped, so that they neither pile up nor delay other groups.
+ */
 export class PatternResolver {
   readonly #options: PatternResolverOptions
+  /** The latest waiting request for each pattern of each group. */
+  readonly #latest = new Map<string, PatternRequest>()
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(options: PatternResolverOptions) {
     this.#options = options
   }
 
-  /** Rejects with `signal.reason`. */
-  resolve(request: PatternRequest, signal: AbortSignal): Promise<Resolution> {
-    const resolution = this.#last.then(() => this.#match(request, signal))
+  /** Resolves with undefined if the request is outdated. Rejects with `signal.reason`. */
+  resolve(request: PatternRequest, signal: AbortSignal): Promise<Resolution | undefined> {
+    const key = JSON.stringify([request.groupId, request.pattern])
+    this.#latest.set(key, request)
+    const resolution = this.#last.then(() => {
+      if (this.#latest.get(key) !== request) return undefined
+      this.#latest.delete(key)
+      return this.#options.isInUse(request) ? this.#match(request, signal) : undefined
+    })
     this.#last = resolution.catch(() => {})
     return resolution
   }
