@@ -11,6 +11,7 @@ export {
   type LogLevel,
   linesTo,
   standardError,
+  standardOutput,
 } from './logger.ts'
 export { nodeModule } from './node-module.ts'
 export { PortHub } from './port-hub.ts'

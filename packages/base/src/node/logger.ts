@@ -1,7 +1,7 @@
 // The logger of real brokers: one line of JSON per entry, using pino. The lines can be passed on to
 // an application's own logger, also from another thread.
 
-import { type Logger as Pino, pino, stdSerializers } from 'pino'
+import { destination as fileDestination, type Logger as Pino, pino, stdSerializers } from 'pino'
 import type { LogFields, Logger } from '../env/index.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent'
@@ -32,6 +32,11 @@ export interface ApplicationLogger {
 export const standardError: LogDestination = {
   // Unlike the stream, the console ignores a closed pipe.
   write: line => console.error('%s', line.trimEnd()),
+}
+
+/** Where `createLogger` writes by default. Unlike `process.stdout`, it ignores a closed pipe. */
+export function standardOutput(): LogDestination {
+  return fileDestination(1)
 }
 
 /** Passes the lines of `createLogger` to `logger`, which adds its own time and bindings. */

@@ -2,7 +2,7 @@
 
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
-import { nodeClock } from '@klamm/base/node'
+import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { Command, Option } from 'commander'
 import { nonNegativeInteger, pair } from '../arguments.ts'
@@ -82,16 +82,11 @@ export function upCommand(): Command {
 }
 
 /** The library logs to standard error, and the command to standard output. */
-const outputLogger = {
-  debug: logTo('debug'),
-  info: logTo('info'),
-  warn: logTo('warn'),
-  error: logTo('error'),
-}
-
-function logTo(level: string): (fields: object, message: string) => void {
-  return (fields, message) =>
-    write(JSON.stringify({ level, time: nodeClock.wallMs(), ...fields, message }))
+function outputLogger(): ApplicationLogger {
+  const output = standardOutput()
+  const at = (level: string) => (fields: object, message: string) =>
+    output.write(`${JSON.stringify({ level, time: nodeClock.wallMs(), ...fields, message })}\n`)
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
 }
 
 async function up(options: UpOptions): Promise<void> {
@@ -107,7 +102,7 @@ async function up(options: UpOptions): Promise<void> {
     durability,
     ...(durability === 'memory' ? {} : { dataDirectory: data }),
     logLevel: options.logLevel,
-    logger: outputLogger,
+    logger: outputLogger(),
     slowRequestMs: options.slowRequestMs,
     supervise: true,
     config,
