@@ -36,7 +36,9 @@ test('a client passes pino the fields first, and any other logger the message', 
   const { entries, logger: ofPino } = recorded('warn')
   const calls: unknown[][] = []
   const warn = (...args: unknown[]): void => void calls.push(args)
-  const other = { debug() {}, info() {}, warn, error() {}, child: () => other }
+  // Like log4js, or winston with custom levels, it has two of pino's members.
+  const likePino = { fatal() {}, level: 'warn' }
+  const other = { ...likePino, debug() {}, info() {}, warn, error() {}, child: () => other }
   const error = new Error('out of lamps')
   for (const logger of [ofPino, other]) {
     const options = { topics: ['t'], partitions: 'all', fromBeginning: true } as const

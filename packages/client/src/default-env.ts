@@ -39,9 +39,10 @@ function loggerOf(given: NonNullable<KafkaOptions['logger']>): Logger {
   return createLogger({ level: 'debug', destination: linesTo(given) })
 }
 
-/** Pino and bunyan take the fields first; other loggers, such as winston, the message. */
+/** Pino and bunyan take the fields first; winston and log4js, which also have `level`, do not. */
 function isPino(logger: Logger | ApplicationLogger): logger is ApplicationLogger {
-  return 'fatal' in logger && 'level' in logger
+  const { bindings, level } = logger as { bindings?: unknown; level?: unknown }
+  return typeof bindings === 'function' || typeof level === 'function'
 }
 
 function sockets({ ssl = false }: KafkaOptions, connectTimeoutMs: number): Network {
