@@ -28,3 +28,15 @@ test('a corrupt or truncated frame is another error, and the next frame decodes'
   }
   expect(wasmZstdDecompress(frame, 10_000)).toHaveLength(1_000)
 })
+
+test('both accept a window of 128 MiB, and reject a larger one', () => {
+  const frame = zstdCompressSync(text(1_000), { params: { [constants.ZSTD_c_contentSizeFlag]: 0 } })
+  const [largest, tooLarge] = [frame.with(5, 0x88), frame.with(5, 0x89)]
+  for (const decode of [
+    zstdDecompressSync,
+    (bytes: Uint8Array) => wasmZstdDecompress(bytes, 1e4),
+  ]) {
+    expect(decode(largest)).toHaveLength(1_000)
+    expect(() => decode(tooLarge)).toThrow(/too much memory|window/)
+  }
+})
