@@ -1,6 +1,8 @@
+import { nodeClock } from '@klamm/base/node'
 import { json } from '@klamm/client'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { startTestCluster, useTestCluster } from './index.ts'
+import { waitForZeroLag } from './waits.ts'
 
 const patient = { timeoutMs: 50_000 }
 
@@ -87,6 +89,24 @@ describe('a shared test cluster', () => {
     await expect(cluster.waitForZeroLag(groupId, topic, { timeoutMs: 300 })).rejects.toThrow(
       'timed out',
     )
+  })
+
+  test('a wait notices the last commit when markers lag on many partitions', async () => {
+    const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
+    await cluster.seed({ [topic]: { numPartitions: 6 } })
+    const messages = [0, 1, 2, 3, 4, 5].map(partition => ({ partition, value: 'a', offset: 1 }))
+    await using producer = cluster.client().producer({ transactionalId: topic })
+    await producer.transaction(tx => tx.send({ topic, messages }))
+    await cluster.waitForRecords(topic, { ...patient, count: 6 })
+    await using admin = cluster.client().admin()
+    await admin.setOffsets({ groupId, topic, partitions: messages.slice(0, 5) })
+    // The last partition is committed between the first two polls.
+    const sleep = vi.fn(async () => {
+      await admin.setOffsets({ groupId, topic, partitions: messages })
+      if (sleep.mock.calls.length > 1) throw new Error('the commit was not noticed')
+    })
+    await waitForZeroLag(cluster.client(), { ...nodeClock, sleep }, groupId, topic, patient)
+    expect(sleep).toHaveBeenCalledOnce()
   })
 
   test('a test may leave faults and stopped brokers behind', async () => {

@@ -95,12 +95,14 @@ export async function waitForZeroLag(
   const describe = (): string => `for group '${groupId}' to have no lag: ${state}`
   await withDeadline(clock, timeoutMs, describe, async signal => {
     await using admin = kafka.admin()
+    let checked = ''
     for (;;) {
-      const previous = state
       const lags = await lagsOf(admin, groupId, names, signal)
       if (lags.length === 0) return
       state = describeLags(lags)
-      if (state !== previous && (await areOnlyMarkers(kafka, lags, signal))) return
+      const offsets = JSON.stringify(lags)
+      if (offsets !== checked && (await areOnlyMarkers(kafka, lags, signal))) return
+      checked = offsets
       await clock.sleep(pollMs, signal)
     }
   })
