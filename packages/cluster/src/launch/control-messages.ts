@@ -5,6 +5,7 @@ import type { NodeFaultList } from '../faults/fault.ts'
 import type { NodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
 import type { StopKind } from './launcher.ts'
+import type { UnreadChars } from './log-backlog.ts'
 
 /** The `workerData` of a node's worker thread. */
 export interface ThreadData {
@@ -39,7 +40,8 @@ export type FromNode =
   | { readonly kind: 'started'; readonly ports: readonly number[] }
   | { readonly kind: 'notStarted'; readonly message: string; readonly operator: boolean }
   | { readonly kind: 'ready' }
-  | { readonly kind: 'log'; readonly line: string }
+  /** Only a thread can share `unread`. */
+  | { readonly kind: 'log'; readonly line: string; readonly unread?: UnreadChars }
   | { readonly kind: 'report'; readonly report: NodeReport }
   /** Acknowledges a `faults` message. */
   | { readonly kind: 'faulty' }

@@ -19,6 +19,8 @@ import type { StopKind } from './launcher.ts'
 /** The channel to the parent that launched the node. */
 export interface NodeParent {
   post(message: FromNode): void
+  /** Sends a log line, unless the parent is too far behind. */
+  readonly log: (line: string) => void
   /** Calls back with each message from the parent, from now on. */
   listen(onMessage: (message: ToNode) => void): void
   /** Closes the channel after the node has stopped. */
@@ -39,8 +41,7 @@ export async function runNode(
   const failed = (error: unknown): void => parent.post({ kind: 'failed', message: textOf(error) })
   const faults = new NodeFaults(networks.peers, nodeClock)
   const { peers, intercept, disk } = faults
-  const onLog = (line: string): void => parent.post({ kind: 'log', line })
-  const log = nodeLogger(options, options.forwardsLog ? onLog : undefined)
+  const log = nodeLogger(options, options.forwardsLog ? parent.log : undefined)
   const surroundings = { ...networks, log, peers, intercept, disk, lockTimeoutMs: leftOverMs }
   const broker = await openNode(options, surroundings, failed).catch((error: unknown) => {
     const operator = error instanceof ConfigError

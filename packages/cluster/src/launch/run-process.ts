@@ -7,6 +7,7 @@ import { nodeClock } from '@klamm/base/node'
 import { removeIfAbandoned } from '../directory/temporary-directory.ts'
 import { brokerSockets } from './broker-sockets.ts'
 import type { FromNode, ProcessData, ToNode } from './control-messages.ts'
+import { boundedLog, markRead } from './log-backlog.ts'
 import { runNode } from './run-node.ts'
 
 /** Brokers that stop together can get in each other's way while they clean up. */
@@ -24,13 +25,18 @@ export async function runProcess(): Promise<void> {
   /** Resolves when the last message has been sent, which `process.exit` would not wait for. */
   let said = Promise.resolve()
 
+  const post = (news: FromNode): void => {
+    said = new Promise(resolve => {
+      if (process.connected) process.send?.(news, undefined, undefined, () => resolve())
+      else resolve()
+    })
+  }
   const parent = {
-    post: (news: FromNode): void => {
-      said = new Promise(resolve => {
-        if (process.connected) process.send?.(news, undefined, undefined, () => resolve())
-        else resolve()
-      })
-    },
+    post,
+    log: boundedLog(options.brokerId, (line, unread) => {
+      post({ kind: 'log', line })
+      void said.then(() => markRead(line, unread))
+    }),
     listen: (onMessage: (told: ToNode) => void) => {
       process.on('message', (told: ToNode) => onMessage(told))
       process.on('SIGTERM', () => onMessage({ kind: 'stop', how: 'alone' }))

@@ -5,6 +5,7 @@ import { present } from '@klamm/base'
 import { PortNetwork } from '@klamm/base/node'
 import type { HostThreadData } from '../service/host-launch.ts'
 import type { ThreadData, ToNode, ToThread } from './control-messages.ts'
+import { boundedLog } from './log-backlog.ts'
 import { runNode } from './run-node.ts'
 
 const port = present(parentPort, 'a node runs in a worker thread')
@@ -16,8 +17,11 @@ port.on('message', (message: ToThread) => {
   Atomics.wait(message.stillness, 0, 1)
 })
 
+const { brokerId } = 'host' in data ? data.host : data.options
+
 const parent = {
   post: port.postMessage.bind(port),
+  log: boundedLog(brokerId, (line, unread) => port.postMessage({ kind: 'log', line, unread })),
   listen: (onMessage: (message: ToNode) => void) => {
     port.on('message', (message: ToThread) => {
       if (message.kind !== 'freeze') onMessage(message)

@@ -4,6 +4,7 @@ import { EventEmitter } from 'node:events'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import type { ToThread } from './control-messages.ts'
+import { boundedLog, maxUnreadLogChars } from './log-backlog.ts'
 import { freezeLimitMs, type NodeThread, ThreadBody } from './thread-body.ts'
 
 class Thread extends EventEmitter {
@@ -67,4 +68,19 @@ test('one that has ended already is not waited for, and its error is the reason'
   await body.kill()
   expect(reasons[0]).toBe('a bug')
   expect(clock.pendingTimers).toBe(0)
+})
+
+test('log lines are dropped and counted while the parent does not read them', () => {
+  const { thread } = started()
+  const queue: { line: string }[] = []
+  const log = boundedLog(7, (line, unread) => {
+    const message = { kind: 'log', line, unread }
+    queue.push(message)
+  })
+  for (let i = 0; i < 10; i++) log('x'.repeat(maxUnreadLogChars / 4))
+  expect(queue).toHaveLength(4)
+  for (const message of queue.splice(0)) thread.emit('message', message)
+  log('1')
+  log('2')
+  expect(queue.map(({ line }) => JSON.parse(line))).toMatchObject([{ broker: 7, dropped: 6 }, 1, 2])
 })

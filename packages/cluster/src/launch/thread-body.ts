@@ -3,6 +3,7 @@
 import type { Worker } from 'node:worker_threads'
 import type { Clock } from '@klamm/base/env'
 import type { FromNode, FromThread, ToThread } from './control-messages.ts'
+import { markRead } from './log-backlog.ts'
 import type { NodeHost } from './remote-node.ts'
 
 export type NodeThread = Pick<Worker, 'on' | 'postMessage' | 'terminate'>
@@ -29,6 +30,7 @@ export class ThreadBody implements NodeHost {
   handle({ onMessage, onExit }: Parameters<NodeHost['handle']>[0]): void {
     let reason: Error | undefined
     this.#worker.on('message', (message: FromNode | FromThread) => {
+      if (message.kind === 'log' && message.unread) markRead(message.line, message.unread)
       if (message.kind === 'frozen') this.#frozen.resolve()
       else onMessage(message)
     })

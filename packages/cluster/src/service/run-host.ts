@@ -9,12 +9,13 @@ import type { FromHost, ToHost } from './host-launch.ts'
 
 export interface HostParent {
   post(message: FromNode | FromHost): void
+  readonly log: (line: string) => void
   listen(onMessage: (message: ToNode | ToHost) => void): void
 }
 
 /** The parent ends the thread after `notStarted`, `failed` and `stopped`. */
 export async function runHost(parent: HostParent, settings: BrokerSettings): Promise<void> {
-  const log = nodeLogger(settings, line => parent.post({ kind: 'log', line }))
+  const log = nodeLogger(settings, parent.log)
   const broker = await HostBroker.start(settings, { log }).catch((error: Error) => {
     const operator = error instanceof ConfigError
     parent.post({ kind: 'notStarted', message: error.message, operator })

@@ -1,0 +1,42 @@
+// Bounds the log lines that wait for the parent of a broker's thread or process. The application
+// can block its event loop for any length of time, while the broker keeps logging.
+
+import { nodeClock } from '@klamm/base/node'
+
+export const maxUnreadLogChars = 4 * 1024 * 1024
+
+/** A counter in shared memory: the characters that were sent and not yet read. */
+export type UnreadChars = Int32Array
+
+/**
+ * Returns a writer that drops lines while too many are unread, and then logs how many it dropped.
+ * `markRead` must be called for every line that is sent.
+ */
+export function boundedLog(
+  brokerId: number,
+  send: (line: string, unread: UnreadChars) => void,
+): (line: string) => void {
+  const unread = new Int32Array(new SharedArrayBuffer(4))
+  let dropped = 0
+  const counted = (line: string): void => {
+    Atomics.add(unread, 0, line.length)
+    send(line, unread)
+  }
+  return line => {
+    if (Atomics.load(unread, 0) >= maxUnreadLogChars) {
+      dropped += 1
+      return
+    }
+    if (dropped > 0) {
+      const message = 'log lines were dropped, because the application did not read them in time'
+      const entry = { level: 'warn', time: nodeClock.wallMs(), broker: brokerId, dropped, message }
+      counted(`${JSON.stringify(entry)}\n`)
+      dropped = 0
+    }
+    counted(line)
+  }
+}
+
+export function markRead(line: string, unread: UnreadChars): void {
+  Atomics.sub(unread, 0, line.length)
+}
