@@ -106,7 +106,10 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/cluster/src/{launch/*,node/open-node,hosts/*,service/host-launch}.ts'],
     why: 'brokers in threads and processes',
   },
-  { files: ['packages/cluster/src/{members,directory/*}.ts'], why: 'data directories' },
+  {
+    files: ['packages/cluster/src/{members,directory/*,service/start-broker}.ts'],
+    why: 'data directories',
+  },
   {
     files: ['packages/cluster/src/metrics/{http,node-report}.ts'],
     why: 'process metrics and their HTTP listener',

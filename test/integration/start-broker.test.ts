@@ -3,12 +3,14 @@
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import type { Worker } from 'node:worker_threads'
+import { nodeClock } from '@klamm/base/node'
+import { Broker } from '@klamm/broker'
 import { string } from '@klamm/client'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { pino } from 'pino'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { authority, signed } from './certificates.ts'
 import { eventually } from './eventually.ts'
 import { freePorts, listen } from './free-ports.ts'
@@ -35,7 +37,11 @@ async function service(voterCount: number) {
       voters: Array.from({ length: voterCount }, (_, i) => `${i}@${addressOf(i)}`).join(),
       dataDirectory: dataOf(id),
       peers: { secret, advertise: addressOf(id) },
-      config: { 'offsets.topic.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0 },
+      config: {
+        'offsets.topic.num.partitions': 1,
+        'transaction.state.log.num.partitions': 1,
+        'group.initial.rebalance.delay.ms': 0,
+      },
       mode: 'inline',
       logger,
       env: {},
@@ -116,12 +122,96 @@ test('a broker thread that crashes is restarted with its data', async () => {
   )
   // The thread's handler throws on this.
   thread.postMessage(null)
+  expect((await broker.health()).reasons.join()).toContain('it crashed')
   await until(broker, 'it crashed and is restarting')
   await broker.ready()
   await send(broker, 'b')
   expect(await read(broker, 2)).toEqual(['a', 'b'])
   const crash = entries.find(({ msg }) => msg === 'the broker crashed and will be restarted')
   expect(crash).toMatchObject({ level: 50, error: { type: 'TypeError' } })
+})
+
+/** Returns a function that gives the latest inline broker a fatal error, as a failed disk does. */
+function inlineCrashes(): () => void {
+  const start = vi.spyOn(Broker.prototype, 'start')
+  onTestFinished(() => start.mockRestore())
+  return () => (start.mock.contexts.at(-1) as Broker).failed(new Error('the disk failed'))
+}
+
+test('an inline broker that crashes is not ready, and is restarted with its data', async () => {
+  const { start, dataOf, directory } = await service(1)
+  const crash = inlineCrashes()
+  const broker = await start(0, { dataDirectory: relative('.', dataOf(0)) })
+  await broker.ready()
+  await send(broker, 'a')
+  // A relative path must keep its meaning when the application changes its directory.
+  const cwd = vi.spyOn(process, 'cwd').mockReturnValue(join(directory, 'a/b/c/d/e/f/g/h'))
+  onTestFinished(() => cwd.mockRestore())
+  crash()
+  expect(await broker.health()).toMatchObject({ isLive: true, isReady: false })
+  await broker.ready()
+  expect(await read(broker, 1)).toEqual(['a'])
+})
+
+test('a broker whose volume has vanished is lost, and creates no new cluster', async () => {
+  const { start, dataOf, entries, messages } = await service(1)
+  const crash = inlineCrashes()
+  const broker = await start(0)
+  await broker.ready()
+  entries.length = 0
+  crash()
+  await until(broker, 'it crashed and is restarting')
+  rmSync(dataOf(0), { recursive: true })
+  // Skips the backoff between restarts.
+  const { setTimer } = nodeClock
+  const timers = vi.spyOn(nodeClock, 'setTimer').mockImplementation((_, run) => setTimer(1, run))
+  onTestFinished(() => timers.mockRestore())
+  await expect(broker.ready()).rejects.toThrow("mount the cluster's volume")
+  expect((await broker.lost).message).toContain(`${dataOf(0)} is empty`)
+  expect(await broker.health()).toMatchObject({ isLive: false, isReady: false })
+  expect(messages().join()).not.toContain('creating a new cluster')
+})
+
+test('the client runs transactions, and a KIP-848 group drops a dead member', async () => {
+  const { start } = await service(1)
+  const broker = await start(0)
+  await broker.ready()
+  await using producer = broker.client().producer({ transactionalId: 't' })
+  await producer.transaction(tx => tx.send({ topic: 'orders', messages: [{ value: 'a' }] }))
+  const options = { groupId: 'g', topics: ['orders'], fromBeginning: true, autoCommit: false }
+  // Like a killed one, a static member keeps its partitions until its session times out.
+  const dead = broker
+    .client()
+    .consumer({ ...options, groupProtocol: 'consumer', groupInstanceId: 'a' })
+  for await (const _ of dead.messages()) break
+  await dead.close()
+  expect(await read(broker, 1, 'consumer')).toEqual(['a'])
+  await using admin = broker.client().admin()
+  const [group] = await admin.describeConfigs({ resources: [{ type: 'group', name: 'g' }] })
+  expect(group?.configs.get('consumer.session.timeout.ms')?.value).toBe('4000')
+})
+
+test('a broker warns if it has users but its peer port needs no credentials', async () => {
+  const { start, messages } = await service(1)
+  await start(0, { peers: {}, users: [{ name: 'a', password: 'b' }] })
+  expect(messages().join()).toContain('the peer port has no authentication')
+})
+
+test('a broker without a client listener warns only of configs that have no effect', async () => {
+  const { start, entries } = await service(1)
+  await start(0, { config: { 'num.io.threads': 2, 'num.partitions': 2 } })
+  expect(entries.flatMap(({ configs }) => configs ?? [])).toEqual(['num.io.threads'])
+})
+
+test('closing an inline broker that has no majority ends the wait for it', async () => {
+  const { start } = await service(2)
+  const both = await Promise.all([start(0), start(1)])
+  await Promise.all(both.map(broker => broker.ready()))
+  await Promise.all(both.map(broker => broker.close()))
+  const alone = await start(0)
+  const waiting = expect(alone.ready()).rejects.toThrow('broker 0 was closed')
+  await alone.close()
+  await waiting
 })
 
 test('no cluster forms with another cluster id, or with bootstrap: false', async () => {

@@ -15,9 +15,26 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
 /** The session timeout of consumers inside a service, in ms. Kafka's minimum is 6 s. */
 export const serviceSessionMs = 4_000
 
+/** Members learn of a rebalance from a heartbeat, so this bounds the pause of each round, in ms. */
+export const serviceHeartbeatMs = 250
+
 /** For the instances of a service, where a crash takes a broker and its clients together. */
-export function serviceDefaults(voters: number): readonly (readonly [string, string])[] {
-  return [...defaultConfig(voters), ['group.min.session.timeout.ms', '1000']]
+export function serviceDefaults(
+  voters: number,
+  given: ReadonlyMap<string, string>,
+): readonly (readonly [string, string])[] {
+  // Both or neither, because the heartbeat interval must stay below the session timeout.
+  const session = [
+    ['group.consumer.session.timeout.ms', `${serviceSessionMs}`],
+    ['group.consumer.heartbeat.interval.ms', `${serviceHeartbeatMs}`],
+  ] as const
+  return [
+    ...defaultConfig(voters),
+    ['group.min.session.timeout.ms', '1000'],
+    ['group.consumer.min.session.timeout.ms', '1000'],
+    ['group.consumer.min.heartbeat.interval.ms', `${serviceHeartbeatMs}`],
+    ...(session.some(([name]) => given.has(name)) ? [] : session),
+  ]
 }
 
 /**

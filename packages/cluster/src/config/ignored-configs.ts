@@ -3,12 +3,16 @@
 import type { Logger } from '@klamm/base/env'
 import { isIgnoredAtStart, type ListenerPlan } from '@klamm/broker/config'
 
+/** A broker without a client listener still serves the clients of `startBroker`. */
+const inProcess = { name: '', protocol: 'PLAINTEXT' } as const
+
 export function warnOfIgnoredConfigs(
   config: ReadonlyMap<string, string>,
   listeners: readonly ListenerPlan[],
   openLog: () => Logger,
 ): void {
-  const configs = [...config.keys()].filter(name => isIgnoredAtStart(name, listeners)).sort()
+  const readers = listeners.length === 0 ? [inProcess] : listeners
+  const configs = [...config.keys()].filter(name => isIgnoredAtStart(name, readers)).sort()
   if (configs.length > 0) openLog().warn(noEffectWarning(configs), { configs })
 }
 

@@ -133,3 +133,27 @@ test('a secret that is too short is rejected without being shown', () => {
     /^peers\.secret \(KLAMM_BROKER_PEERS_SECRET\) must have at least 32 .* -hex 32'$/,
   )
 })
+
+test('a password of the wrong type is rejected without being shown', () => {
+  const tls = { keystore: 'a', truststore: 'b' }
+  for (const key of ['keystorePassword', 'keyPassword', 'truststorePassword']) {
+    expect(() => settingsOf({}, { peers: { tls: { ...tls, [key]: 123456 } } })).toThrow(
+      new RegExp(`^peers.tls.${key} must be a string$`),
+    )
+  }
+})
+
+test('HOSTNAME is not the name of the host if it is an address to listen on', () => {
+  for (const HOSTNAME of ['0.0.0.0', '127.0.0.1', '::1'])
+    expect(readEnvironment({ HOSTNAME }).hostname).toBeUndefined()
+})
+
+test('KIP-848 groups have a short session, unless the session or the heartbeat is set', () => {
+  const timesOf = (variables: Variables) =>
+    ['session.timeout', 'heartbeat.interval'].map(name =>
+      settingsOf(variables).config.get(`group.consumer.${name}.ms`),
+    )
+  expect(timesOf({})).toEqual(['4000', '250'])
+  const slow = { KLAMM_BROKER_CONFIG_GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS: '5000' }
+  expect(timesOf(slow)).toEqual([undefined, '5000'])
+})

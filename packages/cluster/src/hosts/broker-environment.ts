@@ -3,6 +3,7 @@
 // KLAMM_BROKER_CONFIG_LOG_RETENTION_HOURS. With the suffix _FILE, a variable names a file that has
 // the value.
 
+import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'
 import { excerpt, generalName, staticConfigNames } from '@klamm/broker/config'
@@ -60,7 +61,9 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
     }
   }
-  return { values, hostname: variables.HOSTNAME || undefined }
+  // Images of Next.js, for one, set HOSTNAME=0.0.0.0, which would make every instance broker 0.
+  const { HOSTNAME: name = '' } = variables
+  return { values, hostname: name === '' || isIP(name) !== 0 ? undefined : name }
 }
 
 function isOwn(name: string, text: string): boolean {

@@ -80,7 +80,9 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   }
   // Only the instances of a service can use a broker that has no client listener.
   const isOfService = sources.options !== undefined || listeners.length === 0
-  const defaults = (isOfService ? serviceDefaults : replicationDefaults)(voters.size)
+  const defaults = isOfService
+    ? serviceDefaults(voters.size, config)
+    : replicationDefaults(voters.size)
   return {
     brokerId: data.id,
     clusterId: data.cluster,

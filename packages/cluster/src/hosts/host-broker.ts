@@ -40,6 +40,7 @@ export class HostBroker {
   #opened: Promise<void> = Promise.resolve()
   #broker: Broker | undefined
   #isNewCluster = false
+  #error: Error | undefined
   #waitingLog: Timer | undefined
   #stopping: Promise<void> | undefined
 
@@ -58,6 +59,13 @@ export class HostBroker {
     warnOfIgnoredConfigs(settings.config, settings.listeners, () => log)
     if (settings.voters.size === 2) {
       log.warn('two voters tolerate no failure, because a majority needs both: use three')
+    }
+    const { users, peers } = settings
+    if (users.length > 0 && (peers.tls ?? peers.secrets) === undefined) {
+      log.warn(
+        'the peer port has no authentication, so any process that reaches it bypasses users and ' +
+          'ACLs: set peers.secret or peers.tls',
+      )
     }
     const registered = (id: number) => self.#broker && registeredAddress(self.#broker, id)
     const self: HostBroker = new HostBroker(
@@ -81,12 +89,16 @@ export class HostBroker {
 
   /** Resolves when the controller has unfenced the broker. Rejects if it fails or stops first. */
   async ready(): Promise<void> {
+    if (this.#error !== undefined) throw this.#error
     await Promise.race([this.#whenServing(), this.failure.then(error => Promise.reject(error))])
   }
 
   state(): NodeState {
+    const { brokerId } = this.#settings
+    if (this.#error !== undefined)
+      return { brokerId, report: undefined, trouble: `it crashed: ${this.#error.message}` }
     const report = this.#broker && nodeReport(this.#broker)
-    return { brokerId: this.#settings.brokerId, report, trouble: this.#waitingFor() }
+    return { brokerId, report, trouble: this.#waitingFor() }
   }
 
   /** Shuts down gracefully, see Broker. */
@@ -196,7 +208,8 @@ export class HostBroker {
   }
 
   #fail(error: unknown): void {
-    this.#failure.resolve(error instanceof Error ? error : new Error(String(error)))
+    this.#error ??= error instanceof Error ? error : new Error(String(error))
+    this.#failure.resolve(this.#error)
   }
 }
 

@@ -29,7 +29,7 @@ export interface HostEvents {
 export interface HostHandle {
   /** Rejects if the broker crashes or stops first. */
   ready(): Promise<void>
-  /** Never settles if the thread hangs or exits first. */
+  /** Never settles if the thread hangs or is stopped first. */
   state(): Promise<NodeState>
   /** Transfers leaderships, flushes and exits. */
   stop(): Promise<void>
@@ -53,14 +53,18 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     workerData: { host } satisfies HostThreadData,
     name: `klamm broker ${host.brokerId}`,
   })
+  /** Shared by concurrent callers. */
+  let asked: PromiseWithResolvers<NodeState> | undefined
+  const onFailure = (brokerId: number, error: Error): void => {
+    asked?.resolve({ brokerId, report: undefined, trouble: `it crashed: ${error.message}` })
+    events.onFailure(error)
+  }
   const node = new RemoteNode(
     host.brokerId,
     new ThreadBody(worker, nodeClock),
-    { onLog: events.onLog, onFailure: (_brokerId, error) => events.onFailure(error) },
+    { onLog: events.onLog, onFailure },
     nodeClock,
   )
-  /** Shared by concurrent callers. */
-  let asked: PromiseWithResolvers<NodeState> | undefined
   worker.on('message', (message: FromHost) => {
     if (message.kind !== 'state') return
     asked?.resolve(message.state)

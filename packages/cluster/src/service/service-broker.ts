@@ -209,7 +209,9 @@ export class ServiceBroker implements AsyncDisposable {
       this.#lastFailure = error
       this.#supervisor.recordCrash(this.id, error)
     }
-    const host = await launchHost(this.#mode, this.#settings, { onLog: this.#onLog, onFailure })
+    // If the directory is empty after a crash, the volume has gone and the cluster is not new.
+    const settings = { ...this.#settings, ...(this.#hasBeenReady && { mayBootstrap: false }) }
+    const host = await launchHost(this.#mode, settings, { onLog: this.#onLog, onFailure })
     this.#host = host
     this.#supervisor.started(this.id)
     host.ready().then(

@@ -4,15 +4,12 @@
 import { addressText, type Logger, type Network, NetworkError } from '@klamm/base/env'
 import { loadModule, nodeClock } from '@klamm/base/node'
 import type { ClientOwner, ConsumerOptions, Kafka, KafkaOptions } from '@klamm/client'
-import { serviceSessionMs } from '../config/config-defaults.ts'
+import { serviceHeartbeatMs, serviceSessionMs } from '../config/config-defaults.ts'
 import { type BrokerSettings, isWildcard } from '../hosts/broker-settings.ts'
 import type { PeerHosts } from '../hosts/peer-hosts.ts'
 import { peerNetwork } from '../hosts/peer-network.ts'
 
 export type ServiceClientOptions = Omit<KafkaOptions, 'brokers' | 'ssl' | 'sasl'>
-
-/** Members learn of a rebalance from a heartbeat, so this bounds the pause of each round, in ms. */
-const heartbeatIntervalMs = 250
 
 /** A new connection reads the key stores again if they were read this long ago, in ms. */
 const reloadMs = 60_000
@@ -51,7 +48,7 @@ function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K
   const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
   // Under KIP-848 the brokers set both.
   if ((sessionTimeoutMs ?? interval) !== undefined || groupProtocol === 'consumer') return given
-  return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs }
+  return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs: serviceHeartbeatMs }
 }
 
 export function clientNetwork(settings: BrokerSettings, log: Logger): Network {

@@ -1,5 +1,6 @@
 // Starts one broker inside a service, from the options and the environment.
 
+import { resolve } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger, LogLevel } from '@klamm/base/node'
 import { levelOf, logWriter } from '../config/application-logger.ts'
@@ -86,5 +87,7 @@ export async function startBroker(given: BrokerOptions = {}): Promise<ServiceBro
   const logLevel =
     options.logLevel ?? ('logLevel' in environment.values ? undefined : levelOf(logger))
   const settings = brokerSettings({ environment, options: { ...options, logLevel } })
-  return await ServiceBroker.start(mode, settings, onLog)
+  // The application may change its working directory before the broker is restarted.
+  const dataDirectory = resolve(settings.dataDirectory)
+  return await ServiceBroker.start(mode, { ...settings, dataDirectory }, onLog)
 }

@@ -28,6 +28,9 @@ const secretKeys = new Set<PropertyKey>([
   'metricsToken',
   'secret',
   'previousSecret',
+  'keystorePassword',
+  'keyPassword',
+  'truststorePassword',
 ])
 
 /** With a wrong separator, a secret becomes part of a key or of another setting's value. */
