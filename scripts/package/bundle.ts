@@ -39,6 +39,7 @@ const substitutes: Record<string, [string, string]> = {
   'Promise.withResolvers': [runtime('promises'), 'withResolvers'],
   'Promise.try': [runtime('promises'), 'promiseTry'],
   'Map.groupBy': [runtime('group-by'), 'groupBy'],
+  AbortController: [runtime('abort-controller'), 'Controller'],
   DisposableStack: [runtime('disposable-stacks'), 'SyncStack'],
   AsyncDisposableStack: [runtime('disposable-stacks'), 'AsyncStack'],
   __Err: [runtime('any-error'), 'AnyError'],

@@ -24,8 +24,21 @@ const [inline, worker] = await Promise.all([
   scenario(klamm, { mode: 'worker', dataDirectory: mkdtempSync('data-') }, 'lz4'),
 ])
 const closedInLoop = await closeInLoop()
+await concurrentTransactions()
 const changed = changes(before, snapshot())
 console.log(JSON.stringify({ inline, worker, differing, closedInLoop, changed }))
+
+/** Enough requests wait on one abort signal to exceed the listener limit of Node 20. */
+async function concurrentTransactions() {
+  const { startTestCluster } = await import('klamm/testing')
+  const cluster = await startTestCluster({ topics: { orders: {} } })
+  const commit = (_, i) => {
+    const producer = cluster.client().producer({ transactionalId: `t${i}` })
+    return producer.transaction(tx => tx.send({ topic: 'orders', messages: [{ value: 'a' }] }))
+  }
+  await Promise.all(Array.from({ length: 20 }, commit))
+  await cluster.close()
+}
 
 /** In virtual time, how many whole seconds `close` takes when the loop body calls it. */
 async function closeInLoop() {
