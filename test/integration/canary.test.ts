@@ -32,6 +32,7 @@ test('no password, key or token is in a log, an answer, a metric or an error', a
   const streams = [process.stdout, process.stderr].map(stream =>
     vi.spyOn(stream, 'write').mockImplementation(note),
   )
+  vi.spyOn(console, 'error').mockImplementation((...parts) => note(parts.join(' ')))
   try {
     await using cluster = await startCluster({
       mode: 'inline',
