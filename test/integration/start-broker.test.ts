@@ -123,11 +123,13 @@ test('a broker thread that crashes is restarted with its data', async () => {
   // The thread's handler throws on this.
   thread.postMessage(null)
   expect((await broker.health()).reasons.join()).toContain('it crashed')
-  await until(broker, 'it crashed and is restarting')
+  const crash = await eventually(
+    async () => entries.find(({ msg }) => msg === 'the broker crashed and will be restarted'),
+    'the crash in the log',
+  )
   await broker.ready()
   await send(broker, 'b')
   expect(await read(broker, 2)).toEqual(['a', 'b'])
-  const crash = entries.find(({ msg }) => msg === 'the broker crashed and will be restarted')
   expect(crash).toMatchObject({ level: 50, error: { type: 'TypeError' } })
 })
 
