@@ -5,7 +5,6 @@ import {
   klammVersion,
   supportedFeatures,
   transactionsEnabled,
-  transactionsV2Enabled,
   transactionVersion,
 } from '../records/features.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
@@ -72,18 +71,17 @@ test('before a level is reached, what it brings is refused', () => {
 
 test('transactions and consumer groups stay off until every broker supports them', () => {
   const c = new TestCluster()
-  const enabled = () =>
-    [transactionsEnabled, transactionsV2Enabled, consumerGroupsEnabled].map(is => is(c.image))
+  const enabled = () => [transactionsEnabled, consumerGroupsEnabled].map(is => is(c.image))
   c.register(1, { features: [...supportedFeatures] })
   c.register(2, { incarnation: 7, ...knowing(2) })
   expect(update(c, 1, { name: transactionVersion })).toContain('Broker 2 does not support')
-  expect(enabled()).toEqual([false, false, false])
+  expect(enabled()).toEqual([false, false])
   c.register(2, { incarnation: 7, features: [...supportedFeatures] })
   expect(update(c, 1, { name: transactionVersion })).toBe('NONE')
-  expect(enabled()).toEqual([true, false, false])
+  expect(enabled()).toEqual([true, false])
   expect(update(c, 1, { name: groupVersion })).toBe('NONE')
   for (const { name, maxLevel } of supportedFeatures)
     expect(update(c, maxLevel, { name })).toBe('NONE')
-  expect(enabled()).toEqual([true, true, true])
+  expect(enabled()).toEqual([true, true])
   expect(c.register(3, knowing(2)).error).toBe('UNSUPPORTED_VERSION')
 })

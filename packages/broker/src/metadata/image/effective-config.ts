@@ -1,7 +1,7 @@
 // Resolves effective configs from the dynamic config layers of an image.
 
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
-import { isTrue, numberOf, type TopicConfig, topicConfig } from '../../config/topic-config.ts'
+import { isTrue, numberOf } from '../../config/topic-config.ts'
 import type { MetadataImage } from './image.ts'
 
 const noConfigs: ReadonlyMap<string, string> = new Map()
@@ -28,14 +28,6 @@ export function clusterLayers(
   staticConfigs: ReadonlyMap<string, string>,
 ): BrokerLayers {
   return { broker: noConfigs, brokerDefault: image.configs.of('broker', ''), static: staticConfigs }
-}
-
-export function topicConfigOf(
-  image: MetadataImage,
-  topicName: string,
-  layers: BrokerLayers,
-): TopicConfig {
-  return topicConfig(image.configs.of('topic', topicName), layers)
 }
 
 /** The topic configs that affect leader elections. */

@@ -46,10 +46,6 @@ export function transactionsEnabled(image: Levels): boolean {
   return image.featureLevel(transactionVersion) >= 1
 }
 
-export function transactionsV2Enabled(image: Levels): boolean {
-  return image.featureLevel(transactionVersion) >= 2
-}
-
 export function consumerGroupsEnabled(image: Levels): boolean {
   return image.featureLevel(groupVersion) >= 1
 }
