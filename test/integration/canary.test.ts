@@ -29,9 +29,8 @@ test('no password, key or token is in a log, an answer, a metric or an error', a
     written.push(`${chunk}`)
     return true
   }
-  const streams = [process.stdout, process.stderr].map(stream =>
-    vi.spyOn(stream, 'write').mockImplementation(note),
-  )
+  for (const stream of [process.stdout, process.stderr])
+    vi.spyOn(stream, 'write').mockImplementation(note)
   vi.spyOn(console, 'error').mockImplementation((...parts) => note(parts.join(' ')))
   try {
     await using cluster = await startCluster({
@@ -80,7 +79,6 @@ test('no password, key or token is in a log, an answer, a metric or an error', a
       written.push(`${args.join(' ')} ended with ${code}`, out, err)
     }
   } finally {
-    for (const stream of streams) stream.mockRestore()
     vi.restoreAllMocks()
     rmSync(directory, { recursive: true })
   }

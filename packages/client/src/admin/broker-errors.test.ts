@@ -24,16 +24,19 @@ import {
   DescribeProducers,
   DescribeQuorum,
   DescribeTopicPartitions,
+  DescribeTransactions,
   DescribeUserScramCredentials,
   ElectLeaders,
   type ErrorName,
   errorCodes,
   IncrementalAlterConfigs,
+  InitProducerId,
   LeaveGroup,
   ListConfigResources,
   ListGroups,
   ListOffsets,
   ListPartitionReassignments,
+  ListTransactions,
   OffsetCommit,
   OffsetDelete,
   OffsetFetch,
@@ -187,6 +190,13 @@ const cases: readonly Case[] = [
     call: admin => admin.updateFeatures({ updates: [{ name: 'f', level: 1 }] }),
     answer: whole,
   },
+  { schema: ListTransactions, call: admin => admin.listTransactions(), answer: whole },
+  {
+    schema: DescribeTransactions,
+    call: admin => admin.describeTransactions(['a']),
+    answer: errorCode => ({ transactionStates: [{ transactionalId: 'a', errorCode }] }),
+  },
+  { schema: InitProducerId, call: admin => admin.fenceProducers(['a']), answer: whole },
   { schema: DescribeAcls, call: admin => admin.describeAcls(), answer: whole },
   {
     schema: CreateAcls,
@@ -267,5 +277,7 @@ test('there is a case for each API that the admin client asks', () => {
   // Those that are made of others, and those that ask nothing.
   const made = ['connect', 'close', 'listTopics', 'topics', 'fetchTopicOffsets', 'resetOffsets']
   const more = ['fetchTopicOffsetsByTimestamp', 'listGroupsByBroker', 'describeFeatures']
+  // transactions.test.ts covers these sequences of requests.
+  more.push('findHangingTransactions', 'abortTransaction')
   expect(calls.length - made.length - more.length).toBe(cases.length)
 })
