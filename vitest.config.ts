@@ -4,6 +4,7 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { filesBelow, readFile } from './scripts/repository.ts'
 import { LongestFirst } from './scripts/test-order.ts'
 
 /**
@@ -13,6 +14,15 @@ import { LongestFirst } from './scripts/test-order.ts'
 const sharedWorkers = {
   isolate: false,
   execArgv: ['--min-semi-space-size=128', '--max-semi-space-size=128', '--single-threaded-gc'],
+}
+
+const integration = filesBelow(['test/integration', 'test/compatibility'], ['.test.ts'])
+
+/** Other vendors' clients leave timers behind, and some tests observe the whole process. */
+function needsOwnProcess(path: string): boolean {
+  return /kafkajs|platformatic|interop\/|login-clients|spyOn|diagnostics_channel|memoryUsage|getActiveResources/.test(
+    readFile(path),
+  )
 }
 
 export default defineConfig({
@@ -56,7 +66,17 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'integration',
-          include: ['test/{integration,compatibility}/**/*.test.ts'],
+          include: integration.filter(path => !needsOwnProcess(path)),
+          isolate: false,
+          testTimeout: 300_000,
+          maxConcurrency: 15,
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'integration-isolated',
+          include: integration.filter(needsOwnProcess),
           testTimeout: 300_000,
           maxConcurrency: 15,
         },
