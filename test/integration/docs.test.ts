@@ -1,4 +1,4 @@
-// The snippets of the documentation run as they stand, and have the types that they say.
+// The snippets of the documentation type-check and run unchanged against the installed package.
 //
 // A block that begins with "```ts run" is a program; "```ts more" goes on with the one above it.
 // They find a cluster in KAFKA_BROKERS.
@@ -11,11 +11,12 @@ import { promisify } from 'node:util'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
+import { buildTimeoutMs, linkInstalledPackages } from './package/installed.ts'
 import { testCluster } from './test-cluster.ts'
 
 const run = promisify(execFile)
 
-/** Within this package, so that imports are found. */
+/** Within this package, so that other imports resolve. */
 const folder = fileURLToPath(new URL('./.cache/snippets/', import.meta.url))
 
 interface Program {
@@ -35,8 +36,9 @@ beforeAll(async () => {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   for (const { file, code } of programs) writeFileSync(file, code)
+  await linkInstalledPackages(folder)
   cluster = await testCluster({ durability: 'memory' })
-})
+}, buildTimeoutMs)
 
 afterAll(async () => {
   await cluster?.close()

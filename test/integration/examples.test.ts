@@ -1,7 +1,7 @@
 // The programs in examples/, started as their readers start them.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
+import { linkInstalledPackages } from './package/installed.ts'
 
 const running: Program[] = []
 
@@ -167,7 +168,15 @@ test('msk-shaped: the output matches its README, and no record is lost', { timeo
     }
     rmSync(TMPDIR, { recursive: true })
   })
-  const program = new Program('msk-shaped', { TMPDIR })
+  // It starts brokers about twenty times, so a copy runs on the installed package.
+  const original = fileURLToPath(new URL('../../examples/msk-shaped/', import.meta.url))
+  const copy = join(original, '.cache')
+  rmSync(copy, { recursive: true, force: true })
+  onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
+  for (const name of ['main.ts', 'certificate.ts', 'cluster.yaml'])
+    cpSync(join(original, name), join(copy, name))
+  await linkInstalledPackages(copy)
+  const program = new Program('msk-shaped/.cache', { TMPDIR })
   // KafkaJS has Node warn of its timers.
   expect([
     await program.ended,

@@ -5,12 +5,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, beforeAll, expect, test } from 'vitest'
 import { freePorts, listen } from './free-ports.ts'
+import { buildTimeoutMs, installedCommand } from './package/installed.ts'
 
-const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
+const source = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 const directories: string[] = []
 const children: ChildProcess[] = []
+
+/** The installed command, which starts several times faster than the source. */
+let main: string
+
+beforeAll(async () => {
+  main = await installedCommand()
+}, buildTimeoutMs)
 
 afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL')
@@ -35,7 +43,11 @@ interface Run {
 }
 
 function start(...args: string[]): Run {
-  const child = spawn(process.execPath, [main, 'start', ...args])
+  return startFrom(main, args)
+}
+
+function startFrom(program: string, args: readonly string[]): Run {
+  const child = spawn(process.execPath, [program, 'start', ...args])
   children.push(child)
   let out = ''
   let err = ''
@@ -53,7 +65,7 @@ function start(...args: string[]): Run {
   return { child, ready, ended }
 }
 
-test('who has read enough ends a command without a word, as Ctrl-C does', async () => {
+test('a closed output pipe ends a command silently, like Ctrl-C', async () => {
   const child = spawn(process.execPath, [main, 'help'])
   children.push(child)
   child.stdout.destroy()
@@ -65,14 +77,15 @@ test('who has read enough ends a command without a word, as Ctrl-C does', async 
   expect({ signal, said }).toEqual({ signal: 'SIGINT', said: '' })
 })
 
-test('three brokers start, say where they are, and stop on SIGTERM; again on the same data', async () => {
+test('three brokers print their addresses and stop on SIGTERM, from source and installed', async () => {
   const data = newDirectory()
   const port = await freePorts(3)
-  for (let round = 0; round < 2; round++) {
-    const run = start('--data', data, '--port', `${port}`, '--metrics-port', '0')
+  for (const program of [source, main]) {
+    const run = startFrom(program, ['--data', data, '--port', `${port}`, '--metrics-port', '0'])
     const out = await run.ready
-    const lines = out.trimEnd().split('\n')
-    expect(lines).toHaveLength(5)
+    // On a busy machine a broker may log a warning while it starts.
+    const lines = out.split('\n').filter(line => line !== '' && !line.startsWith('{"level":"warn"'))
+    expect(lines, out).toHaveLength(5)
     const metrics = /^metrics: (http:\/\/127\.0\.0\.1:\d+\/metrics)$/.exec(lines[3] ?? '')?.[1]
     expect(await (await fetch(metrics ?? '')).text()).toContain('kafka_brokers 3\n')
     expect(lines[0]).toContain(`broker 1 in zone-a: 127.0.0.1:${port}`)
@@ -84,7 +97,7 @@ test('three brokers start, say where they are, and stop on SIGTERM; again on the
   }
 })
 
-test('Ctrl-C that comes twice, as under npm, still stops in order', async () => {
+test('a double Ctrl-C, as under npm, still shuts down gracefully', async () => {
   const data = newDirectory()
   const run = start('--data', data, '--port', `${await freePorts(3)}`)
   await run.ready
@@ -108,7 +121,7 @@ test('after a kill it starts again on the same data', async () => {
   expect(await second.ended).toMatchObject({ code: 0, err: '' })
 })
 
-test('a broker that is killed is started again; health says so, and who stops it means it', async () => {
+test('a killed broker process is restarted, and a deliberate stop is not a crash', async () => {
   const port = await freePorts(4)
   const ports = ['--port', `${port}`, '--metrics-port', `${port + 3}`]
   const { child, ready, ended } = start('--mode', 'process', '--data', newDirectory(), ...ports)

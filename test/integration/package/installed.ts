@@ -3,7 +3,15 @@
 
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -42,6 +50,18 @@ export async function installedApplication(): Promise<string> {
   const { klamm, aliases } = await builtPackages()
   const packages = [klamm, ...aliases, '@types/node@20.19.43', '@opentelemetry/api@1.10.0']
   return await once('application', packages.join(), directory => npmInstall(directory, packages))
+}
+
+/**
+ * Makes programs in `directory` import the installed packages, which start several times faster
+ * than the source. Their other imports resolve in the directories above, as before.
+ */
+export async function linkInstalledPackages(directory: string): Promise<void> {
+  const modules = join(await installedApplication(), 'node_modules')
+  mkdirSync(join(directory, 'node_modules'), { recursive: true })
+  for (const name of ['klamm', '@klamm']) {
+    symlinkSync(join(modules, name), join(directory, 'node_modules', name))
+  }
 }
 
 /** The path of the installed `klamm` command. */
