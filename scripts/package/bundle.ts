@@ -64,13 +64,19 @@ export async function bundle(built: Package, directory: string): Promise<OutputC
   return chunks
 }
 
+function isExternal(built: Package, id: string, importer: string | undefined): boolean {
+  // Our tracing uses the application's optional copy; prom-client needs one in any case.
+  if (id === '@opentelemetry/api') return importer?.includes('prom-client') !== true
+  // lmdb is installed only for its native addon; see library-patches.ts.
+  return id !== 'lmdb' && built.dependencies.includes(id)
+}
+
 async function generate(built: Package): Promise<OutputChunk[]> {
   const programs = Object.entries(built.programs).map(([name, path]) => [`${name}-body`, path])
   await using build = await rolldown({
     cwd: repositoryRoot,
     input: { ...built.entries, ...Object.fromEntries(programs), ...built.modules },
-    // lmdb is installed only for its native addon; see library-patches.ts.
-    external: [...built.dependencies.filter(name => name !== 'lmdb'), '@opentelemetry/api'],
+    external: (id, importer) => isExternal(built, id, importer),
     plugins: [libraryPatches, plainMembers, errorsOfAnyRealm],
     transform: { target: 'node20.19', inject: substitutes },
     // See `codeSplitting`.

@@ -75,6 +75,13 @@ test('the package has no test helpers, and its declarations name no workspace pa
   expect(declarations.flatMap(name => read(name).match(internal) ?? [])).toEqual([])
 })
 
+test('only the tracing entry point needs the optional OpenTelemetry package', async () => {
+  const root = dirname(await installedCommand())
+  const needsIt = (name: string): boolean =>
+    readFileSync(join(root, name), 'utf8').includes('require("@opentelemetry/api")')
+  expect(globSync('*.js', { cwd: root }).filter(needsIt)).toEqual(['opentelemetry.js'])
+})
+
 test('publint and attw find no problem', async () => {
   const tarballs = await builtPackages()
   const publint = await import(join(await tool('publint', '0.3.25'), 'src', 'index-node.js'))

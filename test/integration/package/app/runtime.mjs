@@ -37,6 +37,7 @@ async function concurrentTransactions() {
     return producer.transaction(tx => tx.send({ topic: 'orders', messages: [{ value: 'a' }] }))
   }
   await Promise.all(Array.from({ length: 20 }, commit))
+  await cluster.metrics()
   await cluster.close()
 }
 
