@@ -1,5 +1,6 @@
 // AddOffsetsToTxn (25, KIP-98): adds a group's partition of __consumer_offsets to a transaction.
-// Sent by v1 producers before TxnOffsetCommit. v2 knows PRODUCER_FENCED (KIP-588).
+// Sent before TxnOffsetCommit by producers that use transaction protocol v1. Request v2 supports
+// PRODUCER_FENCED (KIP-588).
 
 import { AddOffsetsToTxn, type AddOffsetsToTxnRequest, errorCodes } from '@klamm/protocol'
 import { offsetsTopic } from '../coordinator/group/group-config.ts'

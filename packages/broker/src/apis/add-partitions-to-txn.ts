@@ -1,6 +1,6 @@
 // AddPartitionsToTxn (24, KIP-98): adds partitions to a transaction before its first batch there.
 //
-// Producers send up to v3; v2 knows PRODUCER_FENCED (KIP-588). From v4 on, partition leaders send
+// Producers send up to v3; v2 adds PRODUCER_FENCED (KIP-588). From v4 on, partition leaders send
 // it for several transactions, to verify a partition or to add it for a v2 producer (KIP-890).
 
 import {
@@ -60,7 +60,7 @@ async function run(needs: Needs, context: RequestContext, entry: Entry): Promise
   for (const { name, partitions: indexes } of topics) {
     for (const index of indexes) {
       if (problemWith(needs, context, name, index) !== undefined) {
-        // All partitions are added, or none.
+        // Either all partitions are added, or none is.
         return (topic, i) => problemWith(needs, context, topic, i) ?? 'OPERATION_NOT_ATTEMPTED'
       }
       partitions.set(name, (partitions.get(name) ?? new Set<number>()).add(index))
@@ -84,9 +84,9 @@ function problemWith(
   topic: string,
   partitionIndex: number,
 ): ErrorName | undefined {
-  // A broker has checked the producer's permissions itself.
+  // From v4 on, the sender is a broker, which has already checked the producer's permissions.
   if (apiVersion < 4 && !access.may('write', 'topic', topic)) return 'TOPIC_AUTHORIZATION_FAILED'
-  // Of the internal topics, only that of the offsets takes markers.
+  // __consumer_offsets is the only internal topic that can be part of a transaction.
   if (topic !== offsetsTopic && isInternalTopic(topic)) return 'INVALID_TOPIC_EXCEPTION'
   const partition = metadata.image.topics.byName(topic)?.partitions[partitionIndex]
   return partition === undefined ? 'UNKNOWN_TOPIC_OR_PARTITION' : undefined

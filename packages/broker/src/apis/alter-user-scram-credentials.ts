@@ -19,7 +19,7 @@ export const alterUserScramCredentials = handler({
   schema: AlterUserScramCredentials,
   versions: [0, 0],
   runsOn: 'controller',
-  // A repeated deletion fails with RESOURCE_NOT_FOUND.
+  // Not safe to retry: deleting a credential again fails with RESOURCE_NOT_FOUND.
   isRepeatable: false,
   async handle(
     { controller, decoyKey }: Needs,
@@ -64,7 +64,7 @@ function upserted({
   saltedPassword,
 }: AlterUserScramCredentialsRequest['upsertions'][number]): CredentialAlteration {
   const known = mechanismIn(mechanism)
-  // An unknown mechanism is rejected later, but must still look like an upsert.
+  // An unknown mechanism is rejected later. Build a credential anyway, to mark this as an upsert.
   const verifier = verifierOf(known ?? 'SCRAM-SHA-512', saltedPassword, { salt, iterations })
   return { user: name, mechanism: known ?? '', credential: credentialIn(verifier) }
 }

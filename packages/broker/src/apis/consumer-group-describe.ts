@@ -1,6 +1,6 @@
 // ConsumerGroupDescribe (69, KIP-848): the members and assignments of consumer groups. Admin
-// clients turn to DescribeGroups after GROUP_ID_NOT_FOUND or UNSUPPORTED_VERSION. v1 member type
-// (KIP-1099).
+// clients fall back to DescribeGroups after GROUP_ID_NOT_FOUND or UNSUPPORTED_VERSION. v1 adds the
+// member type (KIP-1099).
 
 import {
   ConsumerGroupDescribe,

@@ -40,7 +40,7 @@ export const createTopics = handler({
   },
   refuse: ({ topics }, errorCode) => ({
     throttleTimeMs: 0,
-    // A duplicate topic gets one result.
+    // A topic that is listed more than once gets only one result.
     topics: [...new Set(topics.map(({ name }) => name))].map(name => {
       return { ...emptyResult, name, errorCode }
     }),

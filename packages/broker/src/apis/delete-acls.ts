@@ -19,7 +19,7 @@ export const deleteAcls = handler({
   schema: DeleteAcls,
   versions: [1, 3],
   runsOn: 'controller',
-  // A repeated request would report no matching ACLs.
+  // Not safe to retry: a repeated request would report that no ACLs matched.
   isRepeatable: false,
   async handle(
     { controller }: Needs,

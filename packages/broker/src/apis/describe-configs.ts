@@ -48,7 +48,7 @@ export const describeConfigs = handler({
     const resources = once(request.resources, ({ configurationKeys, ...resource }) => {
       return JSON.stringify([resource.resourceType, resource.resourceName, configurationKeys ?? []])
     })
-    // A request may list the same resource again for each config key, so cache the lookups.
+    // A request may repeat a resource for each config key, so cache the lookups.
     const known = new Map<string, Found>()
     let groups = 0
     const results = resources.map(resource => {
@@ -141,7 +141,7 @@ function find(needs: Needs, { resourceType, resourceName: name }: Resource): Fou
         const asStarted = new Map([...layers.static, ...identityConfigs(image, brokerId)])
         return { kind: 'found', entries: brokerEntries({ ...layers, static: asStarted }) }
       }
-      // Only a broker itself knows its static configs.
+      // A broker's static configs are known only to that broker.
       const expected = `expected ${brokerId} or empty string, but received ${name}`
       return refused('INVALID_REQUEST', `Unexpected broker id, ${expected}`)
     }

@@ -54,7 +54,7 @@ export const describeTopicPartitions = handler({
   }),
 })
 
-/** The start of a page that begins within a topic. */
+/** The topic and partition at which a page starts, which may be in the middle of a topic. */
 interface Start {
   readonly topicName: string
   readonly partitionIndex: number

@@ -24,7 +24,7 @@ export const electLeaders = handler({
   schema: ElectLeaders,
   versions: [0, 2],
   runsOn: 'controller',
-  // Repeatable: a retry gets ELECTION_NOT_NEEDED, which clients treat as success.
+  // Safe to retry: a retry gets ELECTION_NOT_NEEDED, which clients treat as success.
   async handle(
     { controller }: Needs,
     _context,

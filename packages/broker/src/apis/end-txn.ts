@@ -1,4 +1,4 @@
-// EndTxn (26, KIP-98): commits or aborts a transaction. v2 knows PRODUCER_FENCED (KIP-588); v5
+// EndTxn (26, KIP-98): commits or aborts a transaction. v2 supports PRODUCER_FENCED (KIP-588); v5
 // bumps the producer's epoch and returns it (KIP-890).
 
 import { EndTxn, type EndTxnRequest } from '@klamm/protocol'

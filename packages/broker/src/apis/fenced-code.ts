@@ -2,7 +2,7 @@
 
 import { type ErrorName, errorCodes } from '@klamm/protocol'
 
-/** Clients from before KIP-588 know fencing as INVALID_PRODUCER_EPOCH. */
+/** Clients that predate KIP-588 expect INVALID_PRODUCER_EPOCH when they are fenced. */
 export function fencedCode(error: ErrorName, knowsFenced: boolean): number {
   return errorCodes[error === 'PRODUCER_FENCED' && !knowsFenced ? 'INVALID_PRODUCER_EPOCH' : error]
 }

@@ -39,7 +39,7 @@ type PartitionResponse = TopicResponse['partitions'][number]
 /** Upper bound on a request's `maxWaitMs`. */
 const longestWaitMs = 5 * 60_000
 
-/** The bound for large requests, which hold memory that other requests need. */
+/** Upper bound on `maxWaitMs` for large requests, which hold memory that other requests need. */
 const longestWaitOfLargeMs = 500
 
 export const fetch: Handler<Needs, typeof Fetch> = handler({
@@ -91,7 +91,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       parkedFetches,
       leaderOnly: context.apiVersion < 11,
       consumerZone: consumerZoneOf(request, metadata.image),
-      // Followers bypass the pool: they fetch only a few MiB, and clients must not starve them.
+      // Followers bypass the memory pool: they fetch only a few MiB, and must not be starved.
       memory: context.listener === 'peer' ? undefined : needs.responseMemory,
       signal: context.signal,
     })
@@ -124,7 +124,9 @@ function followerOf(request: FetchRequest, context: RequestContext): FollowerId 
   }
 }
 
-/** The consumer's zone and those of unfenced brokers: consumers are never sent to a fenced one. */
+/**
+ * The zones of the consumer and of unfenced brokers. A consumer is never sent to a fenced broker.
+ */
 function consumerZoneOf({ rackId: name }: FetchRequest, image: Image) {
   if (name === '') return undefined
   const zoneOf = new Map<number, string>()
@@ -242,7 +244,7 @@ function partitionResponse(
         : { epoch: divergingEpoch.leaderEpoch, endOffset: divergingEpoch.endOffset },
     currentLeader: leaderHint(isElsewhere ? located.image : undefined),
     snapshotId: noSnapshot,
-    // Some clients apply the list whatever their isolation level.
+    // Some clients would filter by this list even under read_uncommitted.
     abortedTransactions: request.isolationLevel === 1 ? data.abortedTransactions : null,
     preferredReadReplica: data.preferredReadReplica,
     records: data.chunks,

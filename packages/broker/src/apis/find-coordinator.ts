@@ -91,7 +91,9 @@ function noCoordinator(key: string, error: ErrorName): Coordinator {
   return { key, nodeId: -1, host: '', port: -1, errorCode: errorCodes[error], errorMessage: null }
 }
 
-/** Before v4 there is one coordinator, in the response itself. */
+/**
+ * Before v4, the response has no coordinator list: its top-level fields describe one coordinator.
+ */
 function response(
   coordinators: readonly Coordinator[],
   apiVersion: number,

@@ -1,7 +1,7 @@
 // InitProducerId (22, KIP-98): gives a producer its id and epoch. With a transactional id, it goes
 // to that id's coordinator, and fences earlier producers.
 //
-// v3 can bump the epoch of a running producer (KIP-360); v4 knows PRODUCER_FENCED (KIP-588).
+// v3 can bump the epoch of a running producer (KIP-360); v4 adds PRODUCER_FENCED (KIP-588).
 
 import { errorCodes, InitProducerId, type InitProducerIdResponse } from '@klamm/protocol'
 import { type Handler, handler } from '../request/handler.ts'

@@ -31,7 +31,7 @@ export const leaveGroup = handler({
     const { groupId } = request
     const reply = await groups.leaveGroup({ groupId, members: leaving }, context.signal)
     if (!isBatch) {
-      // The error of the one member is the error of the request.
+      // Older versions have a single member, whose error becomes the top-level error.
       const error = reply.members[0]?.error ?? 'NONE'
       return { throttleTimeMs: 0, errorCode: errorCodes[error], members: [] }
     }

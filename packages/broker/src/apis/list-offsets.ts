@@ -75,7 +75,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
       }
     }
     return responseFor(request, question => {
-      const found = present(answers.get(question), 'every partition has an answer')
+      const found = present(answers.get(question), 'every partition must have a result')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
       // Makes the client refresh its metadata instead of retrying on this broker.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')

@@ -22,7 +22,7 @@ type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'confirmNotFenced'>
 type GroupResponse = OffsetFetchResponse['groups'][number]
 type TopicResponse = GroupResponse['topics'][number]
 
-/** One group of a request, in whichever form the version has it. */
+/** One group of a request, in a form that is independent of the API version. */
 interface RequestedGroup {
   readonly groupId: string
   readonly memberId?: string | null
@@ -41,7 +41,7 @@ export const offsetFetch = handler({
   versions: [1, 10],
   async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
     const asked = once(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
-    // This read does not wait for replication, so a deposed coordinator could return stale offsets.
+    // This read does not wait for replication, so a former coordinator could return stale offsets.
     const isUnfenced = await needs.confirmNotFenced(context.signal)
     const groups = isUnfenced
       ? asked.map(group => fetchGroup(needs, context, group, request.requireStable))
@@ -54,7 +54,7 @@ export const offsetFetch = handler({
   },
 })
 
-/** Before v8 there is one group, in the request itself. */
+/** Before v8, the request has no group list: its top-level fields describe one group. */
 function groupsOf(request: OffsetFetchRequest, apiVersion: number): readonly RequestedGroup[] {
   if (apiVersion >= 8) return request.groups
   const topics = request.topics?.map(topic => ({ ...topic, topicId: zeroUuid })) ?? null

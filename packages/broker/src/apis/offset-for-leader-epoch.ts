@@ -40,7 +40,7 @@ function answer(
   if (currentLeaderEpoch > leader.leaderEpoch) {
     return without(index, errorCodes.UNKNOWN_LEADER_EPOCH)
   }
-  // A client without an epoch must not be led to believe that the log was truncated.
+  // Return no offset to a client without an epoch, which could mistake it for log truncation.
   const end = leaderEpoch < 0 ? undefined : partition.endOfEpoch(leaderEpoch)
   if (end === undefined) return without(index, errorCodes.NONE)
   return { errorCode: errorCodes.NONE, partition: index, ...end }

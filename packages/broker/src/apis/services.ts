@@ -38,8 +38,8 @@ export interface BrokerServices {
   readonly transactions: TransactionCoordinator
   readonly partitions: PartitionLookup
   /**
-   * Confirms that this broker has not unknowingly lost leadership. If false, a handler must not
-   * report that data does not exist.
+   * Confirms that this broker has not lost leadership without noticing. If it returns false, a
+   * handler must not report that data does not exist.
    */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly recordWork: RecordWork

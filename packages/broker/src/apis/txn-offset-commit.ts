@@ -43,12 +43,12 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
-    // The ACL check has passed unknown topic ids, and they may become known during the wait.
+    // Unknown topic ids skipped the ACL check, and they may become known during the wait.
     const isKnown = ({ topicId }: { readonly topicId: string }) =>
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
-    // No await from here to the append: offsets after the marker would stay pending for ever.
+    // No await from here to the append: offsets appended after the marker would stay pending.
     const isOutdated = !verified.holds() || unchecked.some(isKnown)
     const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {
@@ -72,7 +72,7 @@ export const txnOffsetCommit = handler({
   refuse: (request, errorCode) => commitResponse(request.topics, () => errorCode),
 })
 
-/** Every client retries after this error, without looking for another group coordinator. */
+/** All clients retry after this error, without looking up the group coordinator again. */
 const retriable = 'COORDINATOR_LOAD_IN_PROGRESS'
 
 function errorFor(error: ErrorName, apiVersion: number): ErrorName {

@@ -17,7 +17,7 @@ const blockTimeoutMs = 5_000
 export class ProducerIds implements ProducerIdSource {
   readonly #options: ProducerIdsOptions
   #nextId = 0
-  /** Exclusive. */
+  /** The end of the block (exclusive). */
   #blockEnd = 0
   #fetching: Promise<void> | undefined
   readonly #stop = new AbortController()
@@ -70,7 +70,7 @@ export class ProducerIds implements ProducerIdSource {
   }
 }
 
-/** An error that clients retry. */
+/** Creates an error that clients treat as retriable. */
 function unavailable(message: string): KafkaError {
   return new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message)
 }

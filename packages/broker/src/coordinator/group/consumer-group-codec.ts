@@ -171,7 +171,7 @@ function loadedAssignment(stored: StoredAssignment): MemberAssignment {
   return {
     epoch: memberEpoch,
     previousEpoch: stored.previousMemberEpoch,
-    // A state of a later release is reconciled again.
+    // An unknown state, written by a later release, makes the member reconcile again.
     state: memberStates[stored.state] ?? 'unreleased',
     assigned: loaded(stored.assignedPartitions),
     revoking: loaded(stored.partitionsPendingRevocation),

@@ -102,7 +102,7 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
     topicId: topicId ?? zeroUuid,
     taggedExpireTimestamp: expireWallMs ?? -1,
   }
-  // The oldest version that holds every field: only v4 has a topic id, and v3 has no expiry.
+  // Use the oldest version that fits: only v4 has a topic id, and v3 has no expiry time.
   if (topicId !== undefined) return encodeOffsetCommitValue(message, 4)
   return encodeOffsetCommitValue(message, expireWallMs === undefined ? 3 : 1)
 }
@@ -142,7 +142,7 @@ function encodeGroup(record: GroupMetadataRecord): Uint8Array {
       runId: member.runId ?? '',
     })),
   }
-  // The oldest version that holds every field: only v4 has tagged fields.
+  // Use the oldest version that fits: only v4 has tagged fields.
   const isSimple = message.members.every(({ protocols, runId }) => {
     return protocols.length === 0 && runId === ''
   })

@@ -32,7 +32,7 @@ export function groupConfig(layers: BrokerLayers): GroupConfig {
   }
 }
 
-/** Kafka also accepts the names of its classes. */
+/** Kafka also accepts its assignors' Java class names. */
 const assignorNames: ReadonlyMap<string, AssignorName> = new Map([
   ['uniform', 'uniform'],
   ['range', 'range'],

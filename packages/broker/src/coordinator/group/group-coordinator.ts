@@ -28,7 +28,9 @@ import type {
 } from './core/types.ts'
 
 export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
-  /** The client runs in the process that owns the cluster, and ends with it. */
+  /**
+   * Whether the client runs in the process that owns the cluster, and so exits with the cluster.
+   */
   readonly isInProcess?: boolean
 }
 
@@ -69,13 +71,13 @@ export interface GroupCoordinator {
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedGroup[]>
-  /** The same for consumer groups (KIP-848). */
+  /** Like the method above, for consumer groups (KIP-848). */
   describeConsumerGroups(
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedConsumerGroup[]>
   /** The groups that this broker coordinates. Rejects while any shard is loading. */
   listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]>
-  /** One per group, in order. */
+  /** One result per requested group, in request order. */
   deleteGroups(groupIds: readonly string[], signal: AbortSignal): Promise<readonly DeletedGroup[]>
 }

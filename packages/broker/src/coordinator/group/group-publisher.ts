@@ -1,4 +1,4 @@
-// Notifies the group coordinator of metadata changes: deleted topics, configs, and all others.
+// Notifies the group coordinator of metadata changes, including topic deletions and config changes.
 
 import type { MetadataChanges, MetadataImage } from '../../metadata/index.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'

@@ -50,7 +50,7 @@ export interface GroupServiceOptions extends CoordinatorContext {
   readonly runId?: string | undefined
 }
 
-/** A longer client or instance id is left out of the member id, which must fit in 32767 bytes. */
+/** A longer client or instance id is omitted from the member id, which must fit in 32767 bytes. */
 const maxMemberNameLength = 10_000
 
 export class GroupService implements GroupCoordinator, AsyncDisposable {

@@ -5,7 +5,10 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import type { PatternRequest } from './core/consumer/types.ts'
 import { compilePattern } from './topic-pattern.ts'
 
-/** Pattern size times name length, per event loop iteration. At least one name is matched. */
+/**
+ * The work limit per event loop iteration, as pattern size times name length. At least one name is
+ * always matched.
+ */
 const stepsPerTurn = 200_000
 
 export interface PatternResolverOptions {
@@ -30,7 +33,7 @@ export interface Resolution {
  */
 export class PatternResolver {
   readonly #options: PatternResolverOptions
-  /** The latest waiting request for each pattern of each group. */
+  /** The latest pending request for each pattern of each group. */
   readonly #latest = new Map<string, PatternRequest>()
   #last: Promise<unknown> = Promise.resolve()
 

@@ -6,7 +6,7 @@ import { excerpt } from '../../config/definition.ts'
 import { maxPatternSize } from '../../limits.ts'
 
 export interface TopicPattern {
-  /** An estimate of the steps needed for each character of a name. */
+  /** The estimated number of matching steps per character of a topic name. */
   readonly size: number
   /** Whether the pattern matches the whole name. */
   matches(name: string): boolean

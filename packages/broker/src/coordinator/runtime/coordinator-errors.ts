@@ -24,7 +24,7 @@ export function coordinatorError(error: ErrorName): ErrorName {
   }
 }
 
-/** The reverse, for WriteTxnMarkers, whose sender handles partition errors. */
+/** Maps a coordinator error to a partition error, which the sender of WriteTxnMarkers expects. */
 export function markerError(error: ErrorName): ErrorName {
   switch (error) {
     case 'NOT_COORDINATOR':

@@ -14,7 +14,7 @@ import { PartitionShardLog } from './partition-shard-log.ts'
 import { type ShardCodec, ShardDriver, type ShardState } from './shard-driver.ts'
 import type { ShardLog } from './shard-log.ts'
 
-/** What all coordinators of one broker share. */
+/** The dependencies shared by all coordinators of one broker. */
 export interface CoordinatorContext {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>
   readonly image: () => MetadataImage
@@ -27,7 +27,9 @@ export interface CoordinatorRuntimeOptions<M, Operation, Entry, Request>
   extends CoordinatorContext {
   readonly topic: string
   readonly codec: ShardCodec<Entry>
-  /** Creates the empty machine of a shard. Its epoch is the leader epoch of its partition. */
+  /**
+   * Creates a shard's empty state machine. The epoch is the leader epoch of the shard's partition.
+   */
   readonly createMachine: (coordinatorEpoch: number) => M
   /** See `ShardDriverOptions`. Read when a shard starts. */
   readonly commitTimeoutMs: () => number
@@ -99,17 +101,19 @@ export class CoordinatorRuntime<
     this.#closing.add(closing)
   }
 
-  /** Passes a metadata change to the machines of all active shards. */
+  /** Passes a metadata change to the state machines of all active shards. */
   metadataChanged(changes: MetadataChanges): void {
     for (const shard of this.#shards.values()) shard.metadataChanged(changes)
   }
 
-  /** The machines of all shards, loading ones included. Only their shards may change them. */
+  /** The state machines of all shards, including loading ones. Callers must not modify them. */
   machines(): Iterable<M> {
     return this.#machines.values()
   }
 
-  /** The partition that owns `key`. Throws COORDINATOR_NOT_AVAILABLE without the topic. */
+  /**
+   * The partition that owns `key`. Throws COORDINATOR_NOT_AVAILABLE if the topic does not exist.
+   */
   partitionFor(key: string): number {
     const count = this.#partitionCount
     if (count > 0) return shardPartition(key, count)
@@ -131,7 +135,10 @@ export class CoordinatorRuntime<
     return shard === undefined ? Promise.reject(notCoordinator()) : shard.run(make, signal)
   }
 
-  /** Runs a listing on every shard and joins the results. Rejects while any shard is loading. */
+  /**
+   * Runs a list operation on every shard and merges the results. Rejects while any shard is
+   * loading.
+   */
   async runOnAll<Item>(
     make: (ticket: Ticket<readonly Item[]>) => Operation,
     signal: AbortSignal,

@@ -58,7 +58,7 @@ export class PartitionShardLog implements ShardLog {
     for (const { key, value } of records) {
       builder.append({ key, value, headers: [], timestamp: wallMs })
       if (builder.sizeInBytes <= maxOpenedBatchBytes) continue
-      // The next coordinator could not read it.
+      // The next coordinator would be unable to read a batch this large.
       throw new KafkaError('MESSAGE_TOO_LARGE', `the batch exceeds ${maxOpenedBatchBytes} bytes`)
     }
     const isLarge = builder.sizeInBytes > this.#partition.config.maxMessageBytes

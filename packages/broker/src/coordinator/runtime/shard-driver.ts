@@ -38,8 +38,8 @@ export interface ShardDriverOptions<Operation, Entry, Change, Request = never> {
   /** Resolves in a later event loop iteration, when this shard may continue loading. */
   readonly nextTurn: () => Promise<void>
   /**
-   * Performs an outgoing request of the machine, and resolves with the operation that reports its
-   * result, if any. It must handle all failures itself. `signal` aborts when the shard closes.
+   * Performs an outgoing request of the state machine, and resolves with the operation that reports
+   * its result, if any. It must handle all failures itself. `signal` aborts when the shard closes.
    */
   readonly send?:
     | ((request: Request, signal: AbortSignal) => Promise<Operation | undefined>)
@@ -78,7 +78,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
   #state: ShardState = 'loading'
   #requestCount = 0
   #resultCount = 0
-  /** Scheduled while loading. */
+  /** The operations that were scheduled while the shard was loading. */
   #scheduled: { readonly key: string; readonly operation: Operation }[] = []
   #isAwaitingCommits = false
   #timer: Timer | undefined
@@ -222,7 +222,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     const { producerId, producerEpoch } = header
     const at = this.#at
     if (isControlBatch(header)) {
-      // Compaction may keep the header of a marker without its record.
+      // Compaction may remove a marker's record but keep its batch header.
       const marker = header.recordCount === 0 ? undefined : readMarker(batch, header)
       if (marker !== undefined) this.#shard.loadMarker({ producerId, producerEpoch, ...marker }, at)
       return
@@ -275,7 +275,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     this.#arm()
   }
 
-  /** The result runs like a timer, so that it is retried if its records cannot be appended. */
+  /** Schedule the result like a timer, so that it is retried if its records cannot be appended. */
   #send(request: Request): void {
     const send = present(this.#options.send, 'a machine with outgoing requests must have a sender')
     this.#scope.spawn('send coordinator request', async signal => {

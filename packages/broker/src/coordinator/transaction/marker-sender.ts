@@ -1,5 +1,5 @@
 // Writes the markers of ended transactions: sends WriteTxnMarkers to the current leader of each
-// partition, one request per broker for all markers that are ready, and retries without end.
+// partition, one request per broker for all markers that are ready, and retries indefinitely.
 
 import {
   type Clock,
@@ -53,7 +53,7 @@ interface Part {
 }
 
 /**
- * Longer than the leader waits. Its response then names the partitions that need a retry, and
+ * Longer than the leader's own timeout, so that its response names the partitions to retry, and
  * abandoned requests do not pile up on the connection, which Raft and replication share.
  */
 const requestTimeoutMs = markerTimeoutMs + 1_000
@@ -65,7 +65,7 @@ const retryDelayMs = { first: 5, max: 500 } as const
  */
 const maxPartitionsPerRequest = 2_000
 
-/** A job is logged after this many attempts, which takes a few seconds: more than a fail-over. */
+/** Log a job after this many attempts, which take a few seconds: longer than a failover. */
 const attemptsBeforeWarning = 16
 const warningPauseMs = 30_000
 
@@ -74,7 +74,7 @@ export class MarkerSender implements AsyncDisposable {
   readonly #scope: TaskScope
   readonly #warnings: LogThrottle
   readonly #jobs = new Set<Job>()
-  /** What the next flush sends, by broker id. */
+  /** The markers to send in the next flush, by broker id. */
   #queued = new Map<number, Part[]>()
   /** Cancels each request in flight and each pending retry. */
   readonly #pending = new Set<AbortController>()
@@ -241,7 +241,7 @@ function splitIntoRequests(parts: readonly Part[]): Part[][] {
   return requests
 }
 
-/** INVALID_PRODUCER_EPOCH is final too: the partition has seen a later epoch of the producer. */
+/** INVALID_PRODUCER_EPOCH is not retried either: the partition has seen a later producer epoch. */
 function noteResults(
   job: Job,
   result: WriteTxnMarkersResponse['markers'][number] | undefined,

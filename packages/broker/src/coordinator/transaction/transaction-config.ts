@@ -25,7 +25,7 @@ export function transactionsTopicSpec(config: ReadonlyMap<string, string>): Topi
       ['compression.type', 'producer'],
       ['min.insync.replicas', `${number('transaction.state.log.min.isr')}`],
       ['segment.bytes', `${number('transaction.state.log.segment.bytes')}`],
-      // A lost Prepare record could give one transaction both outcomes.
+      // Losing a Prepare record could cause a transaction to be both committed and aborted.
       ['unclean.leader.election.enable', 'false'],
     ]),
   }

@@ -36,7 +36,9 @@ export interface GroupContext {
   /** The current run of an embedded cluster; see `JoinRequest`. */
   readonly runId: string | undefined
   readonly consumerProtocol: ConsumerProtocol
-  /** A number that changes whenever topic names, partition counts or permissions may have. */
+  /**
+   * A number that changes whenever topic names, partition counts or permissions may have changed.
+   */
   metadataVersion(): number
   topicByName(name: string): Topic | undefined
   topicById(topicId: string): Topic | undefined

@@ -94,7 +94,7 @@ export class Effects {
     this.#answers.push(refusal(ticket, error))
   }
 
-  /** Delays the responses until all appended records, which they may reflect, are committed. */
+  /** Delays the responses until all appended records are committed, as they may depend on them. */
   waitForAppended(): void {
     this.#waitsForAppended = true
   }

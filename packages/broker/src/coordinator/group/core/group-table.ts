@@ -1,4 +1,4 @@
-// The groups of one shard, of all types. This is the only place that finds out a group's type: an
+// The groups of one shard, of all types. This is the only place that determines a group's type: an
 // operation gets the handle of its group from here, or converts the group to the type it needs.
 
 import { assert, unreachable } from '@klamm/base'

@@ -163,7 +163,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
       failure === undefined
         ? this.table.consumerHeartbeat(operation, effects)
         : failedHeartbeat(failure)
-    // Any news may come from records that an earlier request appended and that could still be lost.
+    // An error, assignment or leave may reflect uncommitted records of an earlier request.
     const isNews = reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
     if (isNews) effects.waitForAppended()
     effects.answer(operation.ticket, reply)

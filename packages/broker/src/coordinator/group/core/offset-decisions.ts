@@ -36,7 +36,7 @@ export function commit(offsets: Offsets, operation: CommitOperation, effects: Ef
   if (producer !== undefined) {
     for (const { partitions } of request.topics) leftBytes -= partitions.length * openOffsetBytes
     if (leftBytes < 0) {
-      // Retriable: other transactions end and free their memory.
+      // The error is retriable: memory is freed when other transactions end.
       effects.refuse(ticket, 'COORDINATOR_NOT_AVAILABLE')
       return
     }
@@ -166,7 +166,7 @@ export function deleteTopicOffsets(
   let count = 0
   for (const groupId of offsets.groupIds()) {
     for (const partition of offsets.partitions(groupId, topic)) {
-      // A tombstone deletes all of them, including one for a recreated topic.
+      // A tombstone deletes all of the partition's offsets, even one for a recreated topic.
       const values = offsets.candidates(groupId, topic, partition)
       if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
       if (count === maxTombstonesPerBatch) {

@@ -45,7 +45,7 @@ export class Offsets {
   readonly #groups = new Map<string, Topics>()
   /** Producer id → the cells for which its open transaction has an offset. */
   readonly #transactions = new Map<number, Set<Cell>>()
-  /** For each marker that is appended but not committed, the records that it put into effect. */
+  /** For each marker that is appended but not committed, the records that took effect with it. */
   readonly #markers: OffsetCommitRecord[][] = []
   #sequence = 0
   #heldBytes = 0
@@ -64,7 +64,7 @@ export class Offsets {
     for (const producerId of [...(cell.open?.keys() ?? [])]) this.#close(cell, producerId)
   }
 
-  /** Holds the record until the marker of its producer. */
+  /** Holds the record until its producer's transaction marker is appended. */
   replayTransactional(record: OffsetCommitRecord, producerId: number): void {
     const cell = this.#cell(record)
     this.#close(cell, producerId)
@@ -117,7 +117,8 @@ export class Offsets {
   }
 
   /**
-   * The offsets that the partition may end up with: the appended one, and those of transactions.
+   * The offsets that may become the partition's final offset: the appended one, and those of open
+   * transactions.
    */
   candidates(groupId: string, topic: string, partition: number): CommittedOffset[] {
     const cell = this.#groups.get(groupId)?.get(topic)?.get(partition)

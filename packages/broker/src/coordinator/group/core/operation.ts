@@ -126,7 +126,7 @@ export interface TopicDeletedOperation {
 
 export type GroupOperation = RequestOperation | TimerOperation
 
-/** The operations that every type of group decides in its own way. */
+/** The operations that each group type implements differently. */
 export type MemberOperation = Extract<
   GroupOperation,
   { readonly groupId: string } | { readonly kind: 'join' | 'sync' | 'heartbeat' | 'leave' }

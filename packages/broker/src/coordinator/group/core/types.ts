@@ -83,11 +83,11 @@ export interface JoinedMember {
 export interface JoinReply {
   readonly error: ErrorName
   readonly memberId: string
-  /** -1 with an error. */
+  /** -1 if the response has an error. */
   readonly generationId: number
   readonly protocolType: string | undefined
   readonly protocolName: string | undefined
-  /** Empty with an error. */
+  /** Empty if the response has an error. */
   readonly leader: string
   readonly skipAssignment: boolean
   /** All members in the leader's response; empty in the others. */
@@ -102,7 +102,7 @@ export interface SyncRequest {
   /** Checked when given (KIP-559; version 5 and later). */
   readonly protocolType: string | undefined
   readonly protocolName: string | undefined
-  /** From the leader only. */
+  /** Sent only by the group leader. */
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[]
 }
 
@@ -132,7 +132,7 @@ export interface LeavingMember {
 }
 
 export interface LeaveReply {
-  /** One per member of the request, in its order. */
+  /** One result per member in the request, in request order. */
   readonly members: readonly {
     readonly memberId: string
     readonly groupInstanceId: string | undefined
@@ -152,8 +152,8 @@ export interface OffsetCommitRequest {
   /** How long to retain the offsets (versions 2 to 4); undefined uses the broker's config. */
   readonly retentionMs: number | undefined
   /**
-   * The client knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (OffsetCommit v9, TxnOffsetCommit
-   * v6). Others get ILLEGAL_GENERATION.
+   * Whether the client supports GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (OffsetCommit v9,
+   * TxnOffsetCommit v6). Other clients get ILLEGAL_GENERATION.
    */
   readonly knowsGroupIdNotFound: boolean
   /** Set for a commit in this producer's transaction, which the caller must have verified. */
@@ -169,13 +169,13 @@ export interface OffsetCommitRequest {
 export interface OffsetCommitPartition {
   readonly partition: number
   readonly offset: number
-  /** -1: unknown. */
+  /** -1 if unknown. */
   readonly leaderEpoch: number
   readonly metadata: string
 }
 
 export interface OffsetCommitReply {
-  /** The topics and partitions of the request, in its order. */
+  /** The topics and partitions of the request, in request order. */
   readonly topics: readonly {
     readonly topic: string
     readonly partitions: readonly { readonly partition: number; readonly error: ErrorName }[]
@@ -215,7 +215,8 @@ export interface FetchedOffset {
   readonly leaderEpoch: number
   readonly metadata: string
   /**
-   * With `requireStable`: an open transaction has an offset for the partition, so none is given.
+   * Set with `requireStable` if an open transaction has an offset for the partition. No offset is
+   * returned in that case.
    */
   readonly isUnstable?: true
 }
@@ -235,7 +236,7 @@ export interface OffsetDeleteReply {
 
 export interface DescribedGroup {
   readonly groupId: string
-  /** GROUP_ID_NOT_FOUND comes with the state Dead. */
+  /** If the error is GROUP_ID_NOT_FOUND, the state is Dead. */
   readonly error: ErrorName
   /** Empty if the error prevented looking up the group. */
   readonly state: GroupStateName | ''

@@ -39,7 +39,7 @@ export function refusal(ticket: Ticket<unknown>, error: ErrorName): Answer {
 /** Sets or resets the timer `key`, or cancels it if there is no deadline. */
 export interface TimerChange<Operation> {
   readonly key: string
-  /** Monotonic. */
+  /** In monotonic time. */
   readonly deadlineMs: number | undefined
   /** The operation to run at the deadline. */
   readonly operation: Operation | undefined
@@ -75,7 +75,7 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
   readonly waitsForAppended: boolean
   /** If set, `records` are appended as a transactional batch of this producer. */
   readonly producer?: Producer | undefined
-  /** Outgoing requests. Released like `answers`, but never time out. */
+  /** Outgoing requests. They are sent at the same point as `answers`, but never time out. */
   readonly requests?: readonly Request[]
   /** Operations to run as soon as the outcome of `decide` is applied, such as held requests. */
   readonly followUps?: readonly Operation[]

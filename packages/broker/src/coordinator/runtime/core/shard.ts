@@ -31,7 +31,10 @@ export interface Machine<Operation, Entry, Change, Request = never> {
     at: Instant,
     producer?: Producer,
   ): Outcome<Operation, Entry, Change, Request>
-  /** Like `replay`, for a marker. It may be a repeat, or end a transaction without records here. */
+  /**
+   * Like `replay`, for a marker, which may be a duplicate or end a transaction with no records
+   * here.
+   */
   replayMarker?(marker: Marker): void
   /** Like `committed`, for a marker. */
   committedMarker?(marker: Marker, at: Instant): Outcome<Operation, Entry, Change, Request>
@@ -55,7 +58,7 @@ export interface ShardOptions {
 
 /** An uncommitted append and the responses that wait for it. */
 interface Pending<Entry, Request> {
-  /** Exclusive. */
+  /** The end offset of the append (exclusive). */
   readonly endOffset: number
   readonly records: readonly Entry[]
   readonly producer?: Producer | undefined
@@ -175,7 +178,7 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   /** Applies an appended marker. `ticket` gets its response after `committedMarker` has run. */
   markerAppended(marker: Marker, ticket: Ticket<void>, endOffset: number, at: Instant): void {
-    assert(endOffset > this.#appendedOffset, 'a marker must grow the log')
+    assert(endOffset > this.#appendedOffset, 'appending a marker must advance the log end offset')
     this.#appendedOffset = endOffset
     this.#machine.replayMarker?.(marker)
     const deadlineMs = at.nowMs + this.#options.commitTimeoutMs
@@ -266,7 +269,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
-    // The requests of old records were sent by an earlier coordinator; `loaded` resumes the rest.
+    // While loading, skip requests: an earlier coordinator sent them, and `loaded` resumes
+    // unfinished ones.
     if (requests === undefined || !this.#isLoaded) return
     for (const request of requests) this.#requests.push(request)
   }

@@ -1,5 +1,5 @@
-// What each request of a producer does to its transactional id, under both protocols: v1 keeps the
-// epoch between transactions, and v2 (KIP-890) bumps it at the end of each.
+// Decides how each producer request changes its transactional id, under both transaction protocols:
+// v1 keeps the epoch between transactions, and v2 (KIP-890) bumps it after each one.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Producer } from '../../runtime/core/outcome.ts'
@@ -31,7 +31,7 @@ export interface DecisionContext {
 export type Decision =
   /** Append `next`, which may be unchanged, and respond with its producer id and epoch. */
   | { readonly kind: 'accept'; readonly next: Transaction }
-  /** The request does not fit the state of its id. */
+  /** The request is not allowed in the current state of its transactional id. */
   | { readonly kind: 'reject'; readonly error: ErrorName }
   /** The request is invalid in any state, or exceeds a limit. */
   | { readonly kind: 'invalid'; readonly error: ErrorName }
@@ -43,7 +43,7 @@ const hold: Decision = { kind: 'hold' }
 const needsProducerId: Decision = { kind: 'needsProducerId' }
 const outOfMemory: Decision = { kind: 'invalid', error: 'POLICY_VIOLATION' }
 
-/** An object, so that a simulation can replace one decision with a faulty one. */
+/** Grouped in an object, so that a simulation can replace one function with a faulty one. */
 export const decisions = {
   initProducerId(
     known: Transaction | undefined,
@@ -104,11 +104,13 @@ export const decisions = {
     if (known.state === 'Ongoing') {
       return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
     }
-    // A retry succeeds in the Prepare state too: the first request got its response there.
+    // A retry also succeeds in the Prepare state, where the original request got its response.
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   },
 
-  /** Aborts an ongoing transaction. The bump keeps its producer from continuing it (TXN-5). */
+  /**
+   * Aborts an ongoing transaction. The epoch bump stops its producer from continuing it (TXN-5).
+   */
   timeOut(known: Transaction): Transaction {
     return preparedWithBump(known, false, previousProducer(known, 'timeout'))
   },
@@ -127,8 +129,8 @@ export const decisions = {
 }
 
 /**
- * An unknown id gets epoch 0, whatever its producer expected. That id and epoch identify no retry:
- * every instance of some clients sends 0 and 0.
+ * An unknown transactional id gets epoch 0, whatever its producer expected. The expected id and
+ * epoch cannot be used to detect a retry, because some clients send 0 and 0 from every instance.
  */
 function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionContext): Decision {
   const { unusedProducerId, usedBytes, wallMs } = context
@@ -148,24 +150,24 @@ function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionC
   })
 }
 
-/** EndTxn with the epoch from before the last bump. */
+/** Handles an EndTxn request that has the epoch from before the last bump. */
 function endedBefore(
   known: Transaction,
   { isCommit, version }: EndRequest,
   context: DecisionContext,
 ): Decision {
   const cause = known.previous?.cause
-  // In any version: after a restart, Flink repeats the commit of a v2 producer with EndTxn v4.
+  // Accept any version: after a restart, Flink repeats a v2 producer's commit with EndTxn v4.
   if (cause === 'end')
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
-  // Only a v2 producer can learn the epoch that a timeout gave it.
+  // Only a v2 producer can learn its new epoch after a transaction timeout has bumped it.
   if (cause !== 'timeout' || isCommit || version === 1) return reject('PRODUCER_FENCED')
   return isPreparing(known) ? hold : withUsableEpoch(known, context)
 }
 
 function endWithBump(known: Transaction, request: EndRequest, context: DecisionContext): Decision {
   const isOngoing = known.state === 'Ongoing'
-  // A producer aborts without a transaction if it cannot know whether a Produce started one.
+  // Abort is allowed with no open transaction: a producer may not know if a Produce started one.
   if (!isOngoing && request.isCommit) return reject('INVALID_TXN_STATE')
   if (isPreparing(known)) return hold
   const prepared = preparedWithBump(known, request.isCommit, previousProducer(request, 'end'))

@@ -7,8 +7,9 @@
 export const maxTransactionsBytes = { newIds: 128 * 1024 * 1024, all: 192 * 1024 * 1024 } as const
 
 /**
- * Requests of one transactional id that may wait for the markers of its previous transaction, and
- * for how long, in ms. Beyond either limit they get CONCURRENT_TRANSACTIONS, which clients retry.
+ * How many requests of one transactional id may wait for the markers of its previous transaction,
+ * and for how long, in ms. Beyond either limit they get CONCURRENT_TRANSACTIONS, which clients
+ * retry.
  */
 export const maxHeldTransactionRequests = 64
 export const maxTransactionHoldMs = 1_000

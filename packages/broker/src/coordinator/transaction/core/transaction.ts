@@ -41,7 +41,7 @@ export const noPartitions: TopicPartitions = new Map()
 /** In a Prepare state, `producerId` and `producerEpoch` are those of the markers. */
 export interface Transaction extends Producer {
   readonly state: TransactionState
-  /** Replaces an id with exhausted epochs when the markers are written; otherwise -1. */
+  /** If epochs are exhausted, the producer id to use once the markers are written; otherwise -1. */
   readonly nextProducerId: number
   /**
    * Identifies the retries of a producer that has not learned its new epoch. Undefined once it has
@@ -50,9 +50,9 @@ export interface Transaction extends Producer {
   readonly previous: PreviousProducer | undefined
   readonly partitions: TopicPartitions
   readonly timeoutMs: number
-  /** Wall time; -1 in the Empty state. */
+  /** Wall-clock time; -1 in the Empty state. */
   readonly startedMs: number
-  /** Wall time. */
+  /** Wall-clock time. */
   readonly updatedMs: number
   /** 2 if the epoch was bumped for the markers of the last transaction (KIP-890). */
   readonly version: 1 | 2
@@ -79,7 +79,7 @@ export function isSameProducer(a: Producer, b: Producer | undefined): boolean {
   return a.producerId === b?.producerId && a.producerEpoch === b.producerEpoch
 }
 
-/** The id and epoch that requests must have. */
+/** The producer id and epoch that requests must carry. */
 export function currentProducer({
   producerId,
   producerEpoch,
@@ -132,12 +132,12 @@ export function unionOf(known: TopicPartitions, added: TopicPartitions): TopicPa
   return all
 }
 
-/** Approximate memory of an id without partitions. */
+/** Approximate memory used by a transactional id, excluding its partitions. */
 export function idBytes(transactionalId: string): number {
   return 400 + 2 * transactionalId.length
 }
 
-/** Approximate memory of a transaction's partitions. */
+/** Approximate memory used by a transaction's partitions. */
 export function partitionBytes(partitions: TopicPartitions): number {
   let bytes = 0
   for (const [topic, indexes] of partitions) bytes += 300 + 2 * topic.length + 32 * indexes.size

@@ -70,7 +70,7 @@ export class Transactions
   readonly #coordinatorEpoch: number
   /** Includes records that are not yet committed. */
   readonly #transactions = new Map<string, Transaction>()
-  /** The last record of an id, until it is committed. */
+  /** The latest record of each transactional id, kept until it is committed. */
   readonly #uncommitted = new Map<string, TransactionRecord>()
   /** Requests that wait for the markers of their id, in arrival order. */
   readonly #held = new Map<string, ProducerOperation[]>()
@@ -164,7 +164,10 @@ export class Transactions
     return { ...nothing, timers, requests }
   }
 
-  /** The partitions that may take the producer's batches. The only success without a record. */
+  /**
+   * Returns the partitions that may accept the producer's batches. This is the only producer
+   * request that succeeds without appending a record.
+   */
   verify({ request, ticket }: Operation<'verify'>, at: Instant): TransactionOutcome {
     const { transactionalId } = request
     const known = this.#transactions.get(transactionalId)
@@ -295,10 +298,10 @@ export class Transactions
     return { ...nothing, answers, changes: [{ kind: 'released', transactionalId }] }
   }
 
-  /** Held requests run before the Complete record commits: their own records follow it. */
+  /** Held requests can run before the Complete record commits, since their records follow it. */
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {
     const known = present(this.#transactions.get(transactionalId), 'an id with markers must exist')
-    assert(isPreparing(known), 'only the markers may end a Prepare state')
+    assert(isPreparing(known), 'an id with markers must be in a Prepare state')
     const outcome = this.#write(transactionalId, completed(known), at)
     const followUps = this.#held.get(transactionalId)
     if (followUps === undefined) return outcome
@@ -347,7 +350,10 @@ function bytesOf(transactionalId: string, transaction: Transaction | undefined):
   return idBytes(transactionalId) + partitionBytes(transaction.partitions)
 }
 
-/** The start may come from another broker's clock, so at most the whole timeout remains. */
+/**
+ * The start time may come from another broker's clock, so the remaining time is capped at the full
+ * timeout.
+ */
 function timeoutTimer(
   transactionalId: string,
   { startedMs, timeoutMs }: Transaction,

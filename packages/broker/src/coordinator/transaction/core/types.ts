@@ -24,7 +24,10 @@ export interface InitRequest {
 
 interface ProducerRequest extends Producer {
   readonly transactionalId: string
-  /** The client's connection; later connections have higher ids. Undefined from a broker. */
+  /**
+   * The client's connection id; later connections have higher ids. Undefined if a broker sent the
+   * request.
+   */
   readonly connectionId?: number | undefined
 }
 
@@ -34,18 +37,18 @@ export interface PartitionsRequest extends ProducerRequest {
 
 export interface EndRequest extends ProducerRequest {
   readonly isCommit: boolean
-  /** 2 bumps the epoch (EndTxn v5, KIP-890). */
+  /** The transaction protocol version. Version 2 bumps the epoch (EndTxn v5, KIP-890). */
   readonly version: 1 | 2
 }
 
-/** Without an error: the id and epoch that the producer must use from now on. */
+/** On success: the producer id and epoch that the producer must use from now on. */
 export interface ProducerReply extends Producer {
   readonly error: ErrorName
 }
 
 export interface VerifyReply {
   readonly error: ErrorName
-  /** Without an error: all partitions of the ongoing transaction, if there is one. */
+  /** On success: all partitions of the ongoing transaction, if there is one. */
   readonly partitions: TopicPartitions
 }
 

@@ -11,7 +11,7 @@ import type { GroupMetadataMember, GroupMetadataRecord } from '../records.ts'
 import { ClassicGroup } from './group.ts'
 import { prepareRebalance, removeMember } from './rebalance.ts'
 
-/** The record to append if `logged` lists members that are no longer in `group`. */
+/** The record to append if the stored record `logged` lists members that have left `group`. */
 export function departureRecord(
   logged: GroupMetadataRecord,
   group: ClassicGroup,
@@ -54,7 +54,7 @@ export function loadGroup(record: GroupMetadataRecord, effects: Effects): Classi
     prepareRebalance(group, effects)
     return group
   }
-  // Loading cannot append the record of the empty group, so the join timer does.
+  // No record can be appended while loading, so the join timer appends the empty group's record.
   for (const memberId of [...group.members.keys()]) removeMember(group, memberId, effects)
   group.transition('preparingRebalance', effects.at.wallMs)
   effects.startJoinTimer(group.groupId, 0)

@@ -270,7 +270,7 @@ export class ClassicGroup {
   }
 
   assignmentAppended(): void {
-    assert(this.#state === 'completingRebalance', 'an assignment requires completingRebalance')
+    assert(this.#state === 'completingRebalance', 'the state must be completingRebalance')
     this.#isAssignmentAppended = true
   }
 
@@ -329,10 +329,10 @@ export class ClassicGroup {
     for (const member of this.#members.values()) {
       const { awaitingJoin, awaitingSync } = member
       if (awaitingJoin !== undefined) {
-        assert(this.#state === 'preparingRebalance', 'a parked join requires preparingRebalance')
+        assert(this.#state === 'preparingRebalance', 'joins must wait only in the join phase')
       }
       if (awaitingSync !== undefined) {
-        assert(this.#state === 'completingRebalance', 'a parked sync requires completingRebalance')
+        assert(this.#state === 'completingRebalance', 'syncs must wait only in the sync phase')
       }
     }
     assert((this.#state === 'empty') <= (size === 0), 'an empty group must have no members')

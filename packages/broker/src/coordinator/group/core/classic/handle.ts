@@ -1,6 +1,6 @@
-// A classic group as the shard sees it: runs each operation on a copy of the group, which replaces
-// the group once the operation's records are appended. A group id that has only offsets, or is
-// unknown, is handled as an empty classic group.
+// The shard's interface to a classic group: runs each operation on a copy of the group, which
+// replaces the group once the operation's records are appended. A group id that has only offsets,
+// or is unknown, is handled as an empty classic group.
 
 import { unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -48,7 +48,7 @@ export class ClassicGroupHandle implements GroupHandle {
 
   decide(operation: MemberOperation, effects: Effects): void {
     if (operation.kind === 'heartbeat') {
-      // No copy: a heartbeat only sets a timer, and it is the most frequent operation.
+      // The group is not copied: a heartbeat, the most frequent operation, only sets a timer.
       effects.answer(operation.ticket, heartbeat(this.group, operation.request, effects))
       return
     }
@@ -65,8 +65,8 @@ export class ClassicGroupHandle implements GroupHandle {
         break
       case 'leave':
         effects.answer(operation.ticket, leave(group, operation.request, effects))
-        // A retry gets UNKNOWN_MEMBER_ID, which clients take as success: the departure must be
-        // durable.
+        // Wait until the removal is durable: a retry gets UNKNOWN_MEMBER_ID, which clients treat as
+        // success.
         effects.waitForAppended()
         break
       case 'sessionExpired':
@@ -128,7 +128,7 @@ export class ClassicGroupHandle implements GroupHandle {
       effects.change({ kind: 'groupRemoved', groupId: group.groupId })
       return
     }
-    // An operation with records has already appended the group with its current members.
+    // If the operation appended records, they already include the group's current members.
     if (this.#logged !== undefined && !effects.hasRecords) {
       const departure = departureRecord(this.#logged, group)
       if (departure !== undefined) effects.append(departure)

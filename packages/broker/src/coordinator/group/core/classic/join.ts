@@ -41,7 +41,7 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
   const { request, ticket } = operation
   const growthBytes = growthOf(group, operation)
   if (growthBytes > operation.availableBytes) {
-    // Retriable. A member that needs no additional memory can always rejoin.
+    // The error is retriable. A member that needs no additional memory can always rejoin.
     effects.answer(ticket, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
     // After the limit was lowered, this also removes existing members that rejoin last.

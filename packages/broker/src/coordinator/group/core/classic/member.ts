@@ -11,7 +11,9 @@ export interface Member {
   readonly clientHost: string
   /** Set for in-process members: the run of the cluster that they belong to. */
   readonly runId?: string | undefined
-  /** Its process ended with an earlier run of the cluster, so no rebalance waits for it. */
+  /**
+   * The member's process exited with an earlier run of the cluster; rebalances do not wait for it.
+   */
   readonly isOrphaned: boolean
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number

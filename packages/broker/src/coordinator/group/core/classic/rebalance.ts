@@ -184,8 +184,8 @@ function completeJoin(group: ClassicGroup, effects: Effects): void {
   }
   group.startGeneration(effects.at.wallMs)
   if (group.members.size === 0) {
-    // Persist the empty group, so that a later coordinator does not wait for departed members and
-    // knows when offset retention started.
+    // Persist the empty group, so that a later coordinator does not wait for members that have
+    // left, and knows when offset retention started.
     effects.append(group.toRecord())
     return
   }

@@ -31,7 +31,7 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   const error = validateMember(group, request)
   if (error !== 'NONE') return error
   if (request.generationId !== group.generationId) return 'ILLEGAL_GENERATION'
-  // Before the protocol is checked: a member may have joined while this was a consumer group, where
+  // Check this before the protocol: a member may have joined while this was a consumer group, where
   // each member has its own protocol, and INCONSISTENT_GROUP_PROTOCOL is fatal to a client.
   if (group.state === 'preparingRebalance') return 'REBALANCE_IN_PROGRESS'
   const { protocolType, protocolName } = request

@@ -40,7 +40,7 @@ export function partitionsByName(
   )
 }
 
-/** An assignment in the version of the member's subscription. */
+/** Encodes an assignment in the same format version as the member's subscription. */
 export function assignmentBytes(
   assigned: AnyPartitions,
   [protocol]: readonly MemberProtocol[],

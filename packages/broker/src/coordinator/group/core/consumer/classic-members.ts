@@ -84,7 +84,7 @@ export function classicSync(draft: Draft, request: SyncRequest): SyncReply {
   if (!isConsistent) return failedSync('INCONSISTENT_GROUP_PROTOCOL')
   const { epoch, state, assigned } = group.assignmentOf(memberId)
   extendSession(group, memberId, effects)
-  // A member that must revoke partitions keeps its epoch, and needs this response to learn which.
+  // A member that must revoke partitions keeps its epoch, and this response tells it which ones.
   if (epoch !== group.targetEpoch.epoch && state !== 'unrevoked') {
     startRebalanceTimer(group, memberId, effects)
     return failedSync('REBALANCE_IN_PROGRESS')
@@ -155,8 +155,8 @@ function validateJoiner(
   if (group.members.has(memberId) || groupInstanceId !== undefined) {
     return validateClassic(group, request)
   }
-  // Ids from MEMBER_ID_REQUIRED are not stored. A sender that owns partitions is not new, though:
-  // it was removed, and must learn that other members may have its partitions now (GRP-2).
+  // Member ids returned with MEMBER_ID_REQUIRED are not stored. But a sender that owns partitions
+  // is not new: it was removed, and must learn that others may now own its partitions (GRP-2).
   return owned.some(({ partitions }) => partitions.length > 0) ? 'UNKNOWN_MEMBER_ID' : 'NONE'
 }
 

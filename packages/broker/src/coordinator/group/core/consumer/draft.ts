@@ -1,5 +1,5 @@
-// Lets an operation read its own records. Each record is applied to the group when it is written
-// and undone when the operation ends, so that deciding changes nothing, and the cost of an
+// Lets an operation read its own writes. Each record is applied to the group when it is written and
+// undone when the operation ends, so that `decide` has no side effects, and the cost of an
 // operation depends on its records rather than on the size of the group.
 
 import type { Effects } from '../effects.ts'

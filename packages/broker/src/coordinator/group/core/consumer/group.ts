@@ -14,7 +14,7 @@ import type {
 } from './records.ts'
 import { type ConsumerGroupState, joinEpoch } from './types.ts'
 
-/** A change to the part of a group's state that is not stored. A new coordinator starts without. */
+/** A change to the group's in-memory state, which is not stored and is lost on failover. */
 export type ConsumerGroupChange = { readonly groupId: string } & (
   | { readonly kind: 'topicsChecked'; readonly version: number }
   | {
@@ -34,7 +34,7 @@ export const unassigned: MemberAssignment = {
   revoking: noPartitions,
 }
 
-/** Approximate memory for one partition: in a target, in an assignment and in the holder index. */
+/** Approximate memory per partition: in the target, in an assignment and in the index of owners. */
 export const partitionBytes = 96
 
 /**

@@ -1,4 +1,4 @@
-// A consumer group (KIP-848) as the shard sees it: routes each operation to its logic.
+// The shard's interface to a consumer group (KIP-848): dispatches each operation to its handler.
 
 import { unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'

@@ -1,5 +1,5 @@
 // Handles ConsumerGroupHeartbeat: a member joins, changes its subscription, confirms that it has
-// given up partitions, receives new ones, or leaves.
+// revoked partitions, receives new ones, or leaves.
 
 import { present } from '@klamm/base'
 import type { ConsumerHeartbeatOperation } from '../operation.ts'
@@ -34,7 +34,7 @@ import {
   staticLeaveEpoch,
 } from './types.ts'
 
-/** The heartbeat interval of a member that waits for partitions, so that they are not left idle. */
+/** The heartbeat interval of a member that is waiting for partitions, so that it gets them soon. */
 const waitingIntervalMs = 500
 
 export function consumerHeartbeat(
@@ -127,7 +127,10 @@ function validateJoin(
   }
 }
 
-/** The previous epoch is accepted from a member that missed a response and owns nothing else. */
+/**
+ * Accepts the previous epoch from a member that missed a response and claims only its own
+ * partitions.
+ */
 function validateEpoch(
   group: ConsumerGroup,
   request: ConsumerHeartbeatRequest,
@@ -209,7 +212,7 @@ function leave(draft: Draft, request: ConsumerHeartbeatRequest): ConsumerHeartbe
   const failure = validateSender(group, request)
   if (failure !== undefined) return failedHeartbeat(failure)
   if (memberEpoch === staticLeaveEpoch) {
-    // The partitions stay reserved until a successor joins or the session expires.
+    // The partitions stay reserved until the instance rejoins or the session expires.
     const assigned = atEpoch(group.assignmentOf(memberId).assigned, joinEpoch)
     const epochs = { epoch: staticLeaveEpoch, previousEpoch: staticLeaveEpoch }
     const value = { ...epochs, state: 'stable', assigned, revoking: noPartitions } as const

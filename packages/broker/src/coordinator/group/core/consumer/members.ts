@@ -72,7 +72,7 @@ export function validateGrowth(
   return { error: 'COORDINATOR_NOT_AVAILABLE', message }
 }
 
-/** The memory for assigning those of the topics that the group does not consume yet. */
+/** The additional memory needed to assign the given topics that the group does not consume yet. */
 export function addedTopicsBytes(
   group: ConsumerGroup,
   names: ReadonlySet<string>,
@@ -87,8 +87,8 @@ export function addedTopicsBytes(
 }
 
 /**
- * Stores the member. A successor of a static member takes over its partitions. Returns whether the
- * group needs a new target assignment.
+ * Stores the member. A restarted static member takes over the partitions of the member that it
+ * replaces. Returns whether the group needs a new target assignment.
  */
 export function admit(draft: Draft, { memberId, member, formerId }: Admission): boolean {
   const { group } = draft
@@ -131,7 +131,7 @@ export function eraseGroup(draft: Draft): void {
   draft.write({ kind: 'groupEpoch', value: undefined })
 }
 
-/** Whether the member's process ended with an earlier run of the embedded cluster. */
+/** Whether the member's process exited with an earlier run of the embedded cluster. */
 export function isOrphaned({ runId }: MemberMetadata, { context }: Effects): boolean {
   return runId !== undefined && runId !== context.runId
 }
@@ -142,7 +142,9 @@ export function extendSession(group: ConsumerGroup, memberId: string, effects: E
   effects.startSession(groupId, memberId, sessionTimeoutMs)
 }
 
-/** Starts or restarts the time in which the member must revoke partitions, rejoin or sync. */
+/**
+ * Starts or restarts the timeout within which the member must revoke partitions, rejoin or sync.
+ */
 export function startRebalanceTimer(
   group: ConsumerGroup,
   memberId: string,

@@ -23,7 +23,7 @@ interface ConvertedMember {
   readonly memberId: string
   readonly metadata: MemberMetadata
   readonly assigned: PartitionSet
-  /** The partitions that it owned when it last joined. */
+  /** The partitions that the member owned when it last joined. */
   readonly claimed: PartitionSet
 }
 
@@ -89,7 +89,8 @@ export function downgradeIfReady(draft: Draft): boolean {
   const [first] = members
   if (first === undefined) return false
   const [protocolName] = commonProtocols(members)
-  // A departed member makes the group rebalance, also on a coordinator that loads this record.
+  // A member that has left triggers a rebalance, even on a coordinator that loads this record
+  // later.
   const departed = { memberId: '', groupInstanceId: undefined, sessionTimeoutMs: 0 }
   const record: GroupMetadataRecord = {
     ...emptyRecord(group),

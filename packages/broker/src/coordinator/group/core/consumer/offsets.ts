@@ -7,7 +7,7 @@ import { validateIdentity } from './members.ts'
 
 /**
  * An older member epoch is accepted for partitions that the member has held since that epoch.
- * Otherwise every heartbeat that overtakes a commit would fail it, and abort its transaction.
+ * Otherwise, a commit would fail whenever a heartbeat overtook it, aborting its transaction.
  */
 export function validateCommit(group: ConsumerGroup, request: OffsetCommitRequest): ErrorName {
   const { memberId, groupInstanceId, generationId, knowsGroupIdNotFound, producer } = request

@@ -1,4 +1,4 @@
-// Sets of partitions by topic id. No set contains a topic without partitions.
+// Sets of partitions by topic id. Every topic in a set has at least one partition.
 
 export type PartitionSet = ReadonlyMap<string, ReadonlySet<number>>
 

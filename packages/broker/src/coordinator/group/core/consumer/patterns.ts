@@ -8,7 +8,9 @@ import { addedTopicsBytes, isSameSet, validateGrowth } from './members.ts'
 import { advanceEpoch } from './target.ts'
 import type { PatternRequest } from './types.ts'
 
-/** Requests a resolution if one is due. Returns whether the pattern is being resolved. */
+/**
+ * Requests that the pattern be matched again if it is out of date. Returns whether that is pending.
+ */
 export function refreshPattern({ group, effects }: Draft, request: PatternRequest): boolean {
   const { groupId, pattern } = request
   const version = group.patternVersion(pattern)
@@ -27,7 +29,7 @@ export function patternResolved(draft: Draft, operation: PatternResolvedOperatio
   const growthBytes =
     namesBytes(topics) - namesBytes(known ?? []) + addedTopicsBytes(group, topics, effects)
   const failure = validateGrowth(group, growthBytes, availableBytes, effects)
-  // Past a memory limit the previous topics stay, and the next heartbeat tries again.
+  // If a memory limit is exceeded, keep the previous topics; the next heartbeat tries again.
   const checked = failure === undefined ? version : undefined
   effects.change({ kind: 'patternChecked', groupId, pattern, version: checked })
   if (failure !== undefined || (known !== undefined && isSameSet(known, topics))) return

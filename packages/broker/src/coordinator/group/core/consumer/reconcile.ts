@@ -1,4 +1,4 @@
-// Moves one member towards its target assignment. A member first gives up partitions, at its old
+// Moves one member towards its target assignment. A member first revokes partitions, at its old
 // epoch. It then gets the target epoch, and each new partition once no other member holds it
 // (GRP-2).
 
@@ -19,7 +19,7 @@ import type { MemberAssignment } from './records.ts'
 /** The member's state according to its request. */
 export interface Report {
   readonly epoch: number
-  /** Undefined if the member did not report them, in which case it has given up none. */
+  /** Undefined if the member did not report its partitions, in which case it has revoked none. */
   readonly owned: PartitionSet | undefined
 }
 
@@ -40,7 +40,7 @@ export function reconcile(
       addAt(has(target, topicId, partition) ? assigned : revoking, topicId, partition, epoch)
     }
   }
-  // A member that missed the response with a partition does not confirm giving it up again.
+  // Wait only for partitions that the member may own: it may have missed their assignment.
   if (mayOwn(owned, revoking)) {
     return { epoch: current.epoch, previousEpoch, state: 'unrevoked', assigned, revoking }
   }

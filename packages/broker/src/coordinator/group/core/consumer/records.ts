@@ -7,7 +7,7 @@ import type { PartitionEpochs, PartitionSet } from './partitions.ts'
 export interface GroupEpoch {
   /** Increases with every change to members, subscriptions or subscribed topics. */
   readonly epoch: number
-  /** Of the ids and partition counts of the subscribed topics. */
+  /** A hash of the ids and partition counts of the subscribed topics. */
   readonly topicsHash: number
   /** When the epoch started. For an empty group, this is when offset retention started. */
   readonly wallMs: number
@@ -27,7 +27,7 @@ export interface MemberMetadata {
   /** Set for in-process members: the run of the cluster that they belong to. */
   readonly runId: string | undefined
   readonly topics: ReadonlySet<string>
-  /** An RE2 expression for the names of further topics. */
+  /** An RE2 regular expression; the member also subscribes to the topics that match it. */
   readonly pattern: string | undefined
   readonly rebalanceTimeoutMs: number
   readonly assignor: string | undefined
@@ -41,8 +41,8 @@ export interface ClassicMetadata {
 }
 
 /**
- * `unrevoked`: the member must give up partitions before it gets the next epoch. `unreleased`: it
- * waits for partitions that other members still hold. The order is that of the stored codes.
+ * `unrevoked`: the member must revoke partitions before it gets the next epoch. `unreleased`: it
+ * waits for partitions that other members still hold. A state's index is its code in the log.
  */
 export const memberStates = ['stable', 'unrevoked', 'unreleased'] as const
 
@@ -52,7 +52,7 @@ export interface MemberAssignment {
   readonly previousEpoch: number
   readonly state: (typeof memberStates)[number]
   readonly assigned: PartitionEpochs
-  /** Partitions that the member was asked to give up and may still be consuming. */
+  /** Partitions that the member was asked to revoke and may still be consuming. */
   readonly revoking: PartitionEpochs
 }
 

@@ -1,4 +1,4 @@
-// The timing of one consumer group: its own configs, or else the broker's.
+// The timeouts and intervals of one consumer group: its own configs, or else the broker's.
 
 import type { Effects } from '../effects.ts'
 import type { Overridable } from './types.ts'
@@ -19,7 +19,8 @@ export function settingsOf(groupId: string, { config, context }: Effects): Group
   )
   return {
     sessionTimeoutMs: session,
-    // The two can be set independently, and no session may expire between two heartbeats.
+    // The session timeout and heartbeat interval are set independently, but a session must not
+    // expire between two heartbeats.
     heartbeatIntervalMs: heartbeat < session ? heartbeat : Math.ceil(session / 3),
     assignmentIntervalMs: effective(
       overrides.get('consumer.assignment.interval.ms'),

@@ -31,7 +31,7 @@ export function updateTarget(draft: Draft, memberId: string): void {
     if (hashTopics(group, effects.context) !== group.epoch.topicsHash) advanceEpoch(draft)
   }
   if (group.targetEpoch.epoch === group.epoch.epoch) return
-  // The absolute value keeps a wall clock that was set back from delaying the assignment.
+  // Use the absolute value, so that setting the wall clock back does not delay the assignment.
   const ageMs = Math.abs(effects.at.wallMs - group.targetEpoch.wallMs)
   const isDue = ageMs >= settingsOf(group.groupId, effects).assignmentIntervalMs
   if (!isDue && group.members.size > 1) return
@@ -39,7 +39,7 @@ export function updateTarget(draft: Draft, memberId: string): void {
   assign(draft)
 }
 
-/** The assignor that most members ask for. Ties go to the broker's order of preference. */
+/** The assignor that most members request. Ties are broken by the broker's order of preference. */
 export function assignorOf(group: ConsumerGroup, config: ConsumerGroupConfig): AssignorName {
   const votes = new Map<string | undefined, number>()
   for (const { assignor } of group.members.values()) {

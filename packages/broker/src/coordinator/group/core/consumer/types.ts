@@ -4,7 +4,9 @@ import type { ErrorName } from '@klamm/protocol/errors'
 import type { AssignorName } from './assignors/index.ts'
 import type { TopicPartitions } from './partitions.ts'
 
-/** The epochs with which a member joins, or leaves until it has restarted. -1 just leaves. */
+/**
+ * Special member epochs: to join, and to leave temporarily for a restart. -1 leaves permanently.
+ */
 export const joinEpoch = 0
 export const staticLeaveEpoch = -2
 
@@ -64,7 +66,7 @@ export interface ConsumerHeartbeatRequest {
 export interface ConsumerHeartbeatReply {
   readonly error: ErrorName
   readonly message: string | undefined
-  /** Undefined with an error. */
+  /** Undefined if the response has an error. */
   readonly memberId: string | undefined
   readonly memberEpoch: number
   readonly heartbeatIntervalMs: number

@@ -1,4 +1,4 @@
-// The server-side assignors, by the names that members ask for.
+// The server-side assignors, by the name that members use to request them.
 
 import { assignRanges } from './range.ts'
 import type { Assignor } from './subscribers.ts'

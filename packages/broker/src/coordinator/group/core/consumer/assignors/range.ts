@@ -31,7 +31,7 @@ interface Share {
   quota: number
 }
 
-/** Splits the partition numbers of a family of topics among its subscribers. */
+/** Splits the partition numbers of topics that are assigned together among their subscribers. */
 function split(family: readonly [SubscribedTopic, ...SubscribedTopic[]]): Share[] {
   const [{ partitionCount, cohorts }] = family
   const members = cohorts.flatMap(cohort => cohort.members)

@@ -12,7 +12,10 @@ export interface Subscriber {
   readonly previous: PartitionSet
 }
 
-/** Gives every partition of the subscribed topics to one subscriber. Returns all members. */
+/**
+ * Assigns each partition of the subscribed topics to one subscriber. The result includes every
+ * member.
+ */
 export type Assignor = (subscribers: readonly Subscriber[]) => ReadonlyMap<string, PartitionSet>
 
 /** The members that have the same subscription. */

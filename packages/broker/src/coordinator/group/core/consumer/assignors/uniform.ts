@@ -1,6 +1,7 @@
-// The `uniform` assignor. Members keep their partitions, free partitions go to the subscriber with
-// the fewest, and partitions then move from the member with the most until no subscriber of a
-// partition has two fewer than its owner. With equal subscriptions, that moves as few as possible.
+// The `uniform` assignor. Members keep their partitions, and each unassigned partition goes to the
+// least loaded subscriber. Partitions then move from the most loaded member until no subscriber of
+// a partition has two partitions fewer than its owner. If all subscriptions are equal, this moves
+// as few partitions as possible.
 
 import { Heap, present } from '@klamm/base'
 import { add, has, type PartitionSet } from '../partitions.ts'
@@ -11,7 +12,7 @@ import {
   type Subscriber,
 } from './subscribers.ts'
 
-/** How many of a member's topics are compared to choose the partition that it gives away. */
+/** How many of a member's topics are compared when choosing a partition to move away from it. */
 const maxCandidates = 16
 
 /**
@@ -20,7 +21,7 @@ const maxCandidates = 16
  */
 const maxComparisons = 10_000_000
 
-/** The comparisons that balancing may still make. Equal subscriptions need none. */
+/** The number of comparisons left for balancing. Identical subscriptions need no comparisons. */
 interface Budget {
   left: number
 }
@@ -33,13 +34,13 @@ export function assignUniformly(
   const pools = cohorts.map(cohort => new Pool(cohort))
   const holders = pools.flatMap(pool => pool.holders)
   const taken = keepPrevious(holders)
-  // Topics with few subscribers first, while those subscribers are not yet filled with others.
+  // Assign topics with few subscribers first, before other topics fill up those subscribers.
   const sorted = topics
     .map(topic => ({ topic, count: subscriberCount(topic) }))
     .sort((a, b) => a.count - b.count)
   for (const { topic } of sorted) giveFree(topic, taken, pools)
   const budget = { left: comparisons }
-  // Every move lowers the sum of the squared loads, so this ends.
+  // Every move lowers the sum of the squared loads, so the loop terminates.
   while (balance(holders, pools, budget) > 0);
   return new Map(
     holders.map(({ subscriber, partitions }) => [
@@ -69,10 +70,10 @@ class Holder {
     this.pool.loadChanged(this)
   }
 
-  /** Removes the partition that was given last, and moves its topic behind the others. */
+  /** Removes the most recently assigned partition, and moves its topic to the end of the order. */
   take(topicId: string): number {
     const list = this.partitions.get(topicId) ?? []
-    const partition = present(list.pop(), 'a member gives away only partitions that it has')
+    const partition = present(list.pop(), 'a member must own the partition that is moved')
     this.partitions.delete(topicId)
     if (list.length > 0) this.partitions.set(topicId, list)
     this.load -= 1
@@ -81,7 +82,7 @@ class Holder {
   }
 }
 
-/** The members of a cohort, ordered by load. */
+/** The members of a cohort (members with the same subscription), ordered by load. */
 class Pool {
   readonly topicIds: ReadonlySet<string>
   readonly holders: readonly Holder[]
@@ -111,7 +112,7 @@ function subscriberCount({ cohorts }: SubscribedTopic): number {
   return cohorts.reduce((sum, { members }) => sum + members.length, 0)
 }
 
-/** Returns the partitions that stay where they are for now. */
+/** Returns the partitions that remain with their previous owner, before balancing. */
 function keepPrevious(holders: readonly Holder[]): PartitionSet {
   const taken = new Map<string, Set<number>>()
   for (const holder of holders) {
@@ -127,7 +128,7 @@ function keepPrevious(holders: readonly Holder[]): PartitionSet {
   return taken
 }
 
-/** Gives each partition that is not taken to the subscriber with the fewest. */
+/** Assigns each unassigned partition to the subscriber with the fewest partitions. */
 function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly Pool[]): void {
   if (taken.get(topic.id)?.size === topic.partitionCount) return
   const eligible = new Heap<Holder>()
@@ -141,7 +142,9 @@ function giveFree(topic: SubscribedTopic, taken: PartitionSet, pools: readonly P
   }
 }
 
-/** Lets the members give away partitions, the most loaded first. Returns the number of moves. */
+/**
+ * Moves partitions away from members, the most loaded member first. Returns the number of moves.
+ */
 function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Budget): number {
   const donors = new Heap<Holder>()
   for (const holder of holders) donors.push(-holder.load, holder)
@@ -164,7 +167,8 @@ function balance(holders: readonly Holder[], pools: readonly Pool[], budget: Bud
 }
 
 /**
- * Prefers the topic that is spread least evenly between the two, since topics differ in traffic.
+ * Prefers the topic that is spread least evenly between the two members, because topics differ in
+ * traffic.
  */
 function topicToMove(donor: Holder, recipient: Holder, budget: Budget): string | undefined {
   let best: string | undefined
