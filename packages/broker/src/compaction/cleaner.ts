@@ -1,6 +1,7 @@
 // The record-level work of compaction: indexes the keys of dirty batches, and removes superseded
-// records, aborted records and spent markers from all batches. It decompresses and compresses
-// records, so it runs in a worker thread (see pooled-cleaner.ts). Under simulation it runs inline.
+// records, aborted records and obsolete transaction markers from all batches. It decompresses and
+// compresses records, so it runs in a worker thread (see pooled-cleaner.ts). Under simulation it
+// runs inline.
 
 import {
   type BatchHeader,
@@ -18,8 +19,8 @@ import {
 import { KeyOffsets } from './key-offsets.ts'
 
 /**
- * Stands for "never", in 140,000 years. Timestamps are stored relative to the horizon, and earlier
- * releases reject a batch in which either exceeds 2^53.
+ * A delete horizon that means "never" (140,000 years away). Timestamps are stored relative to the
+ * horizon, and earlier releases reject a batch in which either exceeds 2^53.
  */
 const maxDeleteHorizonMs = 2 ** 52
 
@@ -36,16 +37,16 @@ export interface CleanTask {
   /** For each batch, whether to keep its header even if no record remains. */
   readonly isNeeded: readonly boolean[]
   readonly wallMs: number
-  /** How long tombstones and spent markers are retained after their first compaction. */
+  /** How long tombstones and obsolete markers are retained after their first compaction. */
   readonly deleteRetentionMs: number
-  /** Without it, no batch counts as aborted and all markers are kept. */
+  /** If undefined, no batch counts as aborted and all markers are kept. */
   readonly transactions?: CleanedTransactions
 }
 
 export interface CleanedTransactions {
   /** For each batch, whether its transaction was aborted. */
   readonly isAborted: readonly boolean[]
-  /** The producers whose current transaction has a batch left before these; see `noteCleaned`. */
+  /** Producers whose current transaction still has an earlier batch; see `noteCleaned`. */
   readonly withBatches: ReadonlySet<number>
   /** False while a replica may hold a transaction's records without its marker. */
   readonly mayRemoveMarkers: boolean
@@ -106,8 +107,8 @@ export function clean(task: CleanTask): readonly Cleaned[] {
 }
 
 /**
- * Tracks, over one pass, the producers whose current transaction has a batch left. Even an empty
- * batch needs its marker: a replay would otherwise find the transaction open forever.
+ * Tracks, over one pass, the producers whose current transaction still has a batch in the log. Even
+ * an empty batch needs its marker: a replay would otherwise find the transaction open forever.
  */
 export function noteCleaned(
   withBatches: Set<number>,
@@ -118,7 +119,7 @@ export function noteCleaned(
   else if (isTransactionalBatch(header) && outcome !== 'gone') withBatches.add(header.producerId)
 }
 
-/** For a marker whose transaction has no batch left. It is kept whole or not at all. */
+/** Cleans a marker whose transaction has no remaining batch. It is kept whole or not at all. */
 function cleanMarker(
   batch: Uint8Array,
   header: BatchHeader,

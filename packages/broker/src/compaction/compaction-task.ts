@@ -62,7 +62,7 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Together, so that a stopping broker does not wait for a long task of the cleaner.
+    // Stop both concurrently, so that shutdown does not wait for a long-running cleaner task.
     const { cleaner } = this.#options
     await Promise.all([this.#scope[Symbol.asyncDispose](), cleaner[Symbol.asyncDispose]()])
   }
@@ -211,7 +211,7 @@ async function replaceBy(
 ): Promise<boolean> {
   const first = cleaned.findIndex(outcome => outcome !== 'same')
   if (first < 0) return true
-  // Also rewrite the batch after a removed one: the store needs to know what follows.
+  // Also rewrite the batch after a removed one: a replaced range must keep its end offset.
   let end = cleaned.findLastIndex(outcome => outcome !== 'same') + 1
   if (cleaned[end - 1] === 'gone') end += 1
   const kept = cleaned.slice(first, end).flatMap((outcome, i): StoredBatch[] => {
@@ -219,7 +219,7 @@ async function replaceBy(
     assert(header !== undefined && bytes !== undefined, 'each result must match a batch')
     if (outcome === 'gone') return []
     if (outcome === 'same') return [{ header, bytes }]
-    // If no remaining record has a timestamp, the batch keeps its age.
+    // If no remaining record has a timestamp, the batch's age stays unchanged.
     const timeMs = batchTimeOf(header) ?? 0
     return [{ header: withAppendTime(readBatchHeader(outcome), timeMs), bytes: outcome }]
   })

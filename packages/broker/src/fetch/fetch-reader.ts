@@ -23,10 +23,10 @@ export interface FetchedData {
   readonly lastStableOffset: number
   readonly logStartOffset: number
   readonly divergingEpoch: EpochEnd | undefined
-  /** Whole batches as stored; empty: none. */
+  /** Whole batches as stored; empty if there are none. */
   readonly chunks: readonly Uint8Array[]
   readonly sizeInBytes: number
-  /** Those with records in `chunks`. Empty unless the isolation level is read_committed. */
+  /** Aborted transactions with records in `chunks`. Empty except under read_committed. */
   readonly abortedTransactions: readonly AbortedTransaction[]
   /** The broker that the consumer should read from instead (KIP-392); -1 for this one. */
   readonly preferredReadReplica: number
@@ -66,7 +66,7 @@ export interface FetchReaderOptions {
   readonly partitions: readonly FetchPartition[]
   readonly limits: ReadPlanOptions
   readonly maxWaitMs: number
-  /** Undefined: a consumer. */
+  /** Undefined if the fetch is from a consumer. */
   readonly follower: FollowerId | undefined
   /** Applies to followers only. */
   readonly throttle: ReplicationThrottle

@@ -150,7 +150,7 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
-    // The batch with the result is free, so the budget does not limit the partitions of a request.
+    // Refund the matching batch's cost, so the budget does not limit partitions per request.
     else budget.remainingBytes = remainingBytes
     return record
   }

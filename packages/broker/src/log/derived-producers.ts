@@ -20,7 +20,7 @@ export class DerivedProducers {
     for (const batch of log.retainedHeaders()) this.#applyToProducers(batch, false, wallMs)
     const { logStartOffset, logEndOffset, checkpointedHighWatermark } = log
     for (const batch of log.batches(logStartOffset, logEndOffset)) {
-      // The marker that aborted it may have been truncated. If not, it sets the flag again.
+      // Its abort marker may have been truncated. If not, replaying it sets the flag again.
       if (batch.isAborted === true) log.setAborted(batch.baseOffset, false)
       this.apply(batch, wallMs)
       if (batch.marker !== undefined) this.transactions.committed(checkpointedHighWatermark)
@@ -48,7 +48,9 @@ export class DerivedProducers {
     }
   }
 
-  /** Call when the log start offset has advanced. DeleteRecords may cut an open transaction. */
+  /**
+   * Call when the log start offset advances. DeleteRecords may delete part of an open transaction.
+   */
   startAdvanced(): void {
     const { logStartOffset } = this.#log
     const offset = this.#log.batchAt(logStartOffset)?.baseOffset ?? logStartOffset

@@ -48,7 +48,7 @@ export class ReplicaLog {
     return this.#log.durableStartOffset
   }
 
-  /** Exclusive; appended, perhaps not durable. */
+  /** Exclusive. Includes records that are appended but not yet durable. */
   get logEndOffset(): number {
     return this.#log.logEndOffset
   }
@@ -131,7 +131,7 @@ export class ReplicaLog {
     return this.#log.firstBatchAtOrAfterTimestamp(timestampMs)
   }
 
-  /** The batch with the greatest timestamp among those before `endOffset`; the first of them. */
+  /** The first batch with the greatest timestamp among those before `endOffset`. */
   batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined {
     return this.#log.batchWithMaxTimestamp(endOffset)
   }
@@ -219,7 +219,7 @@ export class ReplicaLog {
 
   /** Resolves when `durableStartOffset` reaches the current log start offset. */
   whenStartDurable(): Promise<void> {
-    // A no-op change resolves when the last real change is durable.
+    // Setting the same offset is a no-op that resolves when the last real change is durable.
     return this.#log.setLogStartOffset(this.logStartOffset)
   }
 

@@ -61,7 +61,8 @@ export class OffsetWaiters {
   }
 
   /**
-   * Purges cancelled waiters, which retries pile up while an offset stalls. Amortized O(1) each.
+   * Purges cancelled waiters, which accumulate when clients retry while an offset is not advancing.
+   * Amortized O(1) per waiter.
    */
   #purge(): void {
     if (this.#abandoned <= keptAbandoned || this.#abandoned * 2 <= this.#heap.size) return

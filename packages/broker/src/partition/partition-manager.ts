@@ -185,7 +185,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     else this.#follow(change)
   }
 
-  /** Holds the replicas with corrupt or incomplete logs, on this incarnation's first metadata. */
+  /** Quarantines replicas with corrupt or incomplete logs, on the first metadata after startup. */
   #holdLost(changes: MetadataChanges): void {
     const { store, brokerId } = this.#options
     const { corruptLogs, lostTail } = store
@@ -289,7 +289,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   #delete(topicId: string, partitionIndex: number): void {
     const { store, onFailure } = this.#options
     const partition = this.get(topicId, partitionIndex)
-    // Not "unknown partition", which implies that nothing was stored: it may only have moved.
+    // Not "unknown partition": that implies nothing was stored, but it may only have moved.
     if (partition !== undefined) this.#remove(partition, 'NOT_LEADER_OR_FOLLOWER')
     this.#held.forget({ topicId, partitionIndex })
     store.deleteLog(logIdOf({ topicId, partitionIndex })).catch(onFailure)

@@ -53,7 +53,7 @@ export interface BrokersView {
 /** The callback of `whenCommitted`, `whenDurable` and `whenDeleted`. */
 export type Completion = (error: ErrorName) => void
 
-/** Wakes a parked fetch. `hasNews`: it should respond even if there are no records. */
+/** Wakes a parked fetch. With `hasNews`, it should respond even if there are no records. */
 export type Wake = (hasNews: boolean) => void
 
 export class Partition {
@@ -78,7 +78,7 @@ export class Partition {
   readonly #followersWaiting = new Set<Wake>()
   /** Parked fetches of consumers: woken when the high watermark or last stable offset rises. */
   readonly #consumersWaiting = new Set<Wake>()
-  /** According to the metadata that a follower got last. */
+  /** Used while this replica is a follower; taken from the latest metadata. */
   #isFullyReplicated = false
   #consumedMs = Number.NEGATIVE_INFINITY
 
@@ -301,11 +301,11 @@ export class Partition {
       if (effect.kind === 'highWatermarkAdvanced') this.#highWatermarkIs(effect.highWatermark)
       else this.#advanceStart(effect.logStartOffset)
     }
-    // A truncation after accepted data loss may have lowered it.
+    // A truncation after accepted data loss may have lowered the high watermark.
     this.#highWatermark = follower.highWatermark
   }
 
-  /** Where `epoch` ends in this log (OffsetForLeaderEpoch); undefined: unknown here. */
+  /** The end offset of `epoch` in this log (OffsetForLeaderEpoch); undefined if unknown. */
   endOfEpoch(epoch: number): EpochEnd | undefined {
     const leaderEpoch = this.#leader?.leaderEpoch ?? -1
     const { epochs, logEndOffset } = this.log
@@ -324,7 +324,7 @@ export class Partition {
         return
       }
       const result = leader.commitResult(endOffset)
-      assert(result !== 'waiting', 'a woken waiter must have a committed offset')
+      assert(result !== 'waiting', 'an acknowledged offset must be committed')
       answer(result)
     }
     if (leader === undefined) settle('NOT_LEADER_OR_FOLLOWER')

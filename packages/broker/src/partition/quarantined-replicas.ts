@@ -1,7 +1,7 @@
-// Quarantines replicas whose log has missing or corrupt batches, or may have lost its tail. A held
-// replica is neither opened nor written until the controller has recorded the loss and a leader of
-// a later epoch exists to replicate from. So a corrupt log is preserved for as long as no other
-// replica has the data.
+// Quarantines replicas whose log has missing or corrupt batches, or may have lost its tail. A
+// quarantined replica is neither opened nor written until the controller has recorded the loss and
+// a leader of a later epoch exists to replicate from. So a corrupt log is preserved for as long as
+// no other replica has the data.
 
 import type { Logger } from '@klamm/base/env'
 import { type LocalPartition, noLeader } from '../metadata/index.ts'
@@ -49,7 +49,7 @@ export class QuarantinedReplicas {
     return true
   }
 
-  /** Holds the replica. Call `report` afterwards, once for all losses found together. */
+  /** Quarantines the replica. Call `report` afterwards, once for all losses found together. */
   hold({ topicId, topicName, partitionIndex }: Lost, leaderEpoch: number, error: Error): void {
     const held = { topicId, partitionIndex, leaderEpoch, isReported: false }
     this.#held.set(logIdOf(held), held)
@@ -77,7 +77,7 @@ export class QuarantinedReplicas {
       .catch(onFailure)
   }
 
-  /** Whether the replica must stay held. If not, releases it and deletes its corrupt log. */
+  /** Whether the replica must stay quarantined. If not, releases it and deletes its corrupt log. */
   isStillQuarantined({ topicId, topicName, partitionIndex, partition }: LocalPartition): boolean {
     const { store, log, onFailure } = this.#options
     const id = logIdOf({ topicId, partitionIndex })

@@ -74,11 +74,11 @@ export interface Admitted {
   readonly header: BatchHeader
   /** From the topic config at the time the batch arrived. */
   readonly isLogAppendTime: boolean
-  /** Undefined: the records are trusted. */
+  /** Undefined if the records are accepted without validation. */
   readonly task: ValidateTask | undefined
 }
 
-/** Takes the place of the task's outcome for a batch without a task. */
+/** The outcome used for a batch whose records are not validated. */
 export const unvalidated = {
   error: 'NONE',
   maxTimestamp: undefined,
@@ -200,7 +200,7 @@ function checkProducer(
   { partition, header, options }: Admitted,
   proof: TransactionProof | NotAppended | undefined,
 ): AppendOutcome | undefined {
-  // `appendMarker` has checked a marker.
+  // Markers have already been checked by `appendMarker`.
   if (header.producerId < 0 || isControlBatch(header)) return undefined
   if (proof !== undefined && proof.error !== 'NONE') return proof
   const batch = {

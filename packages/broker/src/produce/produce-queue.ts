@@ -39,9 +39,9 @@ export class ProduceQueue {
   }
 
   /**
-   * Calls `done` once, in the same tick as the append or the rejection. Returns undefined if that
-   * has happened already, else a promise for it. A queued batch is appended even if its connection
-   * closes: a producer with acks=0 does not wait for a response.
+   * Calls `done` once, in the same tick as the append or the rejection. Returns undefined if `done`
+   * was already called, else a promise that resolves when it is. A queued batch is appended even if
+   * its connection closes: a producer with acks=0 does not wait for a response.
    */
   append(
     partition: Partition,
@@ -71,7 +71,7 @@ export class ProduceQueue {
     }
     this.#queuedBytes += bytes
     const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
-    // Also within an open transaction, which may end while the batch waits.
+    // Verify even if the transaction is already open: it may end while the batch waits.
     const verification = isTransactional ? this.#transactional.verify(admitted) : undefined
     const keys = orderKeys(admitted, budget)
     return this.#inOrder(keys, validation, verification, (outcome, verified) => {

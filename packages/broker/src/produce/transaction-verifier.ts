@@ -100,7 +100,7 @@ export class TransactionVerifier {
     const coordinator = this.#options.coordinatorOf(claim.transactionalId)
     if (
       coordinator === undefined ||
-      // A deposed coordinator would vouch for a transaction that its successor has ended.
+      // A former coordinator could confirm a transaction that the new coordinator has ended.
       coordinator.coordinatorEpoch < log.producers.coordinatorEpochOf(claim.producerId) ||
       this.#waitingCount >= maxPendingVerifications
     ) {
@@ -138,7 +138,7 @@ export class TransactionVerifier {
   async #ask(brokerId: number, request: AddPartitionsToTxnRequest) {
     const { clock, send, signal } = this.#options
     using deadline = new Deadline(clock, verificationTimeoutMs, 'transaction verification', signal)
-    // Whatever failed, the producer retries.
+    // The producer retries, regardless of the cause of the failure.
     const response = await send(brokerId, request, deadline.signal).catch(() => undefined)
     const errors = new Map<string, ErrorName>()
     if (response?.errorCode !== errorCodes.NONE) return errors
@@ -178,7 +178,7 @@ function nameOf(topicName: string, partitionIndex: number): string {
 }
 
 function translated(error: ErrorName | undefined): VerificationError {
-  // PRODUCER_FENCED is fatal to a producer, which may only have lost a transaction to its timeout.
+  // PRODUCER_FENCED is fatal to a producer, but its transaction may merely have timed out.
   if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH'
   return knownErrors.find(known => known === error) ?? 'COORDINATOR_NOT_AVAILABLE'
 }

@@ -84,7 +84,7 @@ function rejectionOf(admitted: Admitted, { error, holds }: Verified): NotAppende
 }
 
 function transactionOf({ options }: Admitted) {
-  return present(options.transaction, 'an admitted transactional batch has a transactional id')
+  return present(options.transaction, 'a transactional batch must have a transactional id')
 }
 
 function keyOf({ partition, header }: Admitted): string {

@@ -50,7 +50,7 @@ export interface SearchTask {
 
 export interface Searched {
   /**
-   * The first record with at least the timestamp, or else the first one with the greatest
+   * The first record at or after the requested timestamp, or else the first one with the greatest
    * timestamp. Negative timestamps count as -1. Undefined when there are no records.
    */
   readonly record: TimestampedOffset | undefined
@@ -69,7 +69,7 @@ export type TaskOutcome<T extends RecordTask> =
   | TaskFailure
 
 export interface TaskResult<T extends RecordTask> {
-  /** Undefined: the task was abandoned because it would cost more than its limit. */
+  /** Undefined if the task was abandoned because it would cost more than its limit. */
   readonly outcome: TaskOutcome<T> | undefined
   /** The CPU time spent, as the number of bytes that could have been decompressed in it. */
   readonly costBytes: number
@@ -81,7 +81,9 @@ export interface TaskResult<T extends RecordTask> {
 const compressionCostBytes = 32
 const cursorCostBytes = 128
 
-/** The least cost of one compressed byte: crafted input is slow to decode and produces nothing. */
+/**
+ * The minimum cost of one compressed byte: crafted input is slow to decode and produces nothing.
+ */
 const compressedInputCostBytes = 4
 
 /** Never changes `task.batch`. Without a limit there is always an outcome. */
@@ -107,7 +109,7 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   const records = meter.open(batch, header)
   if (records === undefined) return undefined
   if (meter.javaProblem !== undefined) throw new RecordsError('INVALID_RECORD', meter.javaProblem)
-  // The scan is free: it takes less time than receiving or decompressing the bytes did.
+  // The scan is not counted: it takes less time than receiving or decompressing the bytes did.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined

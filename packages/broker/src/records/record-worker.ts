@@ -9,7 +9,7 @@ export interface RecordWorker extends AsyncDisposable {
   run<T extends RecordTask>(task: T): Promise<TaskResult<T>>
 }
 
-/** A thread of its own, separate from the cleaner's: producers do not wait for compaction. */
+/** Uses a separate thread from the cleaner's, so that producers do not wait for compaction. */
 export class PooledRecordWorker implements RecordWorker {
   readonly #thread = new WorkerThread(siblingUrl('record-tasks', import.meta.url))
 
@@ -27,7 +27,7 @@ export class PooledRecordWorker implements RecordWorker {
 /** How long a task of the simulated worker takes. */
 const simulatedTaskMs = 10
 
-/** Stands in for the thread under simulation: a task takes time, then runs on the event loop. */
+/** Replaces the worker thread under simulation: runs each task on the event loop after a delay. */
 export function simulatedRecordWorker(clock: Clock): RecordWorker {
   const stopped = new AbortController()
   return {

@@ -343,7 +343,7 @@ export class Fetcher implements AsyncDisposable {
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     this.#planner.delayed(partition, nowMs)
-    // When the backoff ends, release the request in flight for the others. One timer per response.
+    // After the backoff, ask the leader to complete the in-flight fetch. One timer per response.
     if (nowMs === this.#lastRecallMs) return
     this.#lastRecallMs = nowMs
     const timer = clock.setTimer(backoffMs, () => {

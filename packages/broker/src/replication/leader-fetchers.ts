@@ -6,12 +6,15 @@ import type { Partition } from '../partition/partition.ts'
 import { Fetcher, type FetcherOptions } from './fetcher.ts'
 
 /**
- * A partition that gets records twice within this time (ms) is busy. Allows for a flush between.
+ * A partition that receives records twice within this time (ms) counts as busy. The time is long
+ * enough for a flush in between.
  */
 const busyWithinMs = 100
 /** A partition without records for this long is idle again, in ms. */
 const idleAfterMs = 1_000
-/** This few idle partitions do not slow the busy ones, and a shared fetch serves them sooner. */
+/**
+ * Up to this many idle partitions do not slow the busy ones; sharing a fetch serves them sooner.
+ */
 const fewPartitions = 8
 
 interface Followed {
@@ -73,13 +76,16 @@ export class LeaderFetchers implements AsyncDisposable {
     return true
   }
 
-  /** Moves idle partitions back. Called right before the idle fetcher's request, so none waits. */
+  /**
+   * Moves partitions that have become idle back to the idle fetcher. Called right before its
+   * request, so that they are included in it.
+   */
   #takeBack(): void {
     const nowMs = this.#options.clock.monotonicMs()
     for (const partition of this.#busyPartitions) {
       const followed = this.#partitions.get(partition)
       if (followed === undefined || nowMs - followed.lastMs <= idleAfterMs) continue
-      // Only the fetcher that is processing a response learns when that is done, which may be slow.
+      // Processing a response may be slow, and only the current fetcher learns when it is done.
       if (this.#busy?.isBusyWith(partition) === true) continue
       this.#busyPartitions.delete(partition)
       // False if the fetcher already dropped the partition because it cannot follow its leader.

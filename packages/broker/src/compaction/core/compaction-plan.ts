@@ -12,7 +12,7 @@ export interface CompactionLimits {
   readonly minCompactionLagMs: number
   /** Maximum time that a record stays ineligible for compaction. */
   readonly maxCompactionLagMs: number
-  /** How much of the log must be uncompacted. */
+  /** The minimum fraction of the log that must be dirty (uncompacted) for compaction to run. */
   readonly minCleanableDirtyRatio: number
   /** The size and age limits of the newest part of the log, which is not compacted. */
   readonly segmentBytes: number
@@ -37,7 +37,7 @@ export interface CompactableLog {
 export interface CompactableBatch {
   /** Inclusive. */
   readonly lastOffset: number
-  /** As in the index; see append-time.ts. */
+  /** The value stored in the batch index; see append-time.ts. */
   readonly maxTimestamp: number
   readonly attributes: number
   readonly recordCount: number
@@ -51,7 +51,7 @@ export interface CompactionPlan {
   readonly endOffset: number
   /** Number of records from `dirtyOffset` on. */
   readonly recordCount: number
-  /** Share of the bytes up to the end that were never compacted. */
+  /** The fraction of the bytes before the plan's end offset that were never compacted. */
   readonly dirtyRatio: number
 }
 
@@ -85,7 +85,7 @@ export function compactionPlan(
     if (isProtected || lastOffset >= log.lastStableOffset) break
     // Keep the last batch: followers and consumers learn the log's end from it.
     if (bytesFromHere <= sizeInBytes) break
-    // The count sizes the key table. A batch with an impossible count has no readable keys.
+    // The record count sizes the key table. A batch with an impossible count has no readable keys.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
     if (recordCount > 0 && recordCount + keyCount > maxRecords) break
     isOverdue ||= ageMs > limits.maxCompactionLagMs

@@ -69,8 +69,8 @@ class CachedPartition {
 
   /** Whether an incremental response must include the partition. Records the values as sent. */
   updateResponseData(answer: PartitionAnswer): boolean {
-    // A follower discards a response to a fetch of an earlier leader epoch, so the offsets are sent
-    // again in a new one. It cannot join the ISR without the log start offset. Consumers send -1.
+    // A follower discards a response to a fetch from an earlier leader epoch, so resend the offsets
+    // in a new epoch: it needs the log start offset to join the ISR. Consumers send -1.
     const { currentLeaderEpoch, logStartOffset } = this.request
     const hasNews =
       currentLeaderEpoch !== this.#leaderEpoch ||
@@ -169,7 +169,7 @@ export class FetchSession {
   /** Whether the response must include the partition; see `CachedPartition`. */
   updateResponseData(key: string, answer: PartitionAnswer): boolean {
     const cached = this.#partitions.get(key)
-    // Forgotten by a later request while this one was waiting.
+    // A later request removed the partition from the session while this one was waiting.
     if (cached === undefined) return true
     const hasNews = cached.updateResponseData(answer)
     if (answer.sizeInBytes > 0) {

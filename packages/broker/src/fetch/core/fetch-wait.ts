@@ -4,7 +4,8 @@
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 
 /**
- * Bounds the delay of events that wake no fetch: a new high watermark, a chance to join the ISR.
+ * Bounds the delay of events that do not wake a waiting fetch: a new high watermark, or a follower
+ * becoming eligible for the ISR.
  */
 export const defaultWaitMs = 500
 const longestWaitMs = 3_000

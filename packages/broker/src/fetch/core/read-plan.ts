@@ -21,7 +21,7 @@ export interface ReadPlanOptions {
 /** The fetch parameters for one partition. */
 export interface ReadRequest {
   readonly fetchOffset: number
-  /** Exceeded only as `maxBytes` is. */
+  /** Like `maxBytes`, exceeded only by the first batch of the first non-empty partition. */
   readonly partitionMaxBytes: number
   /** -1 if absent. */
   readonly currentLeaderEpoch: number

@@ -1,7 +1,7 @@
-// The append time of batches whose records have no timestamp. Retention and compaction go by it, as
-// Kafka goes by the modification time of a segment file. Each replica keeps its own in the batch
-// index, negated, in place of the max timestamp: every negative value there means "no timestamp",
-// so the stored format and the bytes of the batch stay the same.
+// The append time of batches whose records have no timestamp. Retention and compaction use it, as
+// Kafka uses the modification time of a segment file. Each replica stores its own append time in
+// the batch index, negated, in place of the max timestamp: every negative value there means "no
+// timestamp", so the stored format and the bytes of the batch stay the same.
 
 interface Timed {
   readonly maxTimestamp: number
@@ -21,7 +21,7 @@ export function batchTimeOf({ maxTimestamp }: Timed): number | undefined {
   return maxTimestamp === -1 ? undefined : Math.abs(maxTimestamp)
 }
 
-/** The max timestamp of an index entry as clients know it: -1 for none. */
+/** The max timestamp of an index entry as reported to clients: -1 if it has none. */
 export function maxTimestampOf({ maxTimestamp }: Timed): number {
   return Math.max(-1, maxTimestamp)
 }

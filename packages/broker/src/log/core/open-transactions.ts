@@ -25,7 +25,7 @@ export class OpenTransactions {
     return this.#oldest()?.openedMs
   }
 
-  /** Of the oldest open transaction; undefined if none is open. */
+  /** The first offset of the oldest open transaction; undefined if none is open. */
   get firstOpenOffset(): number | undefined {
     return this.#oldest()?.offsets[0]
   }

@@ -27,7 +27,7 @@ export interface ProducerEntry {
   readonly coordinatorEpoch: number
   /** -1 if none. */
   readonly lastMarkerOffset: number
-  /** First offset of the transaction that is open; undefined: none is. */
+  /** First offset of the open transaction; undefined if there is none. */
   readonly currentTxnFirstOffset: number | undefined
 }
 
@@ -53,7 +53,7 @@ export class ProducerRecord {
   }
 
   static of(entry: ProducerEntry, wallMs: number): ProducerRecord {
-    assert(entry.batches.length <= maxRetainedBatches, 'a producer entry has too many batches')
+    assert(entry.batches.length <= maxRetainedBatches, 'batch count must be within the limit')
     const producer = new ProducerRecord(entry.producerId)
     producer.#producerEpoch = entry.producerEpoch
     producer.#batches = [...entry.batches]
@@ -86,7 +86,7 @@ export class ProducerRecord {
     return this.#lastMarkerOffset
   }
 
-  /** False if only markers made the producer known, so that its sequences may have been lost. */
+  /** False if the producer is known only from markers, so its sequences may have been lost. */
   get hasSeenSequence(): boolean {
     return this.#hasSeenSequence
   }

@@ -162,7 +162,10 @@ export class ProducerStates {
     this.#record(marker.producerId).appliedMarker(marker, wallMs)
   }
 
-  /** Moves the start of an open transaction whose first batches were deleted; undefined: all. */
+  /**
+   * Moves the start of an open transaction whose first batches were deleted. `offset` is undefined
+   * if all of them were.
+   */
   transactionStartsAt(producerId: number, offset: number | undefined): void {
     const producer = this.#producers.get(producerId)
     if (producer !== undefined) producer.currentTxnFirstOffset = offset

@@ -41,7 +41,7 @@ export class FollowerProgress {
     this.#lastCaughtUpMs = caughtUpMs ?? Number.NEGATIVE_INFINITY
   }
 
-  /** -1: has not fetched in this leader epoch. */
+  /** -1 if the follower has not fetched in this leader epoch. */
   get brokerEpoch(): number {
     return this.#brokerEpoch
   }
@@ -51,7 +51,7 @@ export class FollowerProgress {
     return this.#logEndOffset
   }
 
-  /** -1: unknown. */
+  /** -1 if unknown. */
   get logStartOffset(): number {
     return this.#logStartOffset
   }

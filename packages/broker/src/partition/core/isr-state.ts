@@ -26,7 +26,7 @@ export interface IsrProposal {
 
 export interface IsrMember {
   readonly brokerId: number
-  /** The incarnation seen to be in sync; -1 for an ISR member that has not fetched yet. */
+  /** The broker epoch seen to be in sync; -1 for an ISR member that has not fetched yet. */
   readonly brokerEpoch: number
 }
 

@@ -37,7 +37,7 @@ export interface ReplicaFetch {
   readonly brokerEpoch: number
   readonly currentLeaderEpoch: number
   readonly fetchOffset: number
-  /** Epoch of the record before `fetchOffset` in the follower's log; -1: none. */
+  /** Epoch of the record before `fetchOffset` in the follower's log; -1 if there is none. */
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
   /** False if the follower's disk is currently full. */

@@ -24,7 +24,7 @@ export interface FollowerOptions {
 /** The fetch parameters for this partition. */
 export interface FollowerFetch {
   readonly fetchOffset: number
-  /** Epoch of the record before `fetchOffset`; -1: none is known. */
+  /** Epoch of the record before `fetchOffset`; -1 if unknown. */
   readonly lastFetchedEpoch: number
   readonly currentLeaderEpoch: number
   readonly logStartOffset: number
@@ -209,7 +209,7 @@ export class PartitionFollower {
 
   /** Call once the log is empty and starts at `logStartOffset`. */
   restarted(logStartOffset: number): void {
-    assert(this.#state === 'truncating', 'a log restart requires the truncating state')
+    assert(this.#state === 'truncating', 'a log must be truncating when it restarts')
     assert(
       logStartOffset >= this.#highWatermark || this.#lossIsAccepted,
       'a log must not restart below its high watermark',

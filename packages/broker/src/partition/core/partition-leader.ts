@@ -175,7 +175,7 @@ export class PartitionLeader {
     this.#logStartOffset = logStartOffset
   }
 
-  /** Where `epoch` ends here, see `epochEndOnLeader`. */
+  /** The end offset of `epoch` in this log; see `epochEndOnLeader`. */
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return epochEndOnLeader(this.#leaderLog(), epoch)
   }
@@ -303,7 +303,7 @@ export class PartitionLeader {
 
   /**
    * Proposes to remove ISR members that have not caught up within replica.lag.time.max.ms. Call it
-   * at least twice per that interval.
+   * at least twice in each such interval.
    */
   tick(nowMs: number): void {
     this.#observeTime(nowMs)
@@ -383,7 +383,10 @@ export class PartitionLeader {
     )
   }
 
-  /** The ISR is too small without this follower, and it has all records, so it needs no space. */
+  /**
+   * Whether the ISR is too small without this follower and the follower already has all records, so
+   * that it needs no free disk space to join.
+   */
   #isMissed(follower: FollowerProgress): boolean {
     return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset
   }

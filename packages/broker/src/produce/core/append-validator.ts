@@ -14,8 +14,8 @@ import {
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
- * Some producers leave the max timestamp out. Retention and lookups depend on it, so a batch that
- * declares a greater age than this, in ms, is validated even where validation is turned off.
+ * Some producers omit the max timestamp. Retention and lookups depend on it, so a batch whose
+ * header claims to be older than this, in ms, is validated even if validation is turned off.
  */
 const trustedAgeMs = 3_600_000
 
@@ -63,7 +63,7 @@ export interface RecordValidation {
 
 export interface AcceptedAppend {
   readonly kind: 'accepted'
-  /** Undefined: the records are trusted. */
+  /** Undefined if the records are accepted without validation. */
   readonly validation: RecordValidation | undefined
 }
 
@@ -172,7 +172,7 @@ function recordValidation(
   header: BatchHeader,
   { rules, origin, wallMs }: AppendContext,
 ): RecordValidation | undefined {
-  // A coordinator's records are well formed; its control batches are never opened.
+  // A coordinator's records are well formed; its control batches are never parsed.
   if (origin === 'coordinator') return undefined
   const isCreateTime = rules.messageTimestampType === 'CreateTime'
   const range = isCreateTime ? timestampRange(rules, wallMs) : anyTimestamp
@@ -203,7 +203,7 @@ const anyTimestamp: TimestampRange = {
   max: Number.POSITIVE_INFINITY,
 }
 
-/** A config of 2^53 - 1, which stands for all greater values too, means no limit. */
+/** A config value of 2^53 - 1 means no limit; greater values are represented by it too. */
 function timestampRange(rules: AppendRules, wallMs: number): TimestampRange {
   const { messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = rules
   const max = afterMs < Number.MAX_SAFE_INTEGER ? wallMs + afterMs : anyTimestamp.max
@@ -212,7 +212,7 @@ function timestampRange(rules: AppendRules, wallMs: number): TimestampRange {
   return max === anyTimestamp.max ? anyTimestamp : { min: wallMs - 2 ** 63, max }
 }
 
-/** Whether the header alone cannot show that the timestamps are right and within the range. */
+/** Whether the records must be read to verify that their timestamps are correct and in range. */
 function hasDoubtfulTimestamps(header: BatchHeader, range: TimestampRange, wallMs: number) {
   const { maxTimestamp } = header
   if (range.min > 0 || timestampTypeOf(header) === 'LogAppendTime') return true

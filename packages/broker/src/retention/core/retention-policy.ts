@@ -23,7 +23,7 @@ export interface AgingLog {
 export interface AgingBatch {
   /** Inclusive. */
   readonly lastOffset: number
-  /** As in the index; see append-time.ts. */
+  /** The value stored in the batch index; see append-time.ts. */
   readonly maxTimestamp: number
   readonly sizeInBytes: number
 }

@@ -57,7 +57,7 @@ export class DiskSpace {
   }
 }
 
-/** Delay until the next disk space check, in ms: it is due before the reserve can be reached. */
+/** Delay until the next disk space check, in ms; too short for the disk to fill to the reserve. */
 export function nextCheckMs(freeBytes: number, reserveBytes: number): number {
   const ms = (freeBytes - reserveBytes) / fillBytesPerMs
   return Math.min(Math.max(ms, minCheckMs), maxCheckMs)

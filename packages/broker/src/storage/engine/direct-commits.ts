@@ -37,7 +37,7 @@ export class DirectCommits {
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // The kernel throttles writers when the disk lags. Quadratic: a 100 ms stall pauses for 10 s.
+    // The kernel throttles writers on a slow disk. The pause is quadratic: 10 s for a 100 ms stall.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }

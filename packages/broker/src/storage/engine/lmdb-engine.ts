@@ -21,7 +21,7 @@ import type { FlushPoint } from './unsynced-marker.ts'
 
 export interface LmdbEngineOptions {
   readonly directory: string
-  /** 'memory': a temporary directory, which need only survive the kill of a process. */
+  /** With 'memory' the directory is temporary, and only has to survive a killed process. */
   readonly durability: Durability
   readonly log?: Logger
   /** Overrides the boot id of the operating system; for tests. */

@@ -269,7 +269,7 @@ export class LmdbEnvironment implements Environment {
     this.#ensureOpen()
     if (this.#options.isFlushing) await this.#whenSettled()
     else {
-      // Serialize syncs: each pauses commits, and the recorded flush point must not move back.
+      // Serialize syncs: each pauses commits, and the last flushed position must never decrease.
       const synced = this.#synced.then(() => this.#sync())
       this.#synced = synced.catch(() => {})
       await synced

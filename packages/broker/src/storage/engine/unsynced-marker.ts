@@ -15,7 +15,7 @@ export interface FlushPoint {
 }
 
 export interface UnsyncedMarker {
-  /** Undefined stands for some earlier boot. */
+  /** Undefined means an unknown earlier boot of the operating system. */
   readonly bootId: string | undefined
   /** If undefined, as written by Klamm 0.1.0, any environment may have unflushed writes. */
   readonly flushed: FlushPoint | undefined

@@ -50,7 +50,7 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // Identity first: a crash in between at worst leaves an observer that has the old state.
+  // Change the identity first: after a crash here, the old state at worst belongs to an observer.
   await meta.set(replicaDirectoryId, uuidFrom(random))
   await meta.set(lossCount, lossesOf(meta) + 1)
   return await open(options)
@@ -62,7 +62,7 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   const store = openRaftStore(storage, raftEnvironment(meta))
   try {
     const state = store.load() ?? (await formatted(options, store, losses))
-    // Also set after a crash right after formatting; otherwise a later loss would go undetected.
+    // Checked on every open: a crash may follow formatting, and a later loss must be detected.
     const isFormatted = formattedFact(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()

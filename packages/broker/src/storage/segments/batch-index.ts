@@ -52,7 +52,7 @@ export class BatchIndex {
     return before === undefined ? undefined : (at - 1) * chunkRows + before.end - 1
   }
 
-  /** Adds the row of a batch that has no disk location yet. Returns the chunk it is last in. */
+  /** Adds the row of a batch that has no disk location yet. Returns the chunk that it went into. */
   append(header: StoredBatchHeader): BatchChunk {
     const chunk = this.#chunkForNext()
     chunk.append(header)

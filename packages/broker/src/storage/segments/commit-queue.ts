@@ -256,7 +256,7 @@ export class CommitQueue {
 
   #commit(): void {
     const segment = this.#active
-    assert(segment !== undefined, 'a commit requires an active segment')
+    assert(segment !== undefined, 'a commit must have an active segment')
     const isCheckpoint = segment.bytes === 0
     const commit = this.#options.builder.make(this.#take(), segment, isCheckpoint)
     this.#inFlight += 1

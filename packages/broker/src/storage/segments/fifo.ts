@@ -1,4 +1,4 @@
-// An unbounded queue. Callers apply their own backpressure, by bytes.
+// An unbounded queue. Callers apply their own backpressure, based on queued bytes.
 
 export class Fifo<T> {
   #items: (T | undefined)[] = []

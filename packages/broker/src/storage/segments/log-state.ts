@@ -209,7 +209,7 @@ export class LogState {
     const { index } = this
     for (let n = index.previous(index.holding(offset)); n !== undefined; n = index.previous(n)) {
       const appended = index.appended(n)
-      // Batches are evicted in order. Any behind a compacted range are left to the tail cache.
+      // Batches are evicted in order. The tail cache evicts any that follow a compacted range.
       if (appended === undefined) return
       if (appended.isDurable) appended.leaveMemory()
     }

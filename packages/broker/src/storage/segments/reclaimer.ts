@@ -138,7 +138,7 @@ function findMoves(victim: Victim, logOf: LogOf): Moves | undefined {
   return moves
 }
 
-/** False when some of the record has to wait for the next step. */
+/** Returns false if part of the index record is deferred to the next step. */
 function addMoves(moves: Moves, record: IndexRecord, logOf: LogOf): boolean {
   const { checkpointRows, segmentId } = record.header
   let leftBytes = stepBytes

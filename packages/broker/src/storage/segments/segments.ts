@@ -158,7 +158,7 @@ export class Segments {
     for (const segment of this.#released) {
       if (segment.id >= beforeId || segment.releasedBy > durableChange) continue
       this.#released.delete(segment)
-      // It counts as existing until it is removed: checkpoints must cover its contents.
+      // The segment counts as existing until it is removed: checkpoints must cover its contents.
       this.#dropping = this.#dropping.then(() => this.#drop(segment))
     }
   }

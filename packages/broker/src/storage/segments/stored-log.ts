@@ -215,7 +215,7 @@ export class StoredLog implements PartitionLog {
     return run
   }
 
-  /** Stores these batches again, in the newest segment. */
+  /** Rewrites these batches to the newest segment. */
   move(batches: readonly BatchInfo[]): Promise<boolean> {
     const { index } = this.#state
     const rows = batches.map(({ baseOffset }) => index.holding(baseOffset))
@@ -381,7 +381,7 @@ function headersOf(
       const n = rows.holding(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'a batch to remember must exist', () => `${offset}`)
+    assert(source !== undefined, 'a header to retain must exist', () => `${offset}`)
     headers.appendCopy(source, source.holding(offset))
   }
   return headers
