@@ -44,7 +44,7 @@ export const maxClientAnswerBytes = 256 * 1024 * 1024
 export const clientTurnMs = 5
 
 /**
- * Bytes of client requests that one broker has forwarded to the controller and that are pending.
+ * Maximum total bytes of pending client requests that one broker has forwarded to the controller.
  */
 export const maxForwardedBytes = 64 * 1024 * 1024
 
@@ -112,7 +112,7 @@ export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
-  /** With less than this left, a timer restores the allowance for the next iteration. */
+  /** If less of the allowance than this remains, a timer restores it for the next iteration. */
   refillBelow: 7 * 1024 * 1024,
 } as const
 
@@ -122,7 +122,10 @@ export const inlineRecordBytes = {
  */
 export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
 
-/** Added to that budget so that large ordinary requests fit: for Produce, and for ListOffsets. */
+/**
+ * Extra decompression budget for large ordinary requests: per request byte for Produce, and per
+ * partition for ListOffsets.
+ */
 export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
 
 /**
@@ -146,7 +149,10 @@ export const verificationTimeoutMs = 5_000
  */
 export const maxPendingVerifications = 8_000
 
-/** Producers for which one broker remembers a batch that verification rejected; 150 bytes each. */
+/**
+ * Maximum producers for which one broker remembers a batch that failed transaction verification.
+ * Each takes 150 bytes.
+ */
 export const maxRejectedSequences = 10_000
 
 /** How long WriteTxnMarkers waits for its markers to be committed, in ms. The sender retries. */
@@ -174,7 +180,8 @@ export const maxPatternSize = 4_096
 export const maxFetchSessionPartitions = 500_000
 
 /**
- * Groups whose configs one request may describe: they need not exist, and each has many configs.
+ * Maximum groups whose configs one request may describe. The groups need not exist, and each has
+ * many configs.
  */
 export const maxDescribedGroups = 1_000
 

@@ -58,7 +58,7 @@ const overrides = 'max.connections.per.ip.overrides'
 /** Returns an error message if these broker configs conflict, else undefined. */
 export function conflictOf(value: (name: string) => string | undefined): string | undefined {
   if (Number(value(perAddress) ?? 1) > 0) return undefined
-  // Otherwise no client could connect to revert the change.
+  // Otherwise no client could connect, not even to revert the change.
   const counts = [...connectionsByAddress(value(overrides) ?? '').values()]
   return counts.some(count => count > 0)
     ? undefined

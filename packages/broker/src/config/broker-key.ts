@@ -7,7 +7,7 @@ import { brokerDefinitions } from './definitions.ts'
 export interface BrokerKey {
   /** The name without the prefix. */
   readonly base: string
-  /** As written; undefined without a prefix. */
+  /** The listener name as the user wrote it; undefined if the config name has no prefix. */
   readonly listener: string | undefined
   /** The definition for this form of the name, which can differ from that of `base`. */
   readonly definition: ConfigDefinition
@@ -30,7 +30,7 @@ export function brokerKey(name: string): BrokerKey | undefined {
   return { base, listener, definition: forListener(definition, base, listener, mechanism) }
 }
 
-/** Kafka accepts every name with a prefix at run time, so each gets an update mode. */
+/** Kafka accepts any listener-prefixed config at run time, so each needs an update mode. */
 function forListener(
   definition: ConfigDefinition,
   base: string,

@@ -22,20 +22,23 @@ export type ConfigType =
  */
 export type UpdateMode = 'clusterWide' | 'clusterOnly' | 'storedOnly' | 'unchangedOnly'
 
-/** Why a config is rejected. Values that pass have no effect. */
+/** Why a config is rejected. Values that are still accepted have no effect. */
 export interface Rejection {
   /** The reason and what to use instead, for the error message. */
   readonly instead: string
-  /** Values that pass, in any letter case, because they describe what Klamm does anyway. */
+  /** Values that are accepted, in any letter case, because they match what Klamm does anyway. */
   readonly allowed?: readonly string[]
-  /** Only values that match are rejected. */
+  /** If set, only values that match this pattern are rejected. */
   readonly onlyIf?: RegExp
 }
 
-/** In effect unless marked `ignored` or `rejected`; scripts/configs.test.ts checks the marks. */
+/**
+ * A config takes effect unless it is marked `ignored` or `rejected`; scripts/configs.test.ts checks
+ * the marks.
+ */
 export interface ConfigDefinition {
   readonly type: ConfigType
-  /** In the form a client would write; absent: null. */
+  /** The default value as a client would write it. If absent, the default is null. */
   readonly default?: string
   /** Inclusive. */
   readonly min?: number
@@ -55,11 +58,11 @@ export interface ConfigDefinition {
   /** Accepted and described, but no code reads it. */
   readonly ignored?: true
   readonly rejected?: Rejection
-  /** Klamm fills in the described value, so it is accurate although it cannot be set. */
+  /** The config cannot be set, but DescribeConfigs reports the value that Klamm actually uses. */
   readonly derived?: true
   /** For broker configs. */
   readonly update?: UpdateMode
-  /** With `clusterOnly`: Kafka accepts a value for one broker, so it is stored, without effect. */
+  /** With `clusterOnly`: a per-broker value is stored, as Kafka accepts it, but has no effect. */
   readonly storedPerBroker?: true
   /** For topic configs: the broker configs that provide the default. */
   readonly synonyms?: readonly string[]
@@ -96,7 +99,7 @@ export function rejectionOf(
   return onlyIf?.test(text) === false ? undefined : `${name} is not supported: ${instead}`
 }
 
-/** Whether the value must stay out of messages. */
+/** Whether the value is a secret that must not appear in messages. */
 export function isSecret(definition: ConfigDefinition): boolean {
   return definition.type === 'password'
 }

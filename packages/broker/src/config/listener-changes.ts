@@ -20,7 +20,7 @@ export function changesListener(
   return listeners.some(({ name, protocol }) => {
     if (listener !== undefined && listener.toLowerCase() !== name.toLowerCase()) return false
     if (!reads(protocol, base)) return false
-    // Comparing a secret would let the caller test guesses.
+    // Comparing a secret with its current value would let the caller test guesses of it.
     return isSecret(definition) || listenerValue(staticConfigs, name, base)?.trim() !== value.trim()
   })
 }

@@ -40,7 +40,7 @@ export const configOperations: ReadonlyMap<number, ConfigOperation> = new Map([
   [3, 'subtract'],
 ])
 
-/** The members of a config that CreateTopics and DescribeConfigs share. */
+/** The fields of a config entry that CreateTopics and DescribeConfigs responses share. */
 export function commonConfigFields({ name, value, isReadOnly, isSensitive, source }: ConfigEntry) {
   return {
     name,

@@ -1,4 +1,4 @@
-// The metadata of the cluster: records, images, and the decisions of the active controller. Pure.
+// The metadata of the cluster: records, images, and the decisions of the active controller. No I/O.
 
 export { type AclPolicy, isAllowed, isAnyAllowed, type Requester } from './acls/authorizer.ts'
 export { isHostMatching } from './acls/hosts.ts'

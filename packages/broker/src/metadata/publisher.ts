@@ -2,7 +2,10 @@
 
 import type { MetadataChanges } from './index.ts'
 
-/** A broker component that acts on new metadata, synchronously. Never throws for a peer's fault. */
+/**
+ * A broker component that acts on new metadata, synchronously. It never throws because of another
+ * broker's failure.
+ */
 export interface MetadataPublisher {
   readonly name: string
   publish(changes: MetadataChanges): void

@@ -2,9 +2,9 @@
 // two intervals: the current one and the last complete one. Pure.
 
 export interface Recent<T> {
-  /** One or two; the older one first. */
+  /** One or two intervals, the older one first. */
   readonly parts: readonly T[]
-  /** How much time they cover, in ms. */
+  /** The time that the intervals cover, in ms. */
   readonly spanMs: number
 }
 

@@ -17,7 +17,7 @@ export interface BrokerReport {
   readonly requests: {
     readonly client: readonly ApiTimes[]
     readonly peer: readonly ApiTimes[]
-    /** Upper bounds of the buckets, in ms; one more bucket has the rest. */
+    /** Upper bounds of the histogram buckets, in ms; a final bucket counts longer requests. */
     readonly boundsMs: readonly number[]
   }
   readonly connections: {
@@ -58,7 +58,7 @@ export interface ReplicaReport {
         readonly logEndOffset: number
       }
     | undefined
-  /** Set where this broker leads. */
+  /** Set only if this broker is the partition leader. */
   readonly leads: LeadershipReport | undefined
 }
 
@@ -110,6 +110,6 @@ export interface ClusterReport {
 
 export interface Partitions {
   readonly count: number
-  /** The first few, as `orders-3`. */
+  /** The first few affected partitions, in the form `orders-3`. */
   readonly examples: readonly string[]
 }

@@ -27,7 +27,7 @@ export interface RequestTimes {
   requester: { readonly clientId: string | null } | undefined
 }
 
-/** Upper bounds of the buckets, in ms; one more bucket has the rest. */
+/** Upper bounds of the histogram buckets, in ms; a final bucket counts longer requests. */
 export const bucketBoundsMs = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000]
 
 /** Sums over all requests of one API. */

@@ -15,14 +15,14 @@ import type { IdleLimits } from './connection.ts'
 
 export interface ConnectionLimits {
   readonly idle: IdleLimits
-  /** On all listeners together. */
+  /** Maximum connections across all listeners. */
   readonly maxConnections: number
-  /** Opened per second, on all listeners together. */
+  /** Maximum new connections per second across all listeners. */
   readonly maxCreationRate: number
-  /** On this listener alone. */
+  /** Maximum connections on this listener. */
   readonly maxListenerConnections: number
   readonly maxListenerCreationRate: number
-  /** From one address. */
+  /** Maximum connections from one address. */
   readonly maxConnectionsPerIp: number
   /** Per-address overrides of `maxConnectionsPerIp`. */
   readonly overrides: ReadonlyMap<string, number>

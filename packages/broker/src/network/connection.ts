@@ -53,7 +53,7 @@ export interface ConnectionOptions {
   readonly requestMemory: RequestMemory | undefined
   readonly responseMemory: ResponseMemory | undefined
   readonly requestTurns: RequestTurns | undefined
-  /** Shared by all connections of a kind. */
+  /** Shared by all client connections, or by all inter-broker connections. */
   readonly meter: RequestMeter
   /**
    * Handles one frame. Called in arrival order; its synchronous part completes before the next
@@ -147,7 +147,7 @@ export class Connection {
     this.#maxRequestBytes = isPeer
       ? maxPeerRequestBytesInFlight
       : maxRequestBytesInFlightPerConnection
-    // Brokers match responses by correlation id, so a parked fetch blocks nothing.
+    // Brokers match responses by correlation id, so a waiting fetch does not block others.
     this.#responses = new ResponseQueue({
       ordered: !isPeer,
       send: chunks => this.#send(chunks),
@@ -374,7 +374,8 @@ export class Connection {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isDisconnected ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
-    // Not earlier: an in-flight request retains the socket, and with it the reserved buffer.
+    // Release the reservation only now: an in-flight request retains the socket, and with it the
+    // reserved buffer.
     if (this.#isDisconnected && this.#requestsInFlight === 0)
       this.#requestMemory?.settle(this.#claim)
   }

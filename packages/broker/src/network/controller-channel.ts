@@ -36,7 +36,7 @@ export interface ControllerChannelOptions {
 /** Timeout of a forwarded request, in ms; equal to the clients' default request timeout. */
 const forwardTimeoutMs = 30_000
 
-/** Backoff between attempts, cut short when a controller is discovered. */
+/** Backoff between attempts. It ends early when a controller is discovered. */
 const retryBackoff = { initialMs: 20, maxMs: 500 }
 
 export class ControllerChannel {

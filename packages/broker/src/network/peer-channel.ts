@@ -172,7 +172,8 @@ export class PeerChannel implements AsyncDisposable {
     const stream = await network
       .connect({ kind: 'peer', brokerId }, deadline.signal)
       .catch((error: unknown) => {
-        // Convert it, or callers would mistake this retriable failure for their own deadline.
+        // Convert the timeout, or callers would mistake this retriable failure for their own
+        // deadline.
         if (!(error instanceof TimeoutError)) throw error
         throw new NetworkError('timeout', error.message, { cause: error })
       })
@@ -186,7 +187,7 @@ export class PeerChannel implements AsyncDisposable {
       stream.destroy()
       throw this.#closed.signal.reason
     }
-    assert(this.#stream === undefined, 'one connection to a broker at a time')
+    assert(this.#stream === undefined, 'there must be at most one connection to a broker')
     this.#stream = stream
     return stream
   }
@@ -226,7 +227,7 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Starts the silence timeout. Even a one-way frame expects a sign of life, if need be by a ping.
+   * Starts the silence timeout, also for one-way frames: a peer that sends nothing back is pinged.
    */
   #owesAnswer(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()

@@ -29,7 +29,7 @@ export interface RequestClaim {
 
 interface Turn {
   readonly claim: RequestClaim
-  /** Received since the last check. */
+  /** Bytes received since the last check. */
   bytes: number
   checks: number
   /** The frame is complete; the turn passes on once a request finishes. */
@@ -89,7 +89,7 @@ export class RequestMemory {
   #timer: Timer | undefined
 
   constructor({ limitBytes, clock }: RequestMemoryOptions) {
-    assert(limitBytes > 0, 'the request memory limit is positive')
+    assert(limitBytes > 0, 'the request memory limit must be positive')
     this.#limitBytes = limitBytes
     this.#lowBytes = limitBytes - Math.floor(limitBytes / 8)
     this.#clock = clock
@@ -161,7 +161,8 @@ export class RequestMemory {
   leave(claim: RequestClaim): void {
     this.#line.delete(claim)
     const turn = this.#turn
-    // A complete frame keeps the turn until its response, or many could exceed the limit.
+    // A connection whose frame is complete keeps the turn until it is answered. Otherwise many
+    // complete frames could exceed the limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()

@@ -26,7 +26,7 @@ export class ResponseMemory {
   readonly #waiting = new Set<() => void>()
 
   constructor(limitBytes: number, clock: Clock) {
-    assert(limitBytes > 0, 'the response memory limit is positive')
+    assert(limitBytes > 0, 'the response memory limit must be positive')
     this.#limitBytes = limitBytes
     this.#clock = clock
   }
@@ -63,7 +63,7 @@ export class ResponseMemory {
   /** Records a change in the bytes queued on one connection. */
   changed(deltaBytes: number): void {
     this.#queuedBytes += deltaBytes
-    assert(this.#queuedBytes >= 0, 'queued response bytes are not negative')
+    assert(this.#queuedBytes >= 0, 'queued response bytes must not be negative')
     if (deltaBytes < 0) this.#wake()
   }
 

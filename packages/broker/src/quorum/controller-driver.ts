@@ -195,7 +195,8 @@ export class ControllerDriver implements ControllerService {
     }
     const { index, term } = result.position
     active.lastIndex = index
-    // During `propose`, a single-voter quorum may have committed it, or leadership may have ended.
+    // During `propose`, a single-voter quorum may have committed the entry, or leadership may have
+    // ended.
     if (this.#active === active) {
       active.controller.replay(records, { offset: index, epoch: term })
     }
@@ -239,7 +240,9 @@ export class ControllerDriver implements ControllerService {
     this.#setTimer()
   }
 
-  /** Runs an operation that the controller initiates itself; the result shows in the metadata. */
+  /**
+   * Runs an operation that the controller initiates itself. Its only result is a metadata change.
+   */
   async #runInternal<Reply>(
     decide: (controller: Controller) => Outcome<Reply>,
   ): Promise<Reply | undefined> {

@@ -28,7 +28,7 @@ export class MetadataLoader implements StateMachine {
   }
 
   restore({ index, term, data }: Snapshot): void {
-    assert(index > this.#image.position.offset, 'a restored snapshot is newer than the image')
+    assert(index > this.#image.position.offset, 'a restored snapshot must be newer than the image')
     const position = { offset: index, epoch: term }
     this.#publish(data.byteLength === 0 ? MetadataImage.empty : decodeImage(data, position))
   }

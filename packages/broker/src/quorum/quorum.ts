@@ -190,9 +190,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   /**
    * Probes a broker after a lost connection, or when its state is unknown. A refused connection
-   * means that its process has exited, so no timeout is awaited: a dead leader is replaced, and the
-   * leader fences a dead broker. No response may mean a network failure, which is left to the
-   * timeouts.
+   * means that its process has exited, so there is no need to wait for a timeout: a dead leader is
+   * replaced, and the leader fences a dead broker. No response may mean a network failure, which is
+   * left to the timeouts.
    */
   async connectionLost(brokerId: number): Promise<void> {
     const brokerEpoch = this.image.cluster.broker(brokerId)?.epoch

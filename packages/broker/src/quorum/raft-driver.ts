@@ -29,7 +29,7 @@ export interface RaftWriter {
 /** The state machine that committed entries are applied to. */
 export interface StateMachine {
   restore(snapshot: Snapshot): void
-  /** All the entries of one step, in order. */
+  /** Receives all entries committed in one Raft step, in order. */
   apply(entries: readonly Entry[]): void
   /** The state after the last applied entry. */
   snapshot(): Uint8Array

@@ -61,7 +61,9 @@ export class Registration implements AsyncDisposable {
   readonly #scope: TaskScope
   #brokerEpoch = -1
   #isFenced = true
-  /** Send time of the last heartbeat whose response was caught up and unfenced. */
+  /**
+   * When the last heartbeat was sent whose response said that the broker is caught up and unfenced.
+   */
   #confirmedMs = Number.NEGATIVE_INFINITY
   #wantsShutDown = false
   readonly #unfenced = Promise.withResolvers<void>()
@@ -175,7 +177,7 @@ export class Registration implements AsyncDisposable {
   async #sendHeartbeats(signal: AbortSignal): Promise<void> {
     const { heartbeatIntervalMs, metadataOffset, controller, hasDiskSpace, request, clock } =
       this.#options
-    assert(this.#brokerEpoch >= 0, 'a broker registers before it sends heartbeats')
+    assert(this.#brokerEpoch >= 0, 'a broker must register before it sends heartbeats')
     let pauseMs = fencedPauseMs.first
     for (;;) {
       const heartbeat = {

@@ -8,7 +8,7 @@ export interface WriteWatchOptions {
   /** `onSlow` is called once when writes are in flight and none has completed for this many ms. */
   readonly slowAfterMs: number
   readonly onSlow: () => void
-  /** Likewise for `onHung`, after which the watch stops. */
+  /** The same threshold for `onHung`, after which monitoring stops. */
   readonly hungAfterMs: number
   readonly onHung: () => void
 }
@@ -34,7 +34,7 @@ export class WriteWatch implements Disposable {
   began(): void {
     if (this.#inFlight === 0) this.#idleChecks = 0
     this.#inFlight += 1
-    // Not cancelled when the write ends: at most one timer per second, however many writes.
+    // The timer is not cancelled when the write ends, so at most one is created per second.
     if (!this.#isOver) this.#timer ??= this.#nextCheck()
   }
 
@@ -65,7 +65,7 @@ export class WriteWatch implements Disposable {
       return
     }
     this.#timer = this.#nextCheck()
-    // Only when the threshold is crossed, so once per stall.
+    // Report only when the threshold is crossed, which is once per stall.
     if (idleMs - checkIntervalMs < slowAfterMs && idleMs >= slowAfterMs) onSlow()
   }
 }

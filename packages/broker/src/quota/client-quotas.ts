@@ -98,10 +98,10 @@ export class ClientQuotas {
     const account = new ClientAccount({
       produced: present([bucket('producer_byte_rate'), this.#totals.produced]),
       fetched: present([bucket('consumer_byte_rate'), this.#totals.fetched]),
-      // One percent of a second is 10 ms.
+      // The quota is a percentage of each second, and one percent is 10 ms.
       workedMs: bucket('request_percentage', 10),
       changed: bucket('controller_mutation_rate'),
-      // Responses carry it as an int32.
+      // Responses carry the throttle time as an int32.
       maxThrottleMs: Math.min(this.#windowSeconds * 1_000, 2 ** 31 - 1),
     })
     const userKey = keyOf(user.name, user.alias)

@@ -36,7 +36,7 @@ export class ConnectionRates {
   }
 
   #ofAll(maxRate: number, nowMs: number): TokenBucket | undefined {
-    // Kafka's default, which stands for no limit.
+    // Kafka's default value means no limit.
     if (maxRate >= 2 ** 31 - 1) this.#all = undefined
     else if (this.#all === undefined)
       this.#all = new TokenBucket(maxRate, this.#windowSeconds, nowMs)

@@ -108,7 +108,7 @@ export class Dispatch<Services> {
     signal: AbortSignal,
   ): Promise<ResponseOf<S>> {
     const handler = this.#byKey.get(schema.key)
-    assert(handler !== undefined, 'a local request has a handler')
+    assert(handler !== undefined, 'a local request must have a handler')
     const context: RequestContext = {
       apiVersion: version,
       correlationId: 0,
@@ -126,7 +126,7 @@ export class Dispatch<Services> {
     }
     this.#mustBeController(handler)
     const response = await this.#ownAnswer(handler, context, request)
-    // The handler was found by the key of this schema.
+    // The cast is safe: the handler was looked up by this schema's API key.
     return response as ResponseOf<S>
   }
 
@@ -166,7 +166,7 @@ export class Dispatch<Services> {
   ): Promise<ResponseOf<ApiSchema>> {
     try {
       const response = await this.#answerOf(handler, context, request)
-      assert(response !== noResponse, 'an inter-broker request has a response')
+      assert(response !== noResponse, 'an inter-broker request must have a response')
       return response
     } catch (error) {
       if (!(error instanceof KafkaError)) {
@@ -284,7 +284,7 @@ export class Dispatch<Services> {
     return failure
   }
 
-  /** Encoding changes no state, so a failure only closes the connection. */
+  /** Encoding changes no state, so an encoding failure only closes the connection. */
   #encode(schema: ApiSchema, context: RequestContext, response: ResponseOf<ApiSchema>) {
     try {
       return encodeResponse(schema, context.apiVersion, context.correlationId, response)

@@ -30,7 +30,7 @@ export function clientErrorName(
   return isUnknown && isRepeatable ? 'NOT_CONTROLLER' : errorName
 }
 
-/** Between two log lines about one API, in ms: clients repeat the request that failed. */
+/** Minimum interval between log lines about one API, in ms: clients retry failed requests. */
 const pauseMs = 10_000
 
 export class RequestFailures {

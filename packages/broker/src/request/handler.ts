@@ -99,7 +99,7 @@ export function handler<Needs, S extends ServedSchema>(
   const [known, newest] = definition.schema.versions
   assert(
     known <= first && first <= last && last <= newest,
-    'a handler supports only versions that its schema defines',
+    'a handler must support only versions that its schema defines',
   )
   return { runsOn: 'broker', allowedCallers: 'anyone', isRepeatable: true, ...definition }
 }

@@ -40,7 +40,7 @@ export interface BrokerOptions extends StoresOptions {
   readonly inProcessNetwork?: Network | undefined
   /**
    * The same for all brokers that one process starts, across their restarts. Group members that
-   * joined through `within` under another run id have ended with their process.
+   * joined through `within` under another run id belonged to a process that has exited.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */
@@ -63,7 +63,7 @@ export interface BrokerOptions extends StoresOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** The few configs that the wiring itself needs, with Kafka's names and defaults. */
+/** The few configs needed to construct the components, with Kafka's names and defaults. */
 export interface BrokerTimes {
   readonly heartbeatIntervalMs: number
   readonly sessionTimeoutMs: number

@@ -150,7 +150,8 @@ export class Broker implements AsyncDisposable {
    * is left), flushes all data, and writes the clean shutdown marker.
    */
   async stop(handOverMs: number): Promise<void> {
-    // An unregistered broker leads nothing. The others detect a failed broker fastest if it exits.
+    // An unregistered broker leads no partitions. A failed broker skips the leadership transfer,
+    // because the others detect the failure fastest if it exits.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     if (handOverMs > 0 && mayHandOver) await this.#handOver(handOverMs)
     if (!this.#hasFailed) this.#parts.stores.closeCleanly(this.#brokerEpoch())

@@ -41,7 +41,7 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
     return Math.min(number('log.retention.check.interval.ms'), longestMs)
   }
   const settings = (): CompactionSettings => ({
-    // Compaction writes the new batches before the space of the old ones is reclaimed.
+    // Compaction needs free space: it writes new batches before the old ones are reclaimed.
     isEnabled: isTrue(text('log.cleaner.enable')) && disk.rejection('follower') === undefined,
     backoffMs: number('log.cleaner.backoff.ms'),
     keyBytes: number('log.cleaner.dedupe.buffer.size'),

@@ -39,7 +39,7 @@ export function alterPartition(
       topicId,
       partitions: partitions.map(proposed => {
         if (topic === undefined) return failed(proposed, 'UNKNOWN_TOPIC_ID')
-        // A second proposal for the same partition cannot have taken the first into account.
+        // Reject a second proposal for the same partition: it cannot reflect the first one.
         const key = `${topicId}/${proposed.partitionIndex}`
         if (seen.has(key)) return failed(proposed, 'INVALID_REQUEST')
         seen.add(key)
@@ -134,8 +134,8 @@ function problemWithIsr(
 }
 
 /**
- * Every member must be active and still be the incarnation that the leader saw catch up. A replica
- * that joins the ISR must be given with its broker epoch.
+ * Every ISR member must be active and still be the incarnation that the leader saw catch up. For a
+ * replica that joins the ISR, the proposal must include its broker epoch.
  */
 function problemWithMembers(
   state: ControllerState,

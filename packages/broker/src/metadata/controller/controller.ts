@@ -89,8 +89,8 @@ export class Controller {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.touch(id, epoch, -1, sinceMs)
-      // The shutdown was decided no later than this offset. Waiting for the moving log end instead
-      // might never finish.
+      // The shutdown was decided no later than this offset. Waiting for the current log end instead
+      // might never finish, as it keeps moving.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.lost(id, image.position.offset)
     }
@@ -103,7 +103,7 @@ export class Controller {
 
   /** Applies the records of an outcome, which were appended at `position`. */
   replay(records: readonly MetadataRecord[], position: LogPosition): void {
-    assert(position.offset > this.#image.position.offset, 'decisions are appended in order')
+    assert(position.offset > this.#image.position.offset, 'decisions must be appended in order')
     const before = this.#image
     this.#image = imageAfter(before, records, position)
     for (const record of records) this.#note(record, before, position.offset)
@@ -200,7 +200,7 @@ export class Controller {
     nextOffset: number,
     nowMs: number,
   ): Outcome<RegisterBrokerReply> {
-    assert(nextOffset > this.#image.position.offset, 'broker epochs increase monotonically')
+    assert(nextOffset > this.#image.position.offset, 'broker epochs must always increase')
     const outcome = registerBroker(this.#state(), request, nextOffset, nowMs)
     const { error, brokerEpoch } = outcome.reply
     if (error === 'NONE') this.#heartbeats.touch(request.brokerId, brokerEpoch, -1, nowMs)
@@ -220,7 +220,7 @@ export class Controller {
     return heartbeat(this.#state(), request, nowMs)
   }
 
-  /** When `expireSessions` is to be called next; undefined without unfenced brokers. */
+  /** When to call `expireSessions` next; undefined if no broker is unfenced. */
   nextDeadlineMs(): number | undefined {
     return this.#heartbeats.nextDeadlineMs(this.#image.cluster)
   }
@@ -230,7 +230,7 @@ export class Controller {
     return expireSessions(this.#state(), nowMs)
   }
 
-  /** Fences an incarnation whose process has exited. Replies whether it was still unfenced. */
+  /** Fences an incarnation whose process has exited. The reply is whether it was still unfenced. */
   brokerEnded(brokerId: number, brokerEpoch: number): Outcome<boolean> {
     return brokerEnded(this.#state(), brokerId, brokerEpoch)
   }
@@ -244,7 +244,7 @@ export class Controller {
     return balanceLeaders(this.#state(), limit)
   }
 
-  /** Unclean elections for leaderless partitions whose topic opted in; replies how many. */
+  /** Runs unclean elections for leaderless partitions that allow them; replies with the count. */
   recoverLeaderless(limit: number): Outcome<number> {
     return recoverLeaderless(this.#state(), limit)
   }

@@ -19,7 +19,7 @@ import {
 import { canCollide, collisionKey, problemWithTopicName } from './topic-names.ts'
 import type { CreatedTopic, CreateTopicsRequest, ItemResult, NewTopic, Outcome } from './types.ts'
 
-/** One result per name. A duplicate name is rejected. */
+/** One result per topic name. A duplicate name is rejected. */
 export function createTopics(
   state: ControllerState,
   request: CreateTopicsRequest,

@@ -5,7 +5,7 @@ import type { FeatureLevelRecord, FeatureRange } from '../records/records.ts'
 import { type ControllerState, noError, refused, repeated } from './state.ts'
 import type { FeatureUpdate, ItemResult, Outcome } from './types.ts'
 
-/** Either all levels are changed or none; one result for all (KIP-1022). */
+/** Either all levels are changed or none, and the whole request has one result (KIP-1022). */
 export function updateFeatures(
   state: ControllerState,
   updates: readonly FeatureUpdate[],
@@ -46,7 +46,7 @@ function problemWith(
   return level < now ? `Downgrading from level ${now} is not supported.` : undefined
 }
 
-/** The range of a broker that does not support the feature. */
+/** The level range assumed for a broker that does not support the feature. */
 const unknown = { minLevel: 0, maxLevel: 0 }
 
 function covers({ minLevel, maxLevel }: Omit<FeatureRange, 'name'>, level: number): boolean {

@@ -16,7 +16,7 @@ interface Session {
   lossOffset: number
   /** Time since which it has reported a full disk; undefined if it has free space. */
   cordonedSinceMs: number | undefined
-  /** Whether it was already removed from the ISRs that can spare it since its disk filled up. */
+  /** Whether it has been removed from ISRs (where possible) since its disk filled up. */
   isCordonApplied: boolean
 }
 
@@ -89,7 +89,7 @@ export class BrokerHeartbeats {
     if (session !== undefined) session.lossOffset = offset
   }
 
-  /** An upper bound of the offset of the latest loss; -1 if there was none in this session. */
+  /** The offset of the latest leadership loss, or a later one; -1 if none in this session. */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1
   }

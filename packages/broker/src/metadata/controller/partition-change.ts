@@ -33,7 +33,7 @@ export interface PartitionTarget {
   readonly addingReplicas?: readonly number[]
   readonly removingReplicas?: readonly number[]
   readonly leaderRecoveryState?: LeaderRecoveryState
-  /** A replica whose log may lack its tail: not in `isr`, and leaves the ELR. */
+  /** A replica that may have lost the tail of its log: it is not in `isr`, and leaves the ELR. */
   readonly lost?: number
   /**
    * A replica whose log is lost entirely. It also leaves the last known ELR, or the others could
@@ -131,7 +131,7 @@ function withCompletedReassignment(partition: PartitionImage): PartitionImage {
 
 /**
  * Nothing is committed while the ISR is smaller than min.insync.replicas, so a replica that leaves
- * the ISR holds all committed records for as long as that lasts.
+ * the ISR holds all committed records for as long as the ISR stays that small.
  */
 function eligibleAfter(
   before: PartitionImage,

@@ -28,7 +28,7 @@ import type {
   TopicReference,
 } from './types.ts'
 
-/** One result per reference, in order. Results for deleted topics carry both name and id. */
+/** One result per requested topic, in order. Results for deleted topics have both name and id. */
 export function deleteTopics(
   state: ControllerState,
   references: readonly TopicReference[],
@@ -135,7 +135,7 @@ function problemWithCount(
     return refused('INVALID_PARTITIONS', message)
   }
   if (isInternalTopic(topic.name)) {
-    // A group's partition is derived from its id and the partition count.
+    // A group's partition is derived from the group id and the partition count.
     const message =
       `The number of partitions of the internal topic ${topic.name} cannot be changed: ` +
       'existing keys would map to different partitions.'

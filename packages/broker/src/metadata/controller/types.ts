@@ -56,9 +56,9 @@ export interface CreateTopicsRequest {
 
 export interface CreatedTopic extends ItemResult {
   readonly name: string
-  /** All zero unless created. */
+  /** All zeros unless the topic was created. */
   readonly topicId: TopicId
-  /** -1 unless created or valid. */
+  /** -1 unless the topic was created or passed validation. */
   readonly partitionCount: number
   readonly replicationFactor: number
   /** The topic's config overrides; other values come from the broker configs. */
@@ -147,7 +147,7 @@ export interface CredentialAlteration {
   readonly user: string
   /** Not yet validated. */
   readonly mechanism: string
-  /** Undefined: to be deleted. */
+  /** Undefined deletes the credential. */
   readonly credential: ScramCredential | undefined
 }
 
@@ -237,7 +237,7 @@ export interface RegisterBrokerRequest {
 }
 
 export interface RegisterBrokerReply extends ItemResult {
-  /** -1 with an error. */
+  /** -1 if the reply has an error. */
   readonly brokerEpoch: number
 }
 

@@ -50,8 +50,8 @@ export class AclsImage {
   /** Sorted by pattern, then by rule. */
   all(): Acl[] {
     return this.#byPattern.sortedKeys().flatMap(key => {
-      const rules = present(this.#byPattern.get(key), 'every key has rules')
-      return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'every key has a rule'))
+      const rules = present(this.#byPattern.get(key), 'every pattern key must have ACLs')
+      return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'the rule must exist'))
     })
   }
 

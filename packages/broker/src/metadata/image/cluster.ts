@@ -57,7 +57,7 @@ export class ClusterImage {
   /** Sorted by id. */
   toRecords(): MetadataRecord[] {
     return this.sortedIds().map(id => {
-      const broker = present(this.brokers.get(id), 'every id has a broker')
+      const broker = present(this.brokers.get(id), 'every broker id must have a broker')
       return {
         kind: 'registerBroker',
         brokerId: id,
@@ -104,14 +104,17 @@ export class ClusterDelta {
 
   replayUnregister({ brokerId, brokerEpoch }: UnregisterBrokerRecord): void {
     const brokers = this.#mutable()
-    assert(brokers.get(brokerId)?.epoch === brokerEpoch, 'the broker to unregister has this epoch')
+    assert(
+      brokers.get(brokerId)?.epoch === brokerEpoch,
+      'the broker to unregister must have this epoch',
+    )
     brokers.delete(brokerId)
   }
 
   replayChange(record: BrokerChangeRecord): void {
     const brokers = this.#mutable()
-    const before = present(brokers.get(record.brokerId), 'a changed broker is registered')
-    assert(before.epoch === record.brokerEpoch, 'a broker change has the current broker epoch')
+    const before = present(brokers.get(record.brokerId), 'a changed broker must be registered')
+    assert(before.epoch === record.brokerEpoch, 'a change must have the current broker epoch')
     brokers.set(record.brokerId, {
       ...before,
       fenced: record.fenced ?? before.fenced,

@@ -23,7 +23,7 @@ export class ConfigsImage {
     this.#byResource = byResource
   }
 
-  /** Values set for the resource; empty when nothing was. */
+  /** The configs set for the resource; empty if there are none. */
   of(type: ConfigResourceType, name: string): ReadonlyMap<string, string> {
     return this.#byResource.get(keyOf(type, name))?.values ?? noConfigs
   }
@@ -32,7 +32,7 @@ export class ConfigsImage {
   resources(): ResourceConfigs[] {
     return this.#byResource
       .sortedKeys()
-      .map(key => present(this.#byResource.get(key), 'every key has configs'))
+      .map(key => present(this.#byResource.get(key), 'every resource key must have configs'))
   }
 
   differences(after: ConfigsImage): MapDifference<ResourceConfigs>[] {

@@ -14,7 +14,7 @@ export function describeImage(image: MetadataImage): string {
     lines.push(`feature ${name}=${image.featureLevel(name)}`)
   }
   for (const id of image.cluster.sortedIds()) {
-    lines.push(describeBroker(present(image.cluster.broker(id), 'every id has a broker')))
+    lines.push(describeBroker(present(image.cluster.broker(id), 'every id must have a broker')))
   }
   for (const name of image.topics.sortedNames()) {
     const topic = present(image.topics.byName(name), 'every name has a topic')

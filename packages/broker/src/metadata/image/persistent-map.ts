@@ -39,7 +39,7 @@ export class PersistentMap<V> {
     return this.#bucket(key).has(key)
   }
 
-  /** The map after `changes`, where undefined removes. */
+  /** Returns the map with `changes` applied; an undefined value removes its key. */
   with(changes: ReadonlyMap<string, V | undefined>): PersistentMap<V> {
     if (changes.size === 0) return this
     const buckets = this.#grown(this.size + changes.size)
@@ -47,7 +47,7 @@ export class PersistentMap<V> {
     let size = this.size
     for (const [key, value] of changes) {
       const index = bucketOf(key, buckets.length)
-      let bucket = present(buckets[index], 'every hash has a bucket')
+      let bucket = present(buckets[index], 'every hash must have a bucket')
       if (!own.has(index)) {
         bucket = new Map(bucket)
         buckets[index] = bucket
@@ -76,7 +76,7 @@ export class PersistentMap<V> {
     return keys.sort()
   }
 
-  /** Where `after` differs from this map by identity of values. Shared buckets cost nothing. */
+  /** The keys whose values differ in `after`, compared by identity. Shared buckets are skipped. */
   differences(after: PersistentMap<V>): MapDifference<V>[] {
     const found: MapDifference<V>[] = []
     if (this === after) return found
@@ -86,8 +86,8 @@ export class PersistentMap<V> {
       return found
     }
     for (let i = 0; i < this.#buckets.length; i++) {
-      const old = present(this.#buckets[i], 'every index below the length has a bucket')
-      const now = present(after.#buckets[i], 'both maps have the same buckets')
+      const old = present(this.#buckets[i], 'every index in range must have a bucket')
+      const now = present(after.#buckets[i], 'both maps must have the same bucket count')
       if (old === now) continue
       for (const [key, value] of old) compare(key, value, now.get(key), found)
       for (const [key, value] of now) if (!old.has(key)) compare(key, undefined, value, found)
@@ -96,18 +96,18 @@ export class PersistentMap<V> {
   }
 
   #bucket(key: string): Bucket<V> {
-    return present(this.#buckets[bucketOf(key, this.#buckets.length)], 'every hash has a bucket')
+    return present(this.#buckets[bucketOf(key, this.#buckets.length)], 'the bucket must exist')
   }
 
   /** A copy of the list of buckets, with enough of them for `size` entries. */
   #grown(size: number): Map<string, V>[] {
     let count = this.#buckets.length
-    // The maps are only written after they have been copied; see `with`.
+    // The cast is safe: a bucket is modified only after it has been copied; see `with`.
     if (size <= count * entriesPerBucket) return this.#buckets.slice() as Map<string, V>[]
     while (size > count * entriesPerBucket) count *= 2
     const buckets = emptyBuckets<V>(count)
     for (const [key, value] of this) {
-      present(buckets[bucketOf(key, count)], 'every hash has a bucket').set(key, value)
+      present(buckets[bucketOf(key, count)], 'every hash must have a bucket').set(key, value)
     }
     return buckets
   }

@@ -73,7 +73,7 @@ export class TopicsImage {
     return this.#byId.differences(after.#byId)
   }
 
-  /** This image after `topics`, by id, where undefined removes. */
+  /** Returns this image with `topics` (by id) applied; an undefined value removes its topic. */
   with(topics: ReadonlyMap<TopicId, TopicImage | undefined>): TopicsImage {
     if (topics.size === 0) return this
     const ids = new Map<string, TopicId | undefined>()
@@ -143,7 +143,7 @@ export class TopicsDelta {
 
   replayPartitionChange(record: PartitionChangeRecord): void {
     const { partitions } = this.#mutable(record.topicId)
-    const before = present(partitions[record.partitionIndex], 'a changed partition exists')
+    const before = present(partitions[record.partitionIndex], 'a changed partition must exist')
     partitions[record.partitionIndex] = partitionAfter(before, record)
   }
 
@@ -165,7 +165,7 @@ export class TopicsDelta {
   #mutable(topicId: TopicId): ChangedTopic {
     const changed = this.#changed.get(topicId)
     if (changed !== undefined) return changed
-    assert(!this.#changed.has(topicId), 'a removed topic does not change')
+    assert(!this.#changed.has(topicId), 'a removed topic must not be changed')
     const topic = present(this.#image.byId(topicId), 'a changed topic exists')
     const own = { id: topicId, name: topic.name, partitions: topic.partitions.slice() }
     this.#changed.set(topicId, own)

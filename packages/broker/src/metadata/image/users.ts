@@ -40,7 +40,7 @@ export class UsersImage {
     return this.#credentials.size === 0
   }
 
-  /** Whether a user has ever existed: deleting all users does not make the cluster open again. */
+  /** Whether a user has ever existed: deleting all users does not turn access control off again. */
   get hasEverHadUsers(): boolean {
     return !this.isEmpty || this.decoyKey !== ''
   }
@@ -69,7 +69,7 @@ export class UsersImage {
       }
       this.#profiles = [...found.keys()]
         .sort()
-        .map(key => present(found.get(key), 'a key has a way'))
+        .map(key => present(found.get(key), 'every key must have a SCRAM profile'))
     }
     return this.#profiles
   }
@@ -78,7 +78,7 @@ export class UsersImage {
   all(): UserCredential[] {
     return this.#credentials
       .sortedKeys()
-      .map(key => present(this.#credentials.get(key), 'every key has a credential'))
+      .map(key => present(this.#credentials.get(key), 'every key must have a credential'))
   }
 
   with(changes: ReadonlyMap<string, UserCredential | undefined>, decoyKey: string): UsersImage {

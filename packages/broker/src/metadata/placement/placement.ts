@@ -45,7 +45,10 @@ interface Candidate {
  */
 export function placeReplicas(request: PlacementRequest, random: Random): Placement {
   const { partitionCount, replicationFactor, brokers } = request
-  assert(partitionCount > 0 && replicationFactor > 0, 'partition and replica counts are positive')
+  assert(
+    partitionCount > 0 && replicationFactor > 0,
+    'partition and replica counts must be positive',
+  )
   if (brokers.every(broker => broker.fenced)) {
     return { kind: 'impossible', reason: 'All brokers are fenced or in controlled shutdown.' }
   }
@@ -97,7 +100,7 @@ function placePartition(
       if (ids.includes(candidate.id)) continue
       if (best === undefined || isBetter(candidate, best, place, usesOfZone)) best = candidate
     }
-    const chosen = present(best, 'there are as many brokers as replicas')
+    const chosen = present(best, 'there must be at least as many brokers as replicas')
     ids.push(chosen.id)
     count(chosen, place)
     usesOfZone.set(chosen.zone, (usesOfZone.get(chosen.zone) ?? 0) + 1)

@@ -15,12 +15,13 @@ export const aclsLevel = 2
 export const usersLevel = 2
 
 /**
- * 1 enables transactions, and 2 their second protocol (KIP-890), which clients use when they see
- * it. Unlike in Kafka, 0 disables transactions: brokers that lack the feature know no markers.
+ * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
+ * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not
+ * understand transaction markers.
  */
 export const transactionVersion = 'transaction.version'
 
-/** 1 enables consumer groups (KIP-848). */
+/** Level 1 enables consumer groups (KIP-848). */
 export const groupVersion = 'group.version'
 
 /**

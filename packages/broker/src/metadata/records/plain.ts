@@ -6,7 +6,7 @@ import { assert } from '@klamm/base'
 /** A value that round-trips through msgpack and JSON unchanged. */
 export type Plain = null | boolean | number | string | readonly Plain[]
 
-const invariant = 'metadata records match their schema'
+const invariant = 'metadata records must match their schema'
 
 /** The codec of one field. An invalid value throws an InvariantError that names `where`. */
 export interface PlainCodec<T> {
@@ -14,7 +14,7 @@ export interface PlainCodec<T> {
   read(plain: unknown, where: string): T
 }
 
-/** A value that is the same in plain form. */
+/** The codec of a value that needs no conversion to plain form. */
 function scalar<T extends Plain>(
   name: string,
   isOne: (value: unknown) => value is T,
@@ -57,7 +57,7 @@ export function oneOf<T extends string>(values: readonly T[]): PlainCodec<T> {
   }
 }
 
-/** Undefined is null in plain form. */
+/** Encodes undefined as null. */
 export function optional<T>(codec: PlainCodec<T>): PlainCodec<T | undefined> {
   return {
     write: (value, where) => (value === undefined ? null : codec.write(value, where)),

@@ -46,7 +46,7 @@ export interface UnregisterBrokerRecord {
   readonly brokerEpoch: number
 }
 
-/** Undefined members keep their value. */
+/** Undefined fields keep their value. */
 export interface BrokerChangeRecord {
   readonly kind: 'brokerChange'
   readonly brokerId: number
@@ -127,7 +127,7 @@ export type QuotaEntityType = (typeof quotaEntityTypes)[number]
 /** A user, client id or IP. An entity is one part, or a user combined with a client id. */
 export interface QuotaEntityPart {
   readonly type: QuotaEntityType
-  /** Undefined is the default entity, which applies to those without their own quota. */
+  /** Undefined means the default entity, which applies to those without a quota of their own. */
   readonly name: string | undefined
 }
 

@@ -203,14 +203,14 @@ for (const [kind, { code, version, fields }] of Object.entries(tables)) {
     version,
     fields: entries.map(([name, codec]) => ({ name, where: `${kind}.${name}`, codec })),
   }
-  assert(!byCode.has(code), 'every record type has a code of its own')
+  assert(!byCode.has(code), 'every record type must have a unique code')
   byKind.set(table.kind, table)
   byCode.set(code, table)
 }
 
 /** `[code, version, ...fields]`. */
 export function toPlain(record: MetadataRecord): Plain {
-  const { code, version, fields } = present(byKind.get(record.kind), 'every kind has a table')
+  const { code, version, fields } = present(byKind.get(record.kind), 'the kind must be known')
   const values: Readonly<Record<string, unknown>> = { ...record }
   const plain: Plain[] = [code, version]
   for (const { name, where, codec } of fields) plain.push(codec.write(values[name], where))
@@ -227,7 +227,7 @@ export function fromPlain(value: unknown): MetadataRecord {
   const table = typeof code === 'number' ? byCode.get(code) : undefined
   assert(table !== undefined, 'the type of a metadata record is known', () => `${code}`)
   const { kind, fields } = table
-  assert(version === table.version, 'the version of a metadata record is known', () => {
+  assert(version === table.version, 'the metadata record version must be known', () => {
     return `${kind} version ${version}`
   })
   assert(values.length === fields.length, 'a metadata record has all its fields', () => kind)

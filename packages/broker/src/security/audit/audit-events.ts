@@ -67,7 +67,7 @@ function changes<S extends ApiSchema>(
   subjects.set(name, request => about(request as RequestOf<S>))
 }
 
-// Duplicate names get one result in the response.
+// The response has only one result for duplicate names.
 changes(CreateTopics, ({ topics }) => [...new Set(topics.map(({ name }) => name))])
 changes(DeleteGroups, ({ groupsNames }) => [...new Set(groupsNames)])
 changes(DeleteTopics, ({ topics, topicNames }) =>

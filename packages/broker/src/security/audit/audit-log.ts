@@ -35,7 +35,7 @@ export interface AuditLogOptions {
 
 /** Buffer limit in characters of JSON: tens of thousands of events. */
 const maxWaitingCharacters = 8_000_000
-/** Far less than max.message.bytes. */
+/** The size limit of one batch, far below max.message.bytes. */
 const maxBatchCharacters = 250_000
 
 /**

@@ -6,9 +6,9 @@ import type { UserNames } from '../principal.ts'
 
 interface Rule {
   readonly pattern: RE2JS
-  /** With `$1` for the first group. */
+  /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
-  /** The same with backslashes as escapes, as in Kafka. For an alias they are literal. */
+  /** The replacement with backslash escapes resolved, as in Kafka. An alias keeps backslashes. */
   readonly unescaped: string
   readonly letters: string
 }
@@ -58,9 +58,9 @@ export class PrincipalRules {
   }
 
   /**
-   * The user for a subject; undefined when no rule matches. Rules may be written for either form of
-   * the subject. Kafka's form does not fall through to a rule after the one that matches the other:
-   * that would give the client the rights of a catch-all rule as well.
+   * The user for a subject; undefined when no rule matches. Rules may be written for Kafka's or
+   * OpenSSL's form of the subject. Matching stops at the first rule that matches OpenSSL's form:
+   * going further with Kafka's form would give the client the rights of a catch-all rule as well.
    */
   userOf({ name: subject, alias: otherForm }: UserNames): UserNames | undefined {
     const masked = otherForm === undefined ? subject : maskValues(otherForm)

@@ -42,6 +42,6 @@ interface Definition<S extends ApiSchema> extends Omit<AccessRow<S>, 'items'> {
 
 /** The schema argument serves only for type inference. */
 export function row<S extends ApiSchema>(_schema: S, definition: Definition<S>): AccessRow {
-  // `Definition` has type-checked each need against its list.
+  // The cast is safe: `Definition` has type-checked each permission check against its list.
   return definition as AccessRow
 }

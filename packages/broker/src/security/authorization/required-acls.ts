@@ -78,8 +78,8 @@ function nameOf(asked: string | AskedTopic, { access }: AclContext): string | un
 }
 
 /**
- * Requires `changing`, plus Alter Cluster for the audit topic so that users cannot erase their
- * trail.
+ * Requires `changing`, plus Alter Cluster for the audit topic, so that users cannot erase their
+ * audit trail.
  */
 export function changed(changing: Need<string | AskedTopic>): Need<string | AskedTopic> {
   return {
@@ -99,7 +99,7 @@ export function group(operation: AclOperation): Need<string | { readonly groupId
 const readGroup = group('read')
 const describeTopic = topic('describe')
 
-/** A member of a consumer group would otherwise learn the ids and partition counts of topics. */
+/** Without this check, a group member could learn the ids and partition counts of any topic. */
 export const subscription: Need<{
   readonly groupId: string
   readonly subscribedTopicNames: readonly string[] | null

@@ -76,7 +76,8 @@ export function createTopicCreator(
     clock: env.clock,
     log: env.log,
     controller,
-    // A client may connect before the second broker registers, and get a single-replica topic.
+    // Count the voters too: otherwise a client that connects before the second broker registers
+    // would get a single-replica topic.
     clusterSize: () => Math.max(options.voters.length, image().cluster.brokers.size),
     specs: new Map([
       ...internalTopicSpecs(options.config),

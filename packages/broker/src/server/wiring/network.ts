@@ -18,7 +18,7 @@ export function createListeners(context: WiringContext): BrokerListeners {
     brokerId,
     listeners,
     inProcessNetwork,
-    // On several hosts, such clients reach the other brokers at their peer addresses.
+    // On several hosts, in-process clients reach the other brokers at their peer addresses.
     inProcessListenerName: options.peerEndpoint && peerListener,
     authenticator: new Authenticator({
       config,
@@ -27,7 +27,8 @@ export function createListeners(context: WiringContext): BrokerListeners {
       secrets,
       checksOfTokens: new Map(listeners.map(({ name, checkToken }) => [name, checkToken])),
       users: () => image().users,
-      // Metadata that contains this incarnation's registration contains all earlier users.
+      // Once the metadata has this incarnation's registration, it also has all users created
+      // earlier.
       hasCurrentUsers: () => later.partitions.brokerEpoch >= 0,
     }),
     layers,

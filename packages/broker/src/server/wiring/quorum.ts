@@ -13,7 +13,7 @@ interface QuorumDependencies {
   readonly peers: PeerChannels
   readonly controllerChannel: ControllerChannel
   readonly decoyKey: string
-  /** They receive each metadata change in this order. */
+  /** The publishers receive each metadata change in this order. */
   readonly publishers: readonly MetadataPublisher[]
 }
 
