@@ -55,7 +55,7 @@ export class Assignment<K, V> {
     })
   }
 
-  /** After a rebalance, forgets the positions in partitions that went to other members. */
+  /** After a rebalance, discards the positions of partitions that moved to other members. */
   forgetReassigned(): void {
     const { metadata } = this.#options.core
     this.#lastPositions.retain(({ topic, key }) => {
@@ -84,7 +84,7 @@ export class Assignment<K, V> {
     return owned
   }
 
-  /** Those of `partitions` that are assigned. */
+  /** Returns the assigned partitions among `partitions`. */
   pick(partitions: Partitions): OwnedPartition<K, V>[] {
     return listOf(partitions).flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
   }

@@ -208,7 +208,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Waits while the member rejoins, but not during a revocation, so a handler may await it.
    */
   async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
-    // Also during `close`, whose handlers still commit their transactions.
+    // Also works during `close`, because running handlers still commit their transactions.
     const { committer, waiters } = this.#engine ?? this.#requireEngine('groupMetadata')
     const { groupId } = this.#options
     if (committer === undefined || groupId === undefined) throw noGroupError()
@@ -315,8 +315,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Like `close`, but complete when it resolves even if a handler calls it. That handler's message
-   * is not committed.
+   * Like `close`, but resolves only when the consumer is fully closed, even if a handler calls it.
+   * That handler's message is not committed.
    */
   async [closeWithoutCaller](timeoutMs: number): Promise<void> {
     this.#isClosed = true
@@ -372,7 +372,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     await this.#stopped
   }
 
-  /** A handler cannot await the whole stop, so `run` or the iterator does. */
+  /** A handler cannot await the end of its own `stop` call, so `run` or the iterator awaits it. */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()
   }

@@ -149,7 +149,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       this.#overrides.seeks.set(`${topic}-${partition}`, { ...target, topicId })
       return
     }
-    // The handler is still working on a record of the deleted topic.
+    // Ignore the seek: the handler is still processing a record of the deleted topic.
     if (isOffset && owned.fetch.isRecreated && owned.isBusy) return
     owned.fetch.isRecreated = false
     applySeek(owned.fetch, target)

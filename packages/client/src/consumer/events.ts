@@ -6,8 +6,9 @@ import type { TopicPartition } from './group/assignors/partitions.ts'
 
 export interface ConsumerEvents {
   /**
-   * The consumer joined the group and received its assignment. With `groupProtocol: 'consumer'` it
-   * follows each change of the assignment, `generationId` is the member epoch, and no member leads.
+   * The consumer joined the group and received its assignment. With `groupProtocol: 'consumer'`
+   * this is emitted after each assignment change, `generationId` is the member epoch, and the group
+   * has no leader.
    */
   join: {
     readonly memberId: string

@@ -15,7 +15,7 @@ const workShare = 0.9
 /** How often to check whether a handler that called `stop` is awaiting that call, in ms. */
 const callerCheckMs = 100
 
-/** After this many ms, the handler is assumed to be awaiting the call in an untraceable way. */
+/** After this many ms, assume that the handler awaits the call in a way that cannot be traced. */
 const callerLimitMs = 2_000
 
 export class CloseDeadlines {
@@ -69,9 +69,9 @@ export async function finishHandlers<K, V>(
 }
 
 /**
- * The part of `stop` that handlers which call it can wait for: the other handlers return, and
- * finished messages are committed, each within `limitMs`. Callers that are not awaiting it get time
- * to return as well, unless they are abandoned. Never rejects.
+ * The part of `stop` that a handler can await when it calls `stop` itself: the other handlers
+ * return, and processed messages are committed, each within `limitMs`. Calling handlers that do not
+ * await `stop` also get time to return, unless they are abandoned. Never rejects.
  */
 export async function finishOtherHandlers<K, V>(
   engine: Engine<K, V>,
@@ -83,7 +83,7 @@ export async function finishOtherHandlers<K, V>(
   const { signal } = engine.core.scope
   const partitions = [...engine.owned.values()]
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
-  // Bounded, because another handler may be waiting for a caller, or sharing its promise.
+  // Bounded: another handler may be waiting for a calling handler, or awaiting the same promise.
   const ended = Promise.all(partitions.map(each => engine.handlers.whenDoneOrStopping(each)))
   const others = within(ended, clock, limitMs, 'the other handlers', { signal })
   await Promise.allSettled([grace, others])
@@ -101,7 +101,7 @@ function commitIfAllowed<K, V>(
   return committer?.autoCommit.flush(partitions)
 }
 
-/** Its promise must have a single listener, or `isAwaiting` cannot follow it to the caller. */
+/** The returned promise must have a single listener, or `isAwaiting` cannot trace the caller. */
 async function whenReturnedOrAwaiting(
   callers: readonly Caller[],
   limitMs: number,

@@ -20,7 +20,8 @@ export function consumerCommitter<K, V>(
   }
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
-    // While an old handler runs, the reassigned partition delivers nothing: it is the caller.
+    // A reassigned partition delivers nothing while a handler from its earlier assignment runs, so
+    // in that case the caller must be that outdated handler.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })

@@ -20,7 +20,10 @@ import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
 import type { CoordinatorRequest, TransactionVersion } from './core/transaction-machine.ts'
 import type { TransactionSettings } from './transaction-options.ts'
 
-/** The highest request version under each transaction version; brokers choose the rules by it. */
+/**
+ * The highest request versions for each transaction version. Brokers infer from the request version
+ * which transaction protocol applies.
+ */
 export const requestVersions = {
   1: { produce: 11, txnOffsetCommit: 4, endTxn: 4 },
   2: { produce: undefined, txnOffsetCommit: 5, endTxn: 5 },

@@ -54,7 +54,7 @@ export type PipelineInput<K, V> = Pick<
   'assignment' | 'caughtUp' | 'health' | 'joined' | 'lag' | 'pause' | 'paused' | 'resume'
 > & { readonly [M in 'on' | 'off']: (...args: Parameters<Consumer<K, V>[M]>) => void }
 
-/** A transaction takes no further message after this many ms, as in Kafka Streams. */
+/** No more messages are added to a transaction after this many ms, as in Kafka Streams. */
 const commitIntervalMs = 100
 
 /** The output of a crashed instance blocks `read_committed` consumers until this timeout. */

@@ -101,7 +101,7 @@ export class TransactionDriver {
     }
   }
 
-  /** Begins a transaction. `open` is called in the same step, and returns its listener. */
+  /** Begins a transaction. As it begins, calls `open` synchronously to get its listener. */
   async begin(
     timeoutMs: number,
     signal: AbortSignal | undefined,
@@ -124,7 +124,9 @@ export class TransactionDriver {
     this.#options.onBegin(this.session.identity)
   }
 
-  /** Whether a batch may be sent to the partition now. Call `kick` after a round of these. */
+  /**
+   * Whether a batch may be sent to the partition now. Call `kick` after a series of these calls.
+   */
   readonly admits = (partition: Partition): boolean => this.#machine.admitPartition(partition)
 
   /** Resolves when the group's offsets may be committed. `signal` is the transaction's. */
@@ -193,7 +195,8 @@ export class TransactionDriver {
   /** Sends one request and passes its result to the machine. Resolves with its error, if any. */
   async #sendOnce(signal: AbortSignal): Promise<KafkaError | undefined> {
     const machine = this.#machine
-    // The request is taken after the lookup, so that a commit that waits for it is not in doubt.
+    // Take the request only after the coordinator lookup, so that a commit that is still waiting
+    // for the lookup is known not to have been sent.
     const found = await this.#findCoordinator(signal).catch(kafkaErrorOf)
     const request = machine.takeRequest()
     if (request === undefined) return undefined
@@ -250,7 +253,7 @@ export class TransactionDriver {
     this.kick()
   }
 
-  /** False after the timeout. */
+  /** Waits for a state change. Resolves with false on timeout. */
   async #whenChanged(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
     try {
       return await this.#changed.wait(Number.isFinite(ms) ? Math.max(0, ms) : undefined, signal)

@@ -67,7 +67,7 @@ export function committerOf(owner: OffsetsOwner, offsets: readonly OffsetToCommi
   return { groupId: member.groupId, isLive: false, member: async () => member }
 }
 
-/** Retries until `signal`, the transaction's, aborts. Rejects with KafkaError. */
+/** Retries until the transaction's `signal` aborts. Rejects with KafkaError. */
 export async function commitOffsets(
   driver: TransactionDriver,
   committer: Committer,

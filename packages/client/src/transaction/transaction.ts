@@ -124,7 +124,7 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
     return this.#write(async () => {
       const committer = committerOf(consumer, offsets)
       if (offsets.length === 0) return
-      // The last offset of a partition counts.
+      // If a partition is listed more than once, its last offset is used.
       const copy = [
         ...new Map(offsets.map(at => [`${at.topic}-${at.partition}`, { ...at }])).values(),
       ]

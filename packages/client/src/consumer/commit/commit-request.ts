@@ -21,7 +21,7 @@ export interface OffsetToCommit extends TopicPartition {
   readonly metadata?: string | undefined
 }
 
-/** An offset and the topic that it belongs to; `zeroUuid`: the current topic of that name. */
+/** An offset and the id of its topic. `zeroUuid` means whichever topic has that name now. */
 export interface TopicOffset extends OffsetToCommit {
   readonly topicId: Uuid
 }

@@ -1,5 +1,6 @@
-// The queue of offset commits. One request is in flight at a time, so commits are not reordered.
-// Each is sent in the generation that owns its partitions, and never while that is about to change.
+// The queue of offset commits. One request is in flight at a time, so commits are not reordered. A
+// commit is sent in the generation in which the member owns its partitions, and never while the
+// generation is about to change.
 
 import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -25,7 +26,7 @@ export interface CommitOwner extends TopicPartition {
   readonly fetch: { readonly seekEpoch: number; readonly topicId: Uuid }
   /** The offset committed at the coordinator; -1 if there is none. */
   committed: number
-  /** The value of `fetch.seekEpoch` for that commit. */
+  /** The value of `fetch.seekEpoch` when the `committed` offset was committed. */
   committedSeekEpoch: number
 }
 
@@ -195,7 +196,7 @@ export class Commits {
     }
   }
 
-  /** Whether its topic has been deleted and re-created. */
+  /** Whether the commit's topic has been deleted and re-created. */
   #isObsolete({ at }: Pending): boolean {
     return isOtherTopic(at.topicId, this.#options.core.metadata.cached(at.topic)?.topicId)
   }
@@ -257,7 +258,10 @@ export class Commits {
     onFailed(identity, firstError)
   }
 
-  /** Whether the topic counts as deleted. A coordinator would learn of a new topic quickly. */
+  /**
+   * Whether to treat the topic as deleted: it has been unknown for longer than a coordinator needs
+   * to learn of a new topic.
+   */
   #isTopicDeleted(error: ErrorName, { requestedAtMs }: Pending): boolean {
     return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
   }

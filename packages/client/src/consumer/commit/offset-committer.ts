@@ -1,5 +1,5 @@
-// All offset commits of a consumer with a `groupId`: explicit ones, periodic ones, those of start
-// offsets, and those that precede a revocation.
+// All offset commits of a consumer with a `groupId`: explicit commits, periodic commits, commits of
+// start offsets, and commits before a revocation.
 
 import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'

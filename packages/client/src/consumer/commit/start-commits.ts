@@ -33,8 +33,9 @@ export class StartCommits {
   }
 
   /**
-   * Sends one commit once all start offsets are known. A topic with offsets for only its first
-   * partitions looks as if the others had been added later, see `NewPartitions.infer`.
+   * Sends a single commit once all start offsets are known. If only a topic's first partitions had
+   * committed offsets, the others would look as if they had been added later; see
+   * `NewPartitions.infer`.
    */
   check(): void {
     if (this.#waiting.size === 0) return

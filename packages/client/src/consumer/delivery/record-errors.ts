@@ -43,7 +43,7 @@ export class RecordErrors {
     const { onRecordError } = this.#options
     const decided =
       typeof onRecordError === 'function' ? await onRecordError(failure) : onRecordError
-    // A function that forgets to return must not lose records.
+    // Treat an invalid result as `fail`, so that a missing `return` does not lose records.
     const action = isRecordErrorAction(decided) ? decided : 'fail'
     this.#events.emit('recordError', { ...failure, action })
     if (action === 'fail') {

@@ -155,8 +155,8 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // A timer left by a finished handler must not be mistaken for the next handler. Doing this
-      // for each message would cost throughput.
+      // Renew the task's async context, so that a timer left by a finished handler is not mistaken
+      // for the next handler. Doing this for each message would cost throughput.
       if (yielder.hasReadClock) task.enter()
     }
   }

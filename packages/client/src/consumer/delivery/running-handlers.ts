@@ -14,7 +14,7 @@ export interface HandledPartition {
 export interface Handler {
   /** The partition whose message it is handling. */
   partition(): HandledPartition | undefined
-  /** False for an iterator that is driven by hand: its last item may never be finished. */
+  /** False if the application calls `next` directly: it may never finish the last item. */
   willReturn(): boolean
   /** False for a loop body, which runs in an application function that we cannot identify. */
   readonly isTraceable: boolean
@@ -24,7 +24,7 @@ export interface Handler {
 export interface Caller {
   readonly partition: HandledPartition
   readonly willReturn: boolean
-  /** Whether it is awaiting the running async function; assumed for a loop body. */
+  /** Whether the handler is awaiting the running async function. Assumed true for a loop body. */
   isAwaiting(): boolean
 }
 
@@ -35,7 +35,10 @@ class Wait {
 
 export class RunningHandlers {
   readonly #handlers = new Map<TrackedTask, Handler>()
-  /** By key, because a handler also blocks its partition after that is lost and reassigned. */
+  /**
+   * Keyed by `topic-partition`, because a running handler still blocks its partition after the
+   * partition is lost and reassigned.
+   */
   readonly #waits = new Map<string, Wait>()
   #hasCalledStop = false
 

@@ -40,7 +40,7 @@ interface StreamOptions {
   /** Called when the stream fails with an error that the caller did not cause. */
   readonly onFatal: (error: unknown) => void
   readonly onEnd: () => void
-  /** The loop over the stream ends only when this has resolved. */
+  /** Awaited before the application's loop over the stream ends. */
   readonly beforeReturn?: () => Promise<void>
 }
 
@@ -89,7 +89,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     if (!this.#abort.signal.aborted && !this.#isEnded && !this.#yielder.isDue()) {
       try {
         const value = this.#source.take()
-        // V8 resolves a promise faster with a literal, whose shape it knows.
+        // V8 resolves a promise faster with an object literal, whose shape it knows.
         if (value !== undefined && this.#hasEntered) return Promise.resolve({ done: false, value })
         if (value !== undefined) return Promise.resolve(this.#entering(value))
       } catch (error) {
@@ -118,8 +118,9 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 
   /**
-   * A result whose reader, the loop body, becomes this stream's task. Doing that in the first
-   * `next` would also capture the code that started the loop without awaiting it.
+   * Returns an iterator result that marks the code reading it, the loop body, as this stream's
+   * task. Doing that in the first `next` would also mark the code that started the loop without
+   * awaiting it.
    */
   #entering(value: T): IteratorYieldResult<T> {
     const read = (): T => {

@@ -1,6 +1,6 @@
-// The last position in partitions that a consumer no longer has, with the id of their topic. When
-// such a partition returns, the id shows whether the topic was re-created meanwhile. It may not
-// have been: a broker with stale metadata reports an existing topic as unknown.
+// The last positions of partitions that are no longer assigned, with their topic ids. When such a
+// partition is assigned again, the id shows whether the topic was re-created meanwhile. The topic
+// may be unchanged: a broker with stale metadata reports an existing topic as unknown.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { maxLastPositions } from '../../limits.ts'

@@ -1,6 +1,7 @@
-// Which partitions appeared after the consumer or its group subscribed. None of their records is
-// old, so without a committed offset they start at the beginning, even without `fromBeginning`.
-// See docs/decisions/0028-start-offsets-of-new-partitions.md.
+// Tracks the partitions that were created after the consumer or its group subscribed. All their
+// records were written after the subscription, so without a committed offset they start at the
+// beginning, even without `fromBeginning`. See
+// docs/decisions/0028-start-offsets-of-new-partitions.md.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
@@ -28,7 +29,7 @@ export class NewPartitions {
       const isAdded = matches(wanted, topic.name) && !matches(this.#subscribed, topic.name)
       if (!isAdded) continue
       this.#initial.set(topic.name, topic)
-      // What was new during an earlier subscription is not new to this one.
+      // Partitions that were new to an earlier subscription do not count as new to this one.
       this.#firstNewInGroup.delete(topic.topicId)
     }
     this.#subscribed = wanted

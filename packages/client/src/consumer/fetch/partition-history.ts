@@ -19,7 +19,10 @@ export class PartitionHistory {
   readonly #core: ClientCore
   readonly #options: Options
   readonly #newPartitions: NewPartitions
-  /** Each topic is compared once: later, members may be about to commit their start offsets. */
+  /**
+   * Each topic is compared only once, because a later comparison could run while members are still
+   * committing their start offsets.
+   */
   #compared: ReadonlySet<Uuid> = new Set()
 
   constructor(core: ClientCore, options: Options, newPartitions: NewPartitions) {
@@ -49,7 +52,8 @@ export class PartitionHistory {
 
   /**
    * The topics with new partitions that may lack a committed offset. Only these belong in the user
-   * data of assignments: a coordinator cannot convert a group to KIP-848 while there is any.
+   * data of assignments, because a coordinator cannot convert a group to KIP-848 while its
+   * assignments have user data.
    */
   async withUncommitted(topics: readonly TopicInfo[], signal: AbortSignal): Promise<TopicInfo[]> {
     const { groupId } = this.#options
@@ -73,7 +77,7 @@ export class PartitionHistory {
     const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {
       return partitions.map(({ partition }) => ({ topic, topicId, partition }))
     })
-    // The other members of the group wait for their assignment meanwhile.
+    // Limit the retries: the other members are waiting for their assignment meanwhile.
     const deadlineMs = env.clock.monotonicMs() + this.#options.rebalanceTimeoutMs / 2
     const { offsets } = await retrying(env, { retry: options.retry, deadlineMs, signal }, () => {
       return committedOffsets(this.#core, groupId, wanted, signal)

@@ -37,7 +37,7 @@ interface StartOffsetsOptions {
   readonly newPartitions: NewPartitions
   /** Undefined when the partition is no longer assigned. */
   readonly ownedOf: (partition: FetchPartition) => StartingPartition | undefined
-  /** Another consumer would not find this start offset unless it is committed. */
+  /** Called for a start offset that must be committed for another consumer to find it. */
   readonly onUncommitted: (partition: StartingPartition) => void
   readonly onProgress: (partition: FetchPartition) => void
   readonly onDone: () => void
@@ -59,7 +59,7 @@ export class StartOffsets {
       const seek = seeks.get(fetch.key)
       const isPlainSeek = seek !== undefined && seek.topicId === undefined
       if (!isPlainSeek && core.metadata.cached(fetch.topic) === undefined) {
-        // An offset means nothing without the id of its topic.
+        // The topic id is needed first, to know which topic an offset belongs to.
         core.metadata.invalidate(fetch.topic)
         this.#retryLookup(fetch, fetch.version)
         continue
@@ -135,7 +135,7 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // Looked up by name, the offset may be this consumer's late commit for the deleted topic.
+      // If looked up by topic name, the offset may be a late commit for the deleted topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {

@@ -1,5 +1,5 @@
-// What the drivers of the group protocols have in common: feeding a membership state machine,
-// running its timer, and passing its effects on partitions to a `GroupListener`.
+// The code shared by the drivers of both group protocols: passes inputs to a membership state
+// machine, runs its timer, and passes its partition-related effects to a `GroupListener`.
 
 import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'

@@ -92,7 +92,7 @@ export function fetchObserver(
       observer.ended(request, error)
       const { api, brokerId: nodeId = -1, createdAtMs } = request
       if (api !== 'Fetch') return
-      // KafkaJS has not counted batches since it began fetching from brokers concurrently.
+      // KafkaJS has reported `numberOfBatches: 0` ever since it made its fetches concurrent.
       const duration = wallMs() - createdAtMs
       events.emit('consumer.fetch', { numberOfBatches: 0, duration, nodeId })
     },

@@ -143,7 +143,8 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run must be given eachMessage or eachBatch')
     }
-    // The group cannot rebalance while the last session waits for the handler that calls this.
+    // If a handler of the previous session calls `run`, that session must not wait for it, or the
+    // group could not rebalance.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
     // Avoid any unnecessary await: applications call `seek` right after calling `run`.
     const opened = this.#open()

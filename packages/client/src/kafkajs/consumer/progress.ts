@@ -13,7 +13,7 @@ export class Progress {
   readonly #seeks = new Map<string, number>()
   #messages = 0
   #committedAtMs: number
-  /** Counts up with each call of `pause` and `resume`. */
+  /** Incremented by each call of `pause` and `resume`. */
   pauses = 0
 
   /** All times are monotonic. */
@@ -27,7 +27,7 @@ export class Progress {
     this.#resolved.set(`${topic}-${partition}`, { topic, partition, offset })
   }
 
-  /** An offset resolved beyond the start of the next batch belongs to a deleted topic. */
+  /** Discards a resolved offset beyond `firstOffset`: such an offset belongs to a deleted topic. */
   batchStarted(topic: string, partition: number, firstOffset: number): void {
     const key = `${topic}-${partition}`
     if ((this.#resolved.get(key)?.offset ?? 0) > firstOffset) this.#resolved.delete(key)

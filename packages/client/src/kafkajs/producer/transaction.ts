@@ -63,7 +63,7 @@ export function kafkaJsTransaction(
         }
       }),
     async abort() {
-      // The usual `catch` around a commit calls this, and must not lose the commit's error.
+      // Applications usually call this in the `catch` of a commit: do not mask the commit's error.
       if (state === 'commitFailed') return
       await whileActive(() => {
         state = 'ended'

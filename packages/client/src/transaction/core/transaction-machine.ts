@@ -65,7 +65,10 @@ export class TransactionMachine<P extends Problem> {
   #failure: P | undefined
   #outcome: Outcome<P> | undefined
   #inFlight: CoordinatorRequest | undefined
-  /** Under version 1: the partitions and groups that the coordinator has, and still needs. */
+  /**
+   * Under version 1: the partitions and groups already added to the transaction, and those that
+   * still have to be added.
+   */
   readonly #partitions = new Set<string>()
   readonly #newPartitions = new Map<string, Partition>()
   readonly #groups = new Set<string>()
@@ -74,9 +77,9 @@ export class TransactionMachine<P extends Problem> {
   #hasStarted = false
   /** A request may still arrive late. Under version 1 it would join the next transaction. */
   #hasLostRequest = false
-  /** An attempt to commit may have succeeded. */
+  /** An earlier attempt to commit may have succeeded. */
   #isInDoubt = false
-  /** Why the commit was rejected, while it is in doubt. */
+  /** The error that rejected the commit while an earlier attempt may have succeeded. */
   #rejection: P | undefined
 
   get phase(): Phase {
@@ -117,7 +120,7 @@ export class TransactionMachine<P extends Problem> {
   }
 
   begin(): void {
-    assert(this.#phase === 'ready', 'a transaction must begin in the phase ready')
+    assert(this.#phase === 'ready', "the phase must be 'ready' to begin a transaction")
     this.#phase = 'open'
     this.#partitions.clear()
     this.#newPartitions.clear()
@@ -149,7 +152,7 @@ export class TransactionMachine<P extends Problem> {
 
   /** All records and offsets of the transaction must have been acknowledged. */
   commit(): void {
-    assert(this.#phase === 'open', 'only an open transaction can be committed')
+    assert(this.#phase === 'open', 'a transaction must be open to be committed')
     if (this.#hasStarted) this.#phase = 'committing'
     else this.#end({ kind: 'committed' }, 'ready')
   }
@@ -248,7 +251,7 @@ export class TransactionMachine<P extends Problem> {
 
   /** Returns the request in flight, unless the producer has failed meanwhile. */
   #completed(): CoordinatorRequest | undefined {
-    const request = present(this.#inFlight, 'a response must belong to a request')
+    const request = present(this.#inFlight, 'a request must be in flight when a response arrives')
     this.#inFlight = undefined
     return this.#phase === 'failed' ? undefined : request
   }
@@ -265,7 +268,8 @@ export class TransactionMachine<P extends Problem> {
 
   #ended(kind: 'commit' | 'abort', next: ProducerIdentity | undefined): void {
     if (next !== undefined) this.#adopt(next)
-    // A new epoch fences late requests, and restarts sequences in which an abort has left gaps.
+    // A new epoch fences late requests, and resets the sequence numbers, in which an abort may have
+    // left gaps.
     const needsEpoch = next === undefined && (kind === 'abort' || this.#hasLostRequest)
     this.#phase = needsEpoch ? 'uninitialized' : 'ready'
     this.#isInDoubt = false

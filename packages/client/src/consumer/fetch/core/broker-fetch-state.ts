@@ -8,7 +8,7 @@ export class BrokerFetchState {
   readonly session = new FetchSession()
   /** The session fetch, which waits at the broker until there are new records. */
   inFlight: FetchPlan | undefined
-  /** The express fetch, for partitions that the session fetch does not include. */
+  /** The express fetch: an extra, non-waiting fetch for partitions not in the session fetch. */
   express: FetchPlan | undefined
   /** The id of the last request to this broker; 0 before the first. */
   lastPlanId = 0

@@ -9,7 +9,7 @@ import type { FetchedBatch } from './fetched-batches.ts'
  * - `positioning`: the start offset is not known yet.
  * - `resetting`: the offset is being looked up by timestamp.
  * - `validating`: the leader changed, and its log is being checked for truncation (KIP-320).
- * - `fetcher`: the position is known and valid.
+ * - `fetching`: the position is known and valid.
  */
 export type FetchPhase = 'positioning' | 'resetting' | 'validating' | 'fetching'
 

@@ -14,7 +14,7 @@ export interface PartitionRequest {
   readonly fetchOffset: number
   readonly leaderEpoch: number
   readonly maxBytes: number
-  /** No response has covered the partition yet, so the next must, even without new records. */
+  /** No response has included the partition yet, so the next one must, even without new records. */
   readonly needsResponse: boolean
 }
 
@@ -33,7 +33,7 @@ const firstEpoch = 0
 const lastEpoch = 0x7fff_ffff
 
 /**
- * Invariant: once the broker has responded to the last request, `#asked` matches its cached
+ * Invariant: once the broker has responded to the last request, `#cached` matches its cached
  * session. While the epoch is 0, nothing is cached.
  */
 export class FetchSession {
@@ -50,7 +50,8 @@ export class FetchSession {
   request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // The partition was reassigned. The broker has reported it before and would omit it.
+    // The partition was assigned again. The broker has already reported it in this session and
+    // would omit it from the response.
     if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
       this.restart()
     this.#usesTopicIds = usesTopicIds

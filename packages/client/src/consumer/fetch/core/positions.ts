@@ -14,8 +14,9 @@ import { fetchActionFor } from './error-actions.ts'
 import { earliestTimestamp, type FetchPartition, latestTimestamp } from './fetch-partition.ts'
 
 /**
- * How many times metadata is refreshed while its leader epoch is below the position's. After that,
- * the committed offset is assumed to belong to an earlier topic of that name with higher epochs.
+ * How many times metadata is refreshed while its leader epoch is lower than the position's epoch.
+ * After that, the committed offset is assumed to belong to a deleted topic of the same name that
+ * had higher epochs.
  */
 const maxStaleLeaderRetries = 10
 
@@ -65,7 +66,7 @@ export class Positions {
     this.#host.backOff(partition, nowMs)
   }
 
-  /** A re-created topic is another log: the start offset has to be looked up again. */
+  /** A re-created topic has a new log, so the start offset must be looked up again. */
   updateTopic(partition: FetchPartition, topicId: Uuid): void {
     const before = partition.topicId
     partition.topicId = topicId
@@ -193,8 +194,8 @@ export class Positions {
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // The buffered records may have been removed or replaced. So may processed records of an
-      // earlier epoch, which is validated next.
+      // The buffered records may have been removed or replaced. The same may be true of processed
+      // records of an earlier epoch, so that epoch is validated next.
       partition.rewind()
       this.#validate(partition)
       return

@@ -6,7 +6,7 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-/** Topic → its partitions, ascending. No topic is without partitions. */
+/** Topic → its partitions, ascending. Every topic has at least one partition. */
 export type Partitions = ReadonlyMap<string, readonly number[]>
 
 export const noPartitions: Partitions = new Map()
@@ -58,7 +58,7 @@ export function partitionsText(partitions: Partitions): string {
   return list.map(({ topic, partition }) => `${topic}-${partition}`).join(' ')
 }
 
-/** By code units, as Java compares strings; never by the locale. */
+/** Compares by UTF-16 code units, as Java does, regardless of the locale. */
 export function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }

@@ -70,7 +70,8 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
 
   onMetadataChange(topics: ReadonlySet<string>, isRecreated: boolean): void {
     if (this.membership.state !== 'idle') this.subscribe(topics)
-    // The partitions may have changed, and a leader that reads none of them cannot notice.
+    // The partition count may have changed, which a leader that does not consume the topic would
+    // not notice.
     if (!isRecreated || this.membership.isLeader) return
     this.input(nowMs => this.membership.requestRejoin('a topic was re-created', nowMs))
   }

@@ -23,7 +23,7 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   readonly #history: PartitionHistory
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
-  /** The topics that the coordinator may be sent: see `#compareWithOffsets`. */
+  /** The topics that may be sent to the coordinator; see `#compareWithOffsets`. */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
   #hasJoined = false
@@ -73,8 +73,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
 
   /**
    * A heartbeat response does not show whether more partitions will follow: the coordinator may not
-   * have computed the assignment yet, or other members may still be revoking. Its description of
-   * the group does.
+   * have computed the assignment yet, or other members may still be revoking. ConsumerGroupDescribe
+   * does show it.
    */
   override async hasTargetAssignment(attempt: number, signal: AbortSignal): Promise<boolean> {
     const { brokers, env, options } = this.core
@@ -109,7 +109,7 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
         metadata.invalidate()
         break
       case 'instanceIdInUse': {
-        const message = 'groupInstanceId is in use: waiting for the session of its holder to expire'
+        const message = 'groupInstanceId is held by another member: waiting for its session to end'
         const { groupInstanceId } = this.#options
         env.log.warn(message, { groupId: this.groupId, groupInstanceId })
         break
@@ -160,8 +160,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
 
   /**
    * Looks for partitions that were added since the group last committed, as a classic leader does.
-   * That precedes subscribing, since afterwards other members commit start offsets for a part of a
-   * topic, which looks as if the rest had been added.
+   * This must happen before subscribing. Afterwards, other members commit start offsets for some of
+   * a topic's partitions, which makes the rest look newly added.
    */
   #compareWithOffsets(topics: ReadonlySet<string>): void {
     const { scope, metadata } = this.core

@@ -1,5 +1,5 @@
-// Maps each error of the group APIs to the member's reaction. Unlisted errors are retried if Kafka
-// marks them retriable, and are otherwise fatal to the membership.
+// Maps each error of the group APIs to how the member handles it. Unlisted errors are retried if
+// Kafka marks them retriable, and are otherwise fatal to the membership.
 
 import { type ErrorName, isRetriable } from '@klamm/protocol/errors'
 
@@ -57,7 +57,7 @@ const join: Table = new Map([
 
 const sync: Table = new Map([
   ...common,
-  // The group may have moved on meanwhile, so the member must rejoin.
+  // The group may have rebalanced meanwhile, so the member must rejoin.
   ['LOST', 'findCoordinator'],
   ['REBALANCE_IN_PROGRESS', 'rejoin'],
   ['INCONSISTENT_GROUP_PROTOCOL', 'fail'],
@@ -84,7 +84,7 @@ const commit: Table = new Map([
   ...common,
   ['REBALANCE_IN_PROGRESS', 'rejoin'],
   ['UNKNOWN_TOPIC_OR_PARTITION', 'retry'],
-  // The member epoch has changed: resent with the new one, as long as the partition is assigned.
+  // The member epoch has changed: resend the commit with it if the partition is still assigned.
   ['STALE_MEMBER_EPOCH', 'resetGeneration'],
   ['FENCED_MEMBER_EPOCH', 'resetGeneration'],
   ['OFFSET_METADATA_TOO_LARGE', 'fail'],

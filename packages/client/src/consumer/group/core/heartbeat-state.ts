@@ -55,14 +55,14 @@ export class HeartbeatState {
     this.#heartbeatAtMs = atMs
   }
 
-  /** How long heartbeats have been late, in ms, once per stall. */
+  /** Returns how long heartbeats have been overdue, in ms. Reports each stall only once. */
   takeStall(nowMs: number): number | undefined {
     if (this.#isStallReported || nowMs < this.#stallAtMs) return undefined
     this.#isStallReported = true
     return nowMs - this.#acknowledgedAtMs - this.#options.heartbeatIntervalMs
   }
 
-  /** Whether the session may have ended; true once. */
+  /** Whether the session may have expired. Returns true only once per suspension. */
   takeExpiry(nowMs: number): boolean {
     if (this.#isSuspended || nowMs < this.#expiresAtMs) return false
     this.#isSuspended = true

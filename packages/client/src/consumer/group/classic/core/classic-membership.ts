@@ -15,7 +15,7 @@ import type { ClassicEffect, ClassicOptions, JoinResult, MemberAssignment } from
 import { MemberPartitions, noGeneration } from './member-partitions.ts'
 import { type ClassicState, isFinal, isInGroup, isSettled } from './state.ts'
 
-/** After this many lost LeaveGroup requests, the member leaves it to the session timeout. */
+/** After this many unanswered LeaveGroup requests, the member relies on the session timeout. */
 const maxLostLeaves = 2
 
 /** The member fails after this many UNKNOWN_SERVER_ERRORs without becoming stable. */
@@ -68,8 +68,8 @@ export class ClassicMembership {
 
   /**
    * The identity to commit with. Undefined without a generation, and while the generation is about
-   * to change (the caller must wait). Never a generation in which the member's partitions are not
-   * its own.
+   * to change (the caller must wait). The member always owns its partitions in the generation that
+   * is returned.
    */
   get commitIdentity(): MemberIdentity | undefined {
     if (!isSettled(this.#state) || this.#generationId === noGeneration) return undefined
@@ -157,7 +157,7 @@ export class ClassicMembership {
     this.#generationId = result.generationId
     this.#protocolName = result.protocolName
     this.#leaderId = result.leader
-    // The JoinGroup may have waited long. A member without partitions can safely count from now.
+    // The JoinGroup may have taken long. Without partitions, timing the session from now is safe.
     this.#heartbeats.acknowledged(this.#partitions.isEmpty ? nowMs : sentAtMs, nowMs)
     this.#resumeIfSuspended()
     const { protocolName, members } = result

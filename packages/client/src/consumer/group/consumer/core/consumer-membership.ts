@@ -42,7 +42,7 @@ const minHeartbeatIntervalMs = 10
  */
 export const instanceIdWaitMs = 65_000
 
-/** After this many lost requests to leave, the member leaves it to the session timeout. */
+/** After this many unanswered requests to leave, the member relies on the session timeout. */
 const maxLostLeaves = 2
 
 /** The member fails after this many consecutive UNKNOWN_SERVER_ERRORs. */
@@ -59,7 +59,7 @@ export class ConsumerMembership {
   #epoch = joinEpoch
   /** The last heartbeat succeeded, and none is in flight. */
   #isInSync = false
-  /** What the next heartbeat must include. After a failure it includes everything. */
+  /** The fields that the next heartbeat must include. After a failure it includes all of them. */
   #due = { full: true, topics: false, owned: false }
   /** The in-flight heartbeat has a subscription that the assignment may not reflect yet. */
   #isSubscribing = false
@@ -159,8 +159,8 @@ export class ConsumerMembership {
     this.#heartbeats.scheduleHeartbeat(result.sentAtMs + intervalMs)
     this.#effects.push({ kind: 'acknowledged', generationId: this.#epoch })
     this.#resumeIfSuspended()
-    // Acknowledged even if this member has nothing to do: the coordinator waits for it to revoke
-    // partitions that it never took.
+    // Acknowledge a changed assignment even if this member has nothing to do: the coordinator may
+    // be waiting for it to revoke partitions that it never took.
     if (result.assignment !== null && this.#partitions.assign(result.assignment)) {
       this.#due.owned = true
     }
@@ -197,7 +197,7 @@ export class ConsumerMembership {
     }
     const targets = group.members.flatMap(member => member.targetAssignment.topicPartitions)
     const assignedIds = new Set(targets.map(({ topicId }) => topicId))
-    // Either the coordinator has yet to learn of a topic, or the client of its deletion.
+    // Either the coordinator does not know a topic yet, or the client has missed its deletion.
     const lacksTopic = [...this.#partitions.topics.values()].some(topicId => {
       return topicId !== undefined && !assignedIds.has(topicId)
     })
@@ -270,8 +270,8 @@ export class ConsumerMembership {
       this.#effects.push({ kind: 'revoke', token: this.#revokeToken, partitions: toRevoke })
     }
     if (this.#revoking === undefined) {
-      // The coordinator may give away any partition that a heartbeat does not list, so nothing is
-      // taken while the outcome of one is unknown.
+      // The coordinator may reassign any partition that a heartbeat does not list, so no partition
+      // is added while the outcome of a heartbeat is unknown.
       const mayAdd = this.#isInSync && toAdd.size > 0
       if (mayAdd || (this.#isRebalancing && toAdd.size === 0)) this.#acquire(toAdd)
       const isSubscribed = !this.#due.topics && !this.#isSubscribing
@@ -339,7 +339,7 @@ export class ConsumerMembership {
     if (partitions.size === 0) return
     this.#due.owned = true
     this.#effects.push({ kind: 'lose', partitions })
-    // With partitions left, a suspension lasts until the coordinator responds.
+    // If the member still owns partitions, delivery stays suspended until a response arrives.
     if (this.#partitions.owned.size === 0) this.#resumeIfSuspended()
   }
 
