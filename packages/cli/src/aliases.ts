@@ -6,9 +6,9 @@ import { assert, present } from '@klamm/base'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 
 export interface Alias {
-  /** As commander takes them: `-t, --topic <topic>`. */
+  /** The flags in commander's syntax: `-t, --topic <topic>`. */
   readonly flags: string
-  /** The long flag of an option, `--from`, or the name of an argument, `topic`. */
+  /** The long flag of an option, such as `--from`, or an argument name, such as `topic`. */
   readonly for: string
   /** The value that the flag stands for when it is given without one. */
   readonly value?: string
@@ -41,7 +41,7 @@ function addFlag(
 
 /** A repeated flag keeps its last value; two spellings with different values are a conflict. */
 function aliasOption(command: Command, target: string, aliases: readonly Alias[]): void {
-  assert(command instanceof EventEmitter, 'commander delivers the values of options as events')
+  assert(command instanceof EventEmitter, 'a command must emit its option values as events')
   const event = `option:${target.slice(2)}`
   const agree = aliases.find(alias => alias.agree)?.agree ?? Object.is
   const given = new Map<string, string>()
@@ -98,7 +98,7 @@ function aliasArguments(command: Command, aliases: readonly Alias[]): void {
       }
     })
     if (rest.length > 0) {
-      const name = present([...flagged.keys()][0], 'commander rejects other excess arguments')
+      const name = present([...flagged.keys()][0], 'an excess argument must match a flag')
       command.error(`error: <${name}> is given both as a flag and as an argument ('${rest[0]}')`)
     }
   })

@@ -42,7 +42,10 @@ export function pair(
   return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
 }
 
-/** A parser like `pair` for `--property`, which accepts only these switches and texts. */
+/**
+ * A parser like `pair` for `--property`. It accepts only the given boolean (`switches`) and string
+ * (`texts`) property names.
+ */
 export function properties(switches: readonly string[], texts: readonly string[]): typeof pair {
   return (text, before) => {
     const [name = '', value = ''] = Object.entries(pair(text))[0] ?? []

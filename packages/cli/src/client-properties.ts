@@ -19,10 +19,10 @@ const providers: ReadonlyMap<string, Provider> = new Map<string, Provider>([
 /** `${provider:path:key}` or `${provider:key}`. */
 const reference = /\$\{([^}:$]*):(?:([^}:$]*):)?([^}$]*)\}/g
 
-/** Keys of Klamm and librdkafka, in which an escaped space at either end is part of the value. */
+/** Klamm and librdkafka keys whose values keep a leading or trailing escaped space. */
 const verbatimKeys = ['sasl.username', 'sasl.password']
 
-/** Keys are in lower case. Throws ConfigError, which never quotes a value. */
+/** Returns keys in lower case. Throws ConfigError, whose message never includes a value. */
 export function readClientProperties(path: string): Properties {
   const pairs = [...readPairs(path)]
   // Kafka reads only the key in lower case, so that one wins over another spelling.
@@ -53,7 +53,7 @@ export function readClientProperties(path: string): Properties {
   )
 }
 
-/** Java reads these files as Latin-1. Lines that are valid UTF-8 are read as that. */
+/** Java reads these files as Latin-1. Here, lines that are valid UTF-8 are read as UTF-8. */
 function readPairs(path: string): Properties {
   const text = readTextFile(path, { fallback: 'latin1' })
   const pairs = parseLines(text, true).filter(line => line.type === 'PAIR') as Required<Pair>[]

@@ -25,7 +25,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** Throws ConfigError that names the key, never a secret. */
+/** Throws ConfigError, whose message names the key and never includes a secret. */
 export function readCommandConfig(path: string): SecurityOptions {
   const properties = readClientProperties(path)
   try {
@@ -45,7 +45,7 @@ export function readCommandConfig(path: string): SecurityOptions {
   }
 }
 
-/** The first word only: a stray backslash may have joined the next line, with its password. */
+/** Only the first word, as a stray backslash may have appended a line with a password. */
 function firstWord(value: string): string {
   const [word = ''] = /^[^\s=:]{0,40}/.exec(value) ?? []
   return word === value ? `'${word}'` : `'${word}' followed by other text`

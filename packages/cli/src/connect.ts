@@ -1,5 +1,5 @@
-// The first contact with a cluster. When nothing listens at its address the command fails
-// immediately; anything that may pass is retried until --timeout.
+// Makes the first connection to a cluster. If nothing listens at its address, the command fails
+// immediately; transient errors are retried until --timeout.
 
 import { NetworkError } from '@klamm/base/env'
 import { nodeClock, systemCode } from '@klamm/base/node'
@@ -7,7 +7,7 @@ import { type Admin, KafkaError } from '@klamm/client'
 
 interface ConnectOptions {
   readonly brokers: string
-  /** In seconds. */
+  /** The value of --timeout, in seconds. */
   readonly timeout: number
   /** Also retry while connections are refused: the cluster may be starting. */
   readonly isWaiting?: boolean | undefined
@@ -39,7 +39,7 @@ export function noResponse({ brokers, timeout }: ConnectOptions, last?: KafkaErr
   return `no response from the cluster at ${brokers} within ${timeout} s (--timeout)${detail}`
 }
 
-/** Undefined unless every address refused the connection or has a name that does not resolve. */
+/** Undefined unless every address refused the connection or failed its DNS lookup. */
 function absenceOf(error: unknown, { brokers }: ConnectOptions): string | undefined {
   const reasons = new Set(reasonsOf(error))
   if (reasons.has(undefined)) return undefined
@@ -49,7 +49,7 @@ function absenceOf(error: unknown, { brokers }: ConnectOptions): string | undefi
   return `cannot connect to ${brokers}: ${[...reasons].join(', ')}. ${advice}`
 }
 
-/** One for each address that was tried. */
+/** Returns one failure reason for each address that was tried. */
 function reasonsOf(error: unknown): ('connection refused' | 'host not found' | undefined)[] {
   if (error instanceof AggregateError) return error.errors.flatMap(reasonsOf)
   if (!(error instanceof NetworkError)) {

@@ -4,7 +4,10 @@
 import type { Admin, ConfigResourceType } from '@klamm/client'
 import { printStatus } from './output.ts'
 
-/** The change has succeeded by then, so the notice is skipped rather than waited for, in ms. */
+/**
+ * Timeout of the lookup, in ms. The change has already succeeded, so a timeout just skips the
+ * notice.
+ */
 const timeoutMs = 3_000
 
 /** An empty value in `configs` restores the default. */

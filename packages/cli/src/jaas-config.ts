@@ -1,5 +1,5 @@
-// Reads the options in `sasl.jaas.config` with the tokens of Kafka's JaasConfig, which are those of
-// Java's StreamTokenizer: words, strings in either kind of quotes, and comments.
+// Parses the options in `sasl.jaas.config`. Like Kafka's JaasConfig, it uses the tokens of Java's
+// StreamTokenizer: words, single- or double-quoted strings, and comments.
 
 import { ConfigError } from '@klamm/base/env'
 
@@ -29,8 +29,8 @@ const escapes: Readonly<Record<string, string>> = {
 }
 
 /**
- * The options of `Module required name=value ...;` by their names in lower case. Throws
- * ConfigError, which never quotes the text.
+ * Returns the options of `Module required name=value ...;`, keyed by lower-case name. Throws
+ * ConfigError, whose message never includes the text.
  */
 export function jaasOptions(text: string): ReadonlyMap<string, string> {
   const tokens = tokensOf(text)
@@ -41,7 +41,7 @@ export function jaasOptions(text: string): ReadonlyMap<string, string> {
     }
     if (!isSymbol(token, '=')) continue
     const [value, next, afterNext] = tokens.slice(i + 1, i + 4)
-    // A bare value that ends at a `/` or `!` would be cut short without notice.
+    // An unquoted value that ends at a `/` or `!` would be silently truncated.
     const isWhole = isSymbol(next, ';') || (next?.kind === 'word' && isSymbol(afterNext, '='))
     if (value?.kind === 'string' || (value?.kind === 'word' && isWhole)) {
       options.set(tokens[i - 1]?.text.toLowerCase() ?? '', value.text)

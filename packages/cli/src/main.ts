@@ -9,7 +9,7 @@ openCompileCache()
 // On macOS a process can have only ten commits in progress; see lmdb-environment.ts.
 if (process.platform !== 'darwin') process.env.UV_THREADPOOL_SIZE ??= '16'
 
-/** `consume` manages standard output itself, and shows that by an error listener of its own. */
+/** `consume` handles standard output itself, which its extra error listener indicates. */
 const isOutputManaged = (): boolean => process.stdout.listenerCount('error') > 1
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

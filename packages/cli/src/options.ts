@@ -82,7 +82,7 @@ async function kafkaOf({
   })
 }
 
-/** --timeout in ms when the user gave it: long-running commands otherwise outlast an outage. */
+/** --timeout in ms, if the user gave it. Without it, long-running commands wait out an outage. */
 export function explicitTimeoutMs(command: Command): number | undefined {
   const isGiven = command.getOptionValueSourceWithGlobals('timeout') === 'cli'
   return isGiven ? command.optsWithGlobals<GlobalOptions>().timeout * 1_000 : undefined

@@ -87,7 +87,7 @@ export function printOutcomes(outcomes: readonly Outcome<string, unknown>[], don
   if (failed !== undefined) throw new Exit(exitOf(failed.code))
 }
 
-/** `1 record`, `2 records`. */
+/** Formats a count with its noun: `1 record`, `2 records`. */
 export function counted(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`
 }

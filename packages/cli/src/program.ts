@@ -42,7 +42,7 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
   everyCommand(program, command => addAliases(command, kafkaFlags[nameOf(command)] ?? []))
   if (load === undefined) await addCompletion(program)
   everyCommand(program, command => {
-    // A long help would push the error out of sight.
+    // Printing the full help would scroll the error off the screen.
     const isShort = command.commands.length === 0
     command.exitOverride().showHelpAfterError(isShort || `see \`${nameOf(command)} --help\``)
   })

@@ -2,7 +2,7 @@
 
 import { closest, distance } from 'fastest-levenshtein'
 
-/** ` (did you mean orders?)`, or nothing when no other name is within a few typing errors. */
+/** Returns ` (did you mean orders?)`, or '' if no other name is within a few typos. */
 export function suggestion(topic: string, names: readonly string[]): string {
   const byLowerCase = new Map(
     names.filter(name => name !== topic).map(name => [name.toLowerCase(), name]),
@@ -11,7 +11,7 @@ export function suggestion(topic: string, names: readonly string[]): string {
   const typed = topic.toLowerCase()
   const nearest = closest(typed, [...byLowerCase.keys()])
   const letters = (name: string): string => [...name].sort().join('')
-  // Two swapped letters count as two edits, which is too many for a short name otherwise.
+  // Swapping two letters counts as two edits; allow that even for short names.
   const isNear =
     distance(typed, nearest) <=
     (letters(typed) === letters(nearest) ? 2 : Math.min(2, topic.length / 2))

@@ -8,9 +8,9 @@ export interface User {
 }
 
 export interface UsersFile {
-  /** In the order of the file; never empty. */
+  /** The users in file order; never empty. */
   readonly users: readonly User[]
-  /** What the parser changed or skipped and the author may not expect. No passwords. */
+  /** Warnings about input that was changed or skipped unexpectedly. They contain no passwords. */
   readonly warnings: readonly string[]
 }
 

@@ -30,7 +30,7 @@ export function requireOpenOwner(owner: ClientOwner | undefined): void {
   throw new KafkaError('ERR_CLOSED', message, { fatal: true })
 }
 
-/** How the client on a core closes gracefully; by default it only closes its connections. */
+/** Overrides how a client closes gracefully; by default it only closes its connections. */
 export type Closing = Partial<Pick<OwnedClient, 'isConsumer' | 'close'>>
 
 export function ownedClient(core: ClientCore, closing: Closing = {}): OwnedClient {

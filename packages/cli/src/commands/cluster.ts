@@ -126,13 +126,15 @@ async function quorumProblems(admin: Admin, limit: AdminCallOptions): Promise<st
     // Imported lazily, like the client itself: other commands do not need it.
     const { KafkaError } = await import('@klamm/client')
     if (!KafkaError.is(error)) throw error
-    // Other errors, such as a missing permission, say nothing about the quorum.
+    // Non-retriable errors, such as a missing permission, do not indicate a quorum problem.
     if (!error.retriable) return []
     return ['the metadata quorum does not respond: a majority of the voters may be down']
   }
 }
 
-/** Unreachable brokers and full disks. Skips fenced brokers, which are reported separately. */
+/**
+ * Finds unreachable brokers and full disks. Skips fenced brokers, which are reported separately.
+ */
 async function brokerProblems(admin: Admin, limit: AdminCallOptions): Promise<string[]> {
   const answers = await admin.describeLogDirs({ partitions: [] }, { ...limit, failures: 'return' })
   return answers.flatMap(({ key, value, error }) => {

@@ -46,7 +46,7 @@ const memberColumns: readonly Column<MemberDescription>[] = [
   { title: 'PARTITIONS', cell: ({ assignment }) => partitionsText(assignment) },
 ]
 
-/** Of a KIP-848 group, which may have members of both protocols. */
+/** Columns for the members of a KIP-848 group, which may use either group protocol. */
 const consumerMemberColumns: readonly Column<MemberDescription>[] = [
   ...memberColumns,
   { title: 'TARGET', cell: ({ targetAssignment }) => partitionsText(targetAssignment) },

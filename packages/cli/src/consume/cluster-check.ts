@@ -1,5 +1,5 @@
 // A consumer retries forever, so a topic without new records and a cluster that is down look alike.
-// While no records arrive, `klamm consume` tells them apart by asking the partitions' leaders.
+// While no records arrive, `klamm consume` distinguishes them by querying the partition leaders.
 
 import { type Admin, KafkaError } from '@klamm/client'
 import { noResponse } from '../connect.ts'
@@ -25,7 +25,7 @@ export function clusterCheck(
       isDown = false
     } catch (error) {
       if (!KafkaError.is(error)) throw error
-      // These are responses; the consumer handles them.
+      // These errors show that the cluster is responding; the consumer handles them.
       if (!error.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return
       const message = noResponse(globals, error.errors[0] ?? error)
       if (!keepsWaiting) throw new KafkaError('ERR_CONNECTION', message, { cause: error })

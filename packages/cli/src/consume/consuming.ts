@@ -1,6 +1,6 @@
 // One run of `klamm consume`: writes records in chunks and marks them as processed only once they
-// are written, so a group commits no record that the output did not take. A slow reader holds up
-// the handler, which bounds memory; heartbeats continue meanwhile.
+// are written, so a group commits only records that reached the output. A slow reader blocks the
+// handler, which bounds memory; heartbeats continue meanwhile.
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
@@ -15,11 +15,11 @@ export interface ConsumeSettings {
   readonly stopsAtEnd: boolean
   /** Stop when no record has arrived for this long. */
   readonly idleMs: number | undefined
-  /** Up to this much time for joining the group does not count as idle. */
+  /** Time spent joining the group, up to this limit, does not count as idle time. */
   readonly joinTimeoutMs: number
   /** How long the last commit and leaving the group may take. */
   readonly closeTimeoutMs: number
-  /** Called while no records arrive; rejects when the command must give up on the cluster. */
+  /** Called while no records arrive; rejects if the command must stop waiting for the cluster. */
   readonly checkCluster: () => Promise<void>
 }
 
@@ -35,7 +35,7 @@ export class Consuming {
   readonly #stopping = new AbortController()
   /** By partition: the offset after the last written record, until it is committed. */
   readonly #uncommitted = new Map<number, number>()
-  /** Monotonic; infinite while a batch is being written. */
+  /** On the monotonic clock; Infinity while a batch is being written. */
   #idleSinceMs = nodeClock.monotonicMs()
   #written = 0
   #failure: unknown
@@ -60,7 +60,7 @@ export class Consuming {
     this.#watchCluster(signal).catch(fail)
     this.#watchIdleness(signal).catch(fail)
     if (!signal.aborted) await new Promise(resolve => signal.addEventListener('abort', resolve))
-    // The cluster has had all of its time when it is the reason to stop.
+    // If a cluster failure is the reason to stop, the timeout is already used up: close quickly.
     const timeoutMs = this.#failure === undefined ? this.#settings.closeTimeoutMs : checkIntervalMs
     await consumer.close({ timeoutMs })
     await running
@@ -131,7 +131,7 @@ export class Consuming {
   #throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure
     const { error } = this.#output
-    // A reader that has seen enough, such as `head`, is not an error. A socket reports a reset.
+    // A reader that exits early, such as `head`, is not an error. On a socket this is a reset.
     if (error !== undefined && !['EPIPE', 'ECONNRESET'].includes(systemCode(error) ?? '')) {
       throw new ConfigError(`cannot write to standard output: ${error.message}`)
     }
@@ -143,7 +143,7 @@ export class Consuming {
   }
 }
 
-/** As many lines from `start` on as fit one chunk, at least one; `end` is exclusive. */
+/** Takes as many lines from `start` as fit in one chunk, at least one; `end` is exclusive. */
 function chunkOf(
   messages: readonly Message[],
   start: number,

@@ -11,7 +11,7 @@ export interface Source {
   readonly topic: string
   readonly partition: number | undefined
   readonly groupId: string | undefined
-  /** Undefined when the user gave none: the end. */
+  /** Undefined if the user gave no start position; the default is the end of the log. */
   readonly start: Start | undefined
   readonly stopsAtEnd: boolean
   readonly isolationLevel: 'read_uncommitted' | 'read_committed' | undefined
@@ -33,7 +33,7 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
   const consumer = kafka.consumer({
     ...(partition === undefined ? { topics: [topic] } : { partitions }),
     ...(groupId === undefined && partition === undefined ? { partitions: 'all' } : { groupId }),
-    // Every record of a topic that does not exist yet is new.
+    // If the topic does not exist yet, all of its records will be new: read from the start.
     fromBeginning: start !== 'latest' || count === undefined,
     isolationLevel,
   })
@@ -59,17 +59,18 @@ async function noticeMissing(admin: Admin, source: Source): Promise<void> {
   if (!isAwaited) throw new Exit('notFound')
 }
 
-/** A blank terminal looks like a hang. */
+/** Print a notice, because a blank terminal looks like a hang. */
 function noticeWaiting(consumer: Consumer, { topic, groupId, start = 'latest' }: Source): void {
   const waiting =
     start === 'latest' && groupId === undefined
       ? `waiting for new records in ${topic} (--from start reads the earlier ones; Ctrl-C stops)`
       : `waiting for records in ${topic} (Ctrl-C stops)`
-  // Joining a group can take a while. Otherwise, a record produced after the notice is not missed.
+  // Joining a group can take a while, so print the notice first. Without a group, print it once the
+  // start position is set, so that any record produced after the notice is consumed.
   if (groupId !== undefined) printStatus(`joining group ${groupId} and ${waiting}`)
   else if (start !== 'latest') printStatus(waiting)
   else consumer.joined().then(() => printStatus(waiting), ignore)
 }
 
-/** The run of the consumer reports the same error. */
+/** Ignores an error that the consumer's `run` also reports. */
 function ignore(): void {}

@@ -1,5 +1,5 @@
-// One record as one line of output. Pipes and files get the bytes unchanged; a terminal gets text
-// that cannot control it.
+// Formats one record as one line of output. Pipes and files get the bytes unchanged; for a
+// terminal, control characters are escaped.
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { Message } from '@klamm/client'
@@ -7,7 +7,7 @@ import { jsonText, printable } from '../output.ts'
 
 export interface FormatOptions {
   readonly print: 'value' | 'key' | 'json'
-  /** Between key and value. */
+  /** Printed between the key and the value. */
   readonly separator: string
   readonly isTerminal: boolean
 }
@@ -18,7 +18,7 @@ type Printed = Pick<Message, 'topic' | 'partition' | 'offset' | 'timestamp' | 'k
 
 const empty = Buffer.alloc(0)
 
-/** The function returns the line without its line end. */
+/** The returned function formats a record as a line, without the line ending. */
 export function recordFormat(options: FormatOptions): (message: Printed) => Buffer {
   if (options.print === 'json') return message => Buffer.from(jsonText(jsonOf(message)))
   const separator = Buffer.from(options.separator)
@@ -34,7 +34,7 @@ function forTerminal(bytes: Buffer): Buffer {
   return Buffer.from(printable(text))
 }
 
-/** JSON strings cannot hold bytes that are not UTF-8: those are in base64, and marked. */
+/** JSON strings cannot hold invalid UTF-8, so such bytes are base64-encoded and marked as such. */
 function jsonOf({ topic, partition, offset, timestamp, key, value, headers }: Printed): object {
   const [keyText, keyEncoding] = encoded(key)
   const [valueText, valueEncoding] = encoded(value)

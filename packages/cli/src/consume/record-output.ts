@@ -6,8 +6,8 @@ import { fstatSync, writeSync } from 'node:fs'
 import { nodeClock } from '@klamm/base/node'
 
 /**
- * PIPE_BUF of Linux: a pipe takes a chunk up to this size whole or not at all, so a reader never
- * gets part of a line that short, even when the command is stopped.
+ * PIPE_BUF on Linux: a pipe write of up to this size is atomic, so a reader never gets part of a
+ * line that fits in it, even when the command is stopped.
  */
 export const chunkBytes = 4096
 
@@ -15,13 +15,13 @@ export const chunkBytes = 4096
 const graceMs = 1_000
 
 export class RecordOutput {
-  /** Why nothing more can be written. */
+  /** The error that prevents further writes, if any. */
   error: Error | undefined
   readonly #isFile = isFile(process.stdout.fd)
   /** A write that is blocked until the reader drains the pipe. */
   #blocked: Promise<void> | undefined
 
-  /** Takes over the errors of standard output from main.ts. */
+  /** Handles errors on standard output in place of main.ts. */
   constructor() {
     process.stdout.off('error', ignore).on('error', ignore)
   }
@@ -35,7 +35,7 @@ export class RecordOutput {
     return this.#unblocked(signal)
   }
 
-  /** Node's stream for files ignores a short write, which is how a disk fills up. */
+  /** Node's file stream ignores short writes, which occur when the disk fills up. */
   #writeFile(chunk: Buffer): void {
     try {
       for (let at = 0; at < chunk.length; ) at += writeSync(process.stdout.fd, chunk, at)

@@ -1,4 +1,5 @@
-// Where `klamm consume` starts to read, and the notices for when that is not where the user asked.
+// Determines where `klamm consume` starts reading, and prints a notice if that differs from the
+// requested position.
 
 import type { Admin, SeekTarget, TopicPartition } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'

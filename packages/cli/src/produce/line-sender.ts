@@ -43,7 +43,7 @@ export class LineSender {
   #safeBytes = -1
   #sentAlone = 0
   #pendingBytes = 0
-  /** Sent without a response that tells whether they were stored. */
+  /** Records that were sent, but for which it is unknown whether they were stored. */
   #unconfirmed = 0
   #lastStoredLine = 0
   #wake: (() => void) | undefined
@@ -65,7 +65,7 @@ export class LineSender {
     return this.#until(() => this.pending === 0)
   }
 
-  /** What is in the topic after a failure at `line`. Call it when no record is pending. */
+  /** Describes what was stored after a failure at `line`. Call it when no record is pending. */
   summary(topic: string, line: number): string {
     const parts = [
       `${counted(this.stored, 'record')} ${this.stored === 1 ? 'was' : 'were'} stored in ${topic}`,

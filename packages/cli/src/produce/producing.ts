@@ -87,7 +87,7 @@ export class Producing {
     this.#report(problem)
   }
 
-  /** Resolves with what is wrong with the current line, if that ended the input. */
+  /** Resolves with the problem in the current line, if one stopped the input. */
   async #read(): Promise<string | undefined> {
     const { isBinary, isSeparatorOptional, separator } = this.#settings
     const { signal } = this.#failed

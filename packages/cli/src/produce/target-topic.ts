@@ -1,5 +1,5 @@
-// The topic that `klamm produce` writes to: has it created when it is missing, and finds out how
-// large its records may be.
+// The topic that `klamm produce` writes to: triggers its auto-creation if it is missing, and
+// determines its maximum record size.
 
 import { type Admin, type Kafka, KafkaError } from '@klamm/client'
 import { printStatus } from '../output.ts'
@@ -14,7 +14,7 @@ const maxRequestLineBytes = 99 * 1024 * 1024
 export interface SizeLimits {
   /** A longer line is rejected without being read to its end. */
   readonly maxLineBytes: number
-  /** Where that limit comes from, for the message. */
+  /** The source of that limit, for the error message. */
   readonly reason: string
   readonly batchBytes: number
   /** See `SenderOptions`. */
@@ -38,7 +38,7 @@ export function sizeLimits(limitBytes: number | undefined, isCompressed: boolean
   }
 }
 
-/** Undefined when the broker does not disclose it: a producer needs no DescribeConfigs ACL. */
+/** Undefined if the config cannot be read: a producer may lack the DescribeConfigs ACL. */
 export async function maxMessageBytesOf(admin: Admin, topic: string): Promise<number | undefined> {
   const resources = [{ type: 'topic', name: topic } as const]
   const [outcome] = await admin.describeConfigs({ resources }, { failures: 'return' })

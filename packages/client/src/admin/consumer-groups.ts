@@ -17,7 +17,7 @@ import { errorOf } from './results.ts'
 type Group = ItemOf<ConsumerGroupDescribeResponse['groups']>
 type Member = ItemOf<Group['members']>
 
-/** By `memberType` (KIP-1099). */
+/** Indexed by `memberType` (KIP-1099). */
 const groupProtocols = ['classic', 'consumer'] as const
 
 /** Omits the groups that are not KIP-848 groups; on a cluster without the protocol, all of them. */

@@ -20,7 +20,7 @@ export interface TransactionToAbort extends TopicPartition {
 export interface HangingTransaction extends TransactionToAbort {
   readonly producerId: number
   readonly producerEpoch: number
-  /** Of the producer's last marker in the partition; -1 if there is none. */
+  /** Coordinator epoch of the producer's last marker in the partition; -1 if there is none. */
   readonly coordinatorEpoch: number
   /** The timestamp of the producer's last record, in ms since the epoch. */
   readonly lastTimestamp: number
@@ -115,7 +115,7 @@ async function openTransactions(
   )
 }
 
-/** Returns the transactions that no coordinator has, and that are still open after that lookup. */
+/** Returns the transactions that no coordinator knows and that are still open after the lookup. */
 async function hangingOf(
   core: ClientCore,
   open: readonly HangingTransaction[],

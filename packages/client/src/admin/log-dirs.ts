@@ -12,7 +12,7 @@ export interface ReplicaInLogDir extends TopicPartition {
   readonly sizeBytes: number
   /** Lag behind the high watermark or, for a future replica, behind the current replica. */
   readonly offsetLag: number
-  /** It is being copied from another directory of the broker. */
+  /** True if the replica is being copied from another log directory of the broker. */
   readonly isFuture: boolean
 }
 
@@ -24,7 +24,7 @@ export interface LogDirDescription {
   /** Size of the volume; -1 if the broker does not report it. */
   readonly totalBytes: number
   readonly usableBytes: number
-  /** It gets no new replicas (KIP-1066), for example because its disk is full. */
+  /** True if the directory gets no new replicas (KIP-1066), for example when its disk is full. */
   readonly isCordoned: boolean
 }
 

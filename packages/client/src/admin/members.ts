@@ -39,7 +39,7 @@ export function removeMembers<O extends ManyOptions>(
     })
     const results = new Map<MemberToRemove, MemberToRemove | KafkaError>()
     for (const [index, member] of pending.entries()) {
-      // In the order of the request.
+      // The response lists the members in request order.
       const answer = response.members[index]
       if (answer === undefined) continue
       results.set(member, errorOf(answer.errorCode, null, nameOf(member)) ?? member)

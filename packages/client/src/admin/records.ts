@@ -19,7 +19,7 @@ export interface DeleteTopicRecordsRequest {
 }
 
 export interface DeletedRecords extends TopicPartition {
-  /** First offset that exists on all replicas now. */
+  /** The new low watermark: the first offset that still exists on all replicas. */
   readonly lowWatermark: number
 }
 
@@ -66,11 +66,11 @@ export function deleteTopicRecords<O extends ManyOptions>(
 export interface ActiveProducer {
   readonly producerId: number
   readonly producerEpoch: number
-  /** -1 when none was seen. */
+  /** The producer's last sequence number; -1 if there is none. */
   readonly lastSequence: number
   /** In ms since the epoch; -1 if unknown. */
   readonly lastTimestamp: number
-  /** Of the coordinator that wrote the producer's last marker; -1 if there is none. */
+  /** Epoch of the coordinator that wrote the producer's last marker; -1 if there is none. */
   readonly coordinatorEpoch: number
   /** First offset of the producer's open transaction; -1 if there is none. */
   readonly currentTxnStartOffset: number

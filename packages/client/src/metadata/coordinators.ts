@@ -45,9 +45,9 @@ export class Coordinators {
   }
 
   /**
-   * Set after a wrong or failed lookup, to the brokers that were wrongly named. A partitioned
-   * broker may return a stale coordinator or none, so the next lookup picks a broker at random,
-   * except these.
+   * Set after a stale or failed lookup: the brokers that were wrongly reported as coordinator. A
+   * broker in a network partition may return a stale coordinator or none, so the next lookup goes
+   * to a random broker outside this set.
    */
   #staleBrokers: Set<number> | undefined
 

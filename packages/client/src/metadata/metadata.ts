@@ -237,8 +237,8 @@ export class Metadata implements Disposable {
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? requestTimeoutMs)
     const isRetriable = (error: unknown): boolean => {
       if (!KafkaError.is(error)) return false
-      // A malformed response is transient corruption, unless no broker is known yet: a wrong
-      // address.
+      // Treat a malformed response as transient, unless no broker is known yet: then the address is
+      // probably wrong.
       if (error.code === 'ERR_PROTOCOL') return this.#deps.brokers.known.size > 0
       if (!error.retriable) return false
       if (error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return true

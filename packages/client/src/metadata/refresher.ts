@@ -30,7 +30,7 @@ export class Refresher implements Disposable {
   #dueMs = Number.POSITIVE_INFINITY
   #lastMs = Number.NEGATIVE_INFINITY
   #isRunning = false
-  /** Refreshes requested, by `now` and by `soon`, while one was running. */
+  /** Whether `now` or `soon`, respectively, was called while a refresh was running. */
   #isRequestedAgain = false
   #isInvalidatedAgain = false
   #isDisposed = false

@@ -24,7 +24,7 @@ export interface TopicInfo {
   readonly partitions: readonly PartitionInfo[]
 }
 
-/** Whether both ids are known and differ: for one name, the topic was deleted and re-created. */
+/** Whether both topic ids are known and differ, meaning that the topic was re-created. */
 export function isOtherTopic(a: Uuid = zeroUuid, b: Uuid = zeroUuid): boolean {
   return a !== b && a !== zeroUuid && b !== zeroUuid
 }

@@ -5,7 +5,7 @@ import type { ClientEnv } from '../env.ts'
 import { shareForOneBroker, silentMs } from '../limits.ts'
 import type { Brokers, Target } from './brokers.ts'
 
-/** By then the first connection is marked silent, so the hedged request avoids it. */
+/** After this delay the first connection is marked silent, so the hedged request avoids it. */
 const hedgeDelayMs = silentMs + 200
 
 export interface AnyOptions {

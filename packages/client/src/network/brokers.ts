@@ -30,7 +30,7 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined
   /** Default: `main`. */
   readonly lane?: Lane | undefined
-  /** No higher version is used, for example when topic ids are unknown. */
+  /** The highest API version to use, for example when topic ids are unknown. */
   readonly maxVersion?: number | undefined
 }
 
@@ -72,7 +72,7 @@ export class Brokers implements AsyncDisposable {
   /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
-  /** Ids by address, for errors and events. */
+  /** Broker ids by address, for errors and events. */
   readonly #ids = new Map<string, number>()
   /** Addresses of brokers that have dropped out of the cluster metadata. */
   readonly #left = new Set<string>()

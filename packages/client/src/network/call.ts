@@ -15,7 +15,7 @@ export interface RequestTrace {
   /** `host:port` of the broker it goes to. */
   address: string | undefined
   correlationId: number | undefined
-  /** Both in ms since the epoch. */
+  /** When the request was created and when it was sent, in ms since the epoch. */
   readonly createdAtMs: number
   sentAtMs: number | undefined
   /** Size of the response; 0 if there is none. */
@@ -44,7 +44,7 @@ export interface CallOptions {
   readonly maxVersion: number | undefined
   /** False for a request without a response, which completes when it is written. */
   readonly hasAnswer: boolean
-  /** Id of the broker when it is known; for errors. */
+  /** The broker id, if known; used in errors. */
   readonly brokerId: number | undefined
   readonly trace: RequestTrace | undefined
   readonly observer?: RequestObserver | undefined
@@ -57,7 +57,7 @@ export class Call {
   readonly brokerId: number | undefined
   /** The response; undefined when there is none. */
   readonly promise: Promise<unknown>
-  /** The version it was written in; -1 before. */
+  /** The API version in which the request was written; -1 until then. */
   version = -1
   /** Called when a written request times out or is aborted before its response arrives. */
   onAbandoned: ((call: Call, why: 'timeout' | 'abort') => void) | undefined

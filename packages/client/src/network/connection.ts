@@ -67,7 +67,7 @@ export class Connection {
   #lastCorrelationId = 0
   /** When the oldest request in `#inFlight` became the next to get a response (monotonic ms). */
   #oldestAtMs = 0
-  /** Not cancelled by the last response; it then fires without effect. */
+  /** Keeps running after the last response arrives, and then fires without effect. */
   #silenceTimer: Timer | undefined
   #isSilent = false
   #isSuspect = false
@@ -104,7 +104,7 @@ export class Connection {
     return this.#isSilent
   }
 
-  /** Requests without a response have filled the write buffer; nothing else limits their number. */
+  /** Whether acks=0 requests have filled the write buffer; nothing else limits their number. */
   get isCongested(): boolean {
     return this.#isCongested
   }

@@ -48,11 +48,11 @@ export class BatchBytes implements RecordSink {
   }
 
   growthFor(recordBytes: number): number {
-    return present(this.#builder, 'cannot append to a sent batch').growthFor(recordBytes)
+    return present(this.#builder, 'a batch must not grow after it was sent').growthFor(recordBytes)
   }
 
   append(record: NewRecord): void {
-    const builder = present(this.#builder, 'cannot append to a sent batch')
+    const builder = present(this.#builder, 'a batch must not grow after it was sent')
     builder.append(record)
     this.#recordCount += 1
     this.#sizeInBytes = builder.sizeInBytes
@@ -84,7 +84,7 @@ export class BatchBytes implements RecordSink {
 
   /** The records at these indexes, ascending, in a batch of their own. */
   pick(indexes: readonly number[]): BatchBytes {
-    const finished = present(this.#finished, 'only a sent batch can be split')
+    const finished = present(this.#finished, 'a batch must have been sent before it is split')
     const share = indexes.length / this.#recordCount
     const picked = new BatchBytes(Math.ceil(this.#sizeInBytes * share))
     const cursor = openRecords(finished, readBatchHeader(finished), this.#sizeInBytes)

@@ -6,7 +6,7 @@ export interface Generation {
   readonly waiters: (() => void)[]
 }
 
-/** Invariant: every generation except the last has a waiter. */
+/** Invariant: every generation except the last has a flush waiting for it. */
 export class Flushes {
   #generations: Generation[] = [{ open: 0, waiters: [] }]
 

@@ -13,7 +13,7 @@ type TopicData = ProduceRequest['topicData'][number]
 
 export interface Outgoing {
   readonly body: ProduceRequest
-  /** At most 12 when the id of some topic is unknown: version 13 names topics by id alone. */
+  /** At most 12 if any topic id is unknown, because version 13 identifies topics only by id. */
   readonly maxVersion: number | undefined
   /** Finds the batch that a partition response refers to, by topic name or id. */
   find(name: string, topicId: string, partition: number): Item | undefined

@@ -247,7 +247,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     })
   }
 
-  /** `together` are the calls that the caller sees as one. */
+  /** `together` lists all calls that belong to the same `send` or `sendBatch`. */
   #start(
     together: readonly SendCall[],
     call: SendCall,

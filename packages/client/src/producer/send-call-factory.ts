@@ -9,7 +9,7 @@ import { type ResolvedProducerOptions, settingsOf } from './resolve-options.ts'
 import { SendCall } from './send-call.ts'
 
 export interface CallMoment {
-  /** Monotonic. */
+  /** The current time on the monotonic clock. */
   readonly nowMs: number
   readonly wallMs: number
   readonly onOver: (call: SendCall) => void

@@ -15,7 +15,7 @@ export interface CallFrame {
   readonly settings: BatchSettings
   readonly isIdempotent: boolean
   readonly deliveryTimeoutMs: number
-  /** Monotonic. */
+  /** On the monotonic clock. */
   readonly deadlineMs: number
   /** Timestamp of records that have none of their own. */
   readonly wallMs: number
@@ -40,7 +40,7 @@ export class SendCall implements CallFrame {
   readonly wallMs: number
   readonly keys: (Uint8Array | null)[] = []
   readonly values: (Uint8Array | null)[] = []
-  /** Sparse: most records have none. */
+  /** Headers by record index; sparse, because most records have none. */
   headers: (readonly RecordHeader[])[] | undefined
   timestamps: number[] | undefined
   /**

@@ -1,5 +1,5 @@
-// One topic as its producer sees it: its partitions for the partitioner, their queues, and the
-// calls that wait until it is known.
+// The producer's state for one topic: its partitions for the partitioner, their queues, and the
+// calls that are waiting for its metadata.
 
 import type { TopicInfo } from '../metadata/metadata.ts'
 import type { PartitionQueue } from './accumulator/partition-queue.ts'
@@ -10,10 +10,10 @@ import type { SendCall } from './send-call.ts'
 
 export class TopicState implements PartitionsView {
   readonly name: string
-  /** In the order they were made; the first is what the cluster is being asked for. */
+  /** Calls waiting for metadata, oldest first. The current lookup is for the first one. */
   readonly waiting: SendCall[] = []
   isRequesting = false
-  /** Why it is not known yet. */
+  /** Why the last metadata lookup failed. */
   lookupFailure: Failure | undefined
   readonly #queueOf: (partition: number) => PartitionQueue<BatchBytes, SendCall>
   readonly #queues: PartitionQueue<BatchBytes, SendCall>[] = []
@@ -45,7 +45,7 @@ export class TopicState implements PartitionsView {
     return queue
   }
 
-  /** What the metadata say now; the same object as before costs nothing. */
+  /** Applies the current metadata. Does nothing if `info` is the same object as last time. */
   update(info: TopicInfo): void {
     if (info === this.#info) return
     if (this.#info !== undefined && this.#info.topicId !== info.topicId) {

@@ -28,7 +28,7 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
 
 function stringify(value: unknown): string {
   const text = JSON.stringify(value)
-  // A function, a symbol, undefined.
+  // JSON.stringify returns undefined for a function, a symbol or undefined.
   if (text === undefined) throw new TypeError(`${typeof value} cannot be represented as JSON`)
   return text
 }
@@ -48,7 +48,7 @@ function validated(schema: StandardSchemaV1, value: unknown): unknown {
   throw new TypeError(result.issues.map(issueText).join('; '))
 }
 
-/** `items.0.quantity: expected a number`. */
+/** Formats a validation issue, such as `items.0.quantity: expected a number`. */
 function issueText({ path, message }: StandardSchemaV1.Issue): string {
   if (path === undefined || path.length === 0) return message
   const keys = path.map(part => String(typeof part === 'object' ? part.key : part))

@@ -356,7 +356,7 @@ export class Accumulator<S extends RecordSink, T> {
     this.#replace(queue, batch, [others], false)
   }
 
-  /** `isComplete`: the parts hold all of its records. */
+  /** Replaces a batch with `parts`. `isComplete` is true if they hold all of its records. */
   #replace(
     queue: PartitionQueue<S, T>,
     batch: Batch<S, T>,
@@ -394,5 +394,5 @@ export class Accumulator<S extends RecordSink, T> {
   }
 }
 
-/** The outcome of a batch known to be stored only from a later batch's acknowledgement. */
+/** The outcome of a batch whose storage is proven only by a later batch's acknowledgement. */
 const storedAtUnknownOffset = { kind: 'stored', baseOffset: -1, logAppendTimeMs: -1 } as const

@@ -78,7 +78,7 @@ export class Batch<S extends RecordSink, T> {
   leaderEpoch = -1
   /** An attempt under its current sequence may have been stored, or may still be. */
   mayBeStored = false
-  /** Set when a sequence error would not prove that this batch is absent from the log. */
+  /** Set if this batch may be in the log even when the broker returns a sequence error. */
   ambiguity: Ambiguity | undefined = undefined
   /** The last attempt was rejected for its producer id, epoch or sequence. */
   isOutOfSequence = false
@@ -88,7 +88,7 @@ export class Batch<S extends RecordSink, T> {
   isStored = false
   /** An earlier batch was dropped, so the broker may or may not expect this sequence. */
   followsGap = false
-  /** The owners have already been given a failure. */
+  /** A failure has already been reported to the owners. */
   isAbandoned = false
   /** Why the last attempt failed. */
   lastFailure: Failure | undefined = undefined

@@ -160,7 +160,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     return batch.createdAtMs - this.#proof.atMs > provenForMs
   }
 
-  /** Whether no earlier batch is unsettled, which could explain a sequence error. */
+  /** Whether all earlier batches are settled, so that none can explain a sequence error. */
   isFirst(batch: Batch<S, T>): boolean {
     return batch === this.#started[0]
   }
@@ -183,8 +183,8 @@ export class PartitionQueue<S extends RecordSink, T> {
   }
 
   /**
-   * The broker expects another sequence. If an earlier batch still has to be sent, that is why.
-   * Otherwise there is a gap, or the broker has lost records: the batches need new sequences.
+   * Handles an out-of-order sequence error. It is expected if an earlier batch still has to be
+   * sent. Otherwise there is a gap, or the broker has lost records: the batches need new sequences.
    */
   outOfSequence(batch: Batch<S, T>, retryAtMs: number): void {
     this.retry(batch, retryAtMs)
@@ -285,7 +285,7 @@ export class PartitionQueue<S extends RecordSink, T> {
     const { identity } = rules
     if (identity === undefined) return undefined
     if (identity.isTransactional === true) {
-      // A real gap aborts the transaction, and the next one has another epoch.
+      // A real sequence gap aborts the transaction, and the next transaction has a new epoch.
       if (identity !== this.#identity) this.#restart(identity)
       this.#nextFollowsGap = false
       return batch

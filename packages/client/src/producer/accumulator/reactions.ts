@@ -1,5 +1,5 @@
-// Maps each Produce error to the producer's reaction, and lists the errors after which the records
-// are certainly not stored.
+// Maps each Produce error to how the producer handles it, and lists the errors after which the
+// records are certainly not stored.
 
 import type { BackoffOptions } from '@klamm/base'
 import { type ErrorName, isInvalidMetadata, isRetriable } from '@klamm/protocol/errors'

@@ -43,8 +43,8 @@ export function noteUnknownOutcome(others: readonly AnyBatch[], hasTimedOut: boo
 }
 
 /**
- * How a batch fails that a broker rejected with `rejection` for its producer id, epoch or sequence.
- * Undefined when it can be renumbered without a duplicate and without reordering.
+ * Returns the failure for a batch that a broker rejected (`rejection`) for its producer id, epoch
+ * or sequence, or undefined if it can be renumbered without duplicates or reordering.
  *
  * UNKNOWN_PRODUCER_ID counts as a sequence error only if the producer `wasIdle` before the batch.
  * Otherwise the broker lost the state just now, possibly after it stored the batch.

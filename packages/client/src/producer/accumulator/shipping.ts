@@ -4,7 +4,7 @@ import { assert } from '@klamm/base'
 import type { Acks, Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 
-/** Batches for one broker, at most one per partition, all with the same acks. */
+/** The batches of one Produce request: at most one per partition, all with the same acks. */
 export interface Shipment<S extends RecordSink, T> {
   readonly brokerId: number
   readonly acks: Acks
