@@ -80,7 +80,7 @@ export class Cluster implements AsyncDisposable {
     isRunning: brokerId => this.#isResponsive(brokerId),
     apply: async (brokerId, faults) => {
       const applied = this.#nodes.get(brokerId)?.setFaults(faults)
-      // A paused broker receives them when it resumes.
+      // A paused broker receives the faults when it resumes.
       if (this.#isResponsive(brokerId)) await applied
     },
   })

@@ -110,7 +110,9 @@ export class Members {
     this.#spec = spec
   }
 
-  /** Adds a broker with a never used id, by default in the zone with the fewest brokers. */
+  /**
+   * Adds a broker with an id that was never used, by default in the zone with the fewest brokers.
+   */
   async add(zone?: string): Promise<NodeOptions> {
     const { brokers, nextBrokerId: brokerId } = this.#record
     const zones = [...new Set([...this.#spec.zones, ...brokers.map(broker => broker.zone)])]

@@ -27,8 +27,8 @@ export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
 }
 
 /**
- * The same with the caller's launcher, which is closed with the cluster. The caller warns of
- * configs without effect, because it knows which of them the user wrote. Logs go to stdout.
+ * Like `startCluster`, but with the caller's launcher, which is closed with the cluster. The caller
+ * warns about ignored configs, because it knows which the user set. Logs go to stdout.
  */
 export async function startWith(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,
@@ -73,7 +73,7 @@ function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher 
   }
 }
 
-/** A sweep that takes long continues in the background, and ends before `stack` is disposed. */
+/** A slow cleanup continues in the background, and finishes before `stack` is disposed. */
 async function sweep(stack: AsyncDisposableStack): Promise<void> {
   const swept = sweepTemporaryDirectories()
   stack.defer(() => swept)

@@ -41,7 +41,10 @@ export interface StoredPut {
 export interface PendingCommit {
   readonly puts: readonly StoredPut[]
   readonly bytes: number
-  /** Whether the commit's promise has resolved. Precedes durability only if it is not flushed. */
+  /**
+   * Whether the commit's promise has resolved. Only an unflushed commit resolves before it is
+   * durable.
+   */
   isResolved: boolean
 }
 
@@ -65,7 +68,7 @@ export class DiskFile {
   /** Makes the next pending commit visible. */
   reveal(): void {
     const commit = this.pending[this.visibleCount]
-    assert(commit !== undefined, 'a pending commit must exist to be revealed')
+    assert(commit !== undefined, 'there must be a pending commit to make visible')
     this.visibleCount += 1
     apply(this.visible, commit)
   }

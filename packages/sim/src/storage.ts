@@ -217,7 +217,7 @@ class SimEnvironment implements Environment {
       let last = this.#file.visible.lastKey
       for (const { key } of commit.puts) {
         const isAbove = last === undefined || compareBytes(last, key) < 0
-        assert(isAbove, 'keys of an append-only environment must ascend', () => this.name)
+        assert(isAbove, 'keys of an append-only environment must increase', () => this.name)
         last = key
       }
     }

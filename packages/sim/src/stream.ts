@@ -10,7 +10,8 @@ import type { Scheduler } from './scheduler.ts'
 import type { Trace } from './trace.ts'
 
 /**
- * `write` returns false at the high mark of in-flight and unread bytes, and drains at the low mark.
+ * Watermarks for in-flight and unread bytes: `write` returns false at the high one, and the stream
+ * signals that it has drained at the low one.
  */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18

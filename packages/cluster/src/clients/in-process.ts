@@ -28,6 +28,6 @@ export class InProcessNetwork implements Network {
     const brokerId = this.#brokerIdAt(address)
     if (brokerId !== undefined)
       return this.#inProcessNetwork.connect({ kind: 'peer', brokerId }, signal)
-    throw new NetworkError('refused', `no broker of this cluster is at ${addressText(address)}`)
+    throw new NetworkError('refused', `this cluster has no broker at ${addressText(address)}`)
   }
 }

@@ -25,9 +25,9 @@ export class OpenClients implements ClientOwner {
   }
 
   /**
-   * Closes the consumers, then all other clients, and gives each step `timeoutMs`. Every call
-   * reaches the consumers synchronously, so that they recognize a handler as the caller. Never
-   * rejects.
+   * Closes the consumers, then all other clients, and gives each step `timeoutMs`. Each consumer's
+   * `close` is called synchronously, so that it can detect a call from one of its own handlers.
+   * Never rejects.
    */
   async close(timeoutMs: number): Promise<void> {
     const consumers = [...this.#clients].filter(({ isConsumer }) => isConsumer)

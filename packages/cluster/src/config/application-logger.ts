@@ -1,12 +1,12 @@
 // The `logger` option of `startCluster` and `startBroker`. Brokers log lines of JSON, in whichever
-// thread or process they run; this passes those on to the application.
+// thread or process they run; this module passes them on to the application's logger.
 
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, type LogLevel, linesTo, standardError } from '@klamm/base/node'
 
 const methods = ['debug', 'info', 'warn', 'error'] as const
 
-/** By pino's levels. */
+/** Maps pino's level names to the broker's log levels. */
 const levels = new Map<unknown, LogLevel>([
   ...methods.map(level => [level, level] as const),
   ['trace', 'debug'],

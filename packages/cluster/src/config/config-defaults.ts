@@ -18,12 +18,12 @@ export const serviceSessionMs = 4_000
 /** Members learn of a rebalance from a heartbeat, so this bounds the pause of each round, in ms. */
 export const serviceHeartbeatMs = 250
 
-/** For the instances of a service, where a crash takes a broker and its clients together. */
+/** Defaults for brokers embedded in a service, where a broker and its clients crash together. */
 export function serviceDefaults(
   voters: number,
   given: ReadonlyMap<string, string>,
 ): readonly (readonly [string, string])[] {
-  // Both or neither, because the heartbeat interval must stay below the session timeout.
+  // Set both or neither, because the heartbeat interval must stay below the session timeout.
   const session = [
     ['group.consumer.session.timeout.ms', `${serviceSessionMs}`],
     ['group.consumer.heartbeat.interval.ms', `${serviceHeartbeatMs}`],

@@ -72,15 +72,15 @@ function unknownTopicConfig(name: string): string {
   return `'${name}' is a broker config; did you mean '${own}'?`
 }
 
-/** More names than this are not listed in a message. */
+/** The maximum number of valid names that an error message lists. */
 const maxListedNames = 20
 
 /**
- * `there is no 'zoen'; did you mean 'zone'?` A name is suggested only if it is similar, not
- * counting the `prefix` that all names share.
+ * Builds a message such as `there is no 'zoen'; did you mean 'zone'?` A name is suggested only if
+ * it is similar, not counting the `prefix` that all names share.
  */
 export function unknownName(given: string, names: readonly string[], prefix = ''): string {
-  // With a wrong separator the value, which can be a password, is part of the name.
+  // After a mistyped separator, the name includes the value, which can be a password.
   const [head = ''] = given.split(/[=:\s]/, 1)
   const name = excerpt(head)
   const problem = `there is no '${name}${head === given ? '' : '...'}'`

@@ -1,4 +1,4 @@
-// The one warning at start about broker configs that are accepted and have no effect.
+// Logs one warning at startup about broker configs that are accepted but have no effect.
 
 import type { Logger } from '@klamm/base/env'
 import { isIgnoredAtStart, type ListenerPlan } from '@klamm/broker/config'

@@ -18,7 +18,7 @@ export function isFirstStart(directory: string): boolean {
   return existsSync(join(directory, fileName))
 }
 
-/** Whether no broker has stored anything there. */
+/** Whether the directory has no broker data. */
 export function isUnused(directory: string): boolean {
   if (!existsSync(directory)) return true
   // Ignore dotfiles, which are locks, and the lost+found of a new file system.

@@ -17,7 +17,7 @@ const prefix = 'klamm.'
 const namePattern = /^klamm\.[A-Za-z0-9]{6}$/
 const markName = '.klamm-temporary'
 
-/** Bounds on one sweep: names read, directories of Klamm examined, and directories removed. */
+/** Limits for one cleanup sweep: entries read, Klamm directories examined, and those removed. */
 const sweepLimits = { names: 20_000, examined: 256, removed: 32 }
 
 const everything = { recursive: true, force: true }
@@ -37,9 +37,9 @@ export class TemporaryDirectory implements AsyncDisposable {
     return TemporaryDirectory.adopt(await mkdtemp(join(tmpdir(), prefix)))
   }
 
-  /** Takes over a directory that is new, or that its owner has given up with `disown`. */
+  /** Takes ownership of a directory that is new, or that its owner has released with `disown`. */
   static async adopt(path: string): Promise<TemporaryDirectory> {
-    // Without a lock it is usable all the same; it stays unmarked, and no sweep removes it.
+    // The directory is usable without a lock; it then stays unmarked, so no sweep removes it.
     const lock = await unlessRefused(async () => tryLockExclusive(path))
     if (lock !== undefined) await unlessRefused(() => writeFile(join(path, markName), ''))
     return new TemporaryDirectory(path, lock)
@@ -51,7 +51,7 @@ export class TemporaryDirectory implements AsyncDisposable {
     removedAtExit.add(this.path)
   }
 
-  /** Leaves it to another process, which may be of a version that takes no lock. */
+  /** Releases the directory to another process, whose Klamm version may not lock it. */
   async disown(): Promise<void> {
     await rm(join(this.path, markName), everything)
     this.#lock?.[Symbol.dispose]()
@@ -140,7 +140,7 @@ function removeAllAtExit(): void {
   }
 }
 
-/** Anything but the mark and the lock. */
+/** True for every entry except the marker file and the lock file. */
 function isContent(name: string): boolean {
   return !name.startsWith('.')
 }

@@ -67,12 +67,12 @@ interface DelayedWrite {
   readonly deliver: () => void
 }
 
-/** One direction of a stream. Delivers in order, when a parcel is due and the link is not cut. */
+/** One direction of a stream. Delivers data in order, once it is due and the link is not cut. */
 class Lane {
   readonly #clock: Clock
   readonly #fault: () => LinkFault
   #delayedWrites: DelayedWrite[] = []
-  /** Accumulates the loss fraction; a parcel is lost each time it reaches 1. */
+  /** Accumulates the loss fraction; a chunk of data is lost each time it reaches 1. */
   #lostShare = 0
   #timer: Timer | undefined
 

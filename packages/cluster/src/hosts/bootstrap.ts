@@ -17,10 +17,10 @@ const pauseMs = { first: 50, more: 5, most: 300 }
 /** Missing voters are logged once in this many rounds. */
 const logEveryRounds = 30
 
-/** `ask`: undecided, poll again. `note`: persist the standing `waiting`. */
+/** `ask`: undecided, poll again. `note`: persist the state `waiting`. */
 export type Step = 'ask' | 'note' | 'start' | 'join'
 
-/** `others` has the standings of the other voters; undefined for one that has not responded. */
+/** `others` has the other voters' bootstrap states; undefined for one that has not responded. */
 export function nextStep(
   own: Exclude<BootstrapState, 'started'>,
   others: readonly (BootstrapState | undefined)[],
@@ -37,7 +37,7 @@ export interface BootstrapOptions {
   readonly others: readonly number[]
   /** False: an empty voter only joins an existing cluster. Default: true. */
   readonly mayBootstrap?: boolean
-  /** Must be listening already. Its greetings carry this voter's standing. */
+  /** Must be listening already. Its handshakes carry this voter's bootstrap state. */
   readonly network: Pick<PeerHosts, 'standing' | 'onCall' | 'ask'>
   /** Persists that this voter is waiting. */
   readonly note: () => Promise<void>
@@ -48,7 +48,8 @@ export interface BootstrapOptions {
 
 /**
  * Resolves with 'start' (as an initial voter) or 'join' (as a new replica). A poll also sends this
- * voter's standing, so there are no pauses once all voters are up. Rejects with `signal.reason`.
+ * voter's bootstrap state, so there are no pauses once all voters are up. Rejects with
+ * `signal.reason`.
  */
 export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,
@@ -88,7 +89,7 @@ export async function bootstrapWithVoters(
   }
 }
 
-/** Resolves with the voters that did not respond, which a starting voter briefly does not. */
+/** Resolves with the voters that did not respond. A starting voter is briefly unreachable. */
 async function pollAll(
   { others, network, signal }: BootstrapOptions,
   seen: Map<number, BootstrapState | undefined>,
@@ -98,7 +99,7 @@ async function pollAll(
       const before = seen.get(id)
       try {
         const standing = await network.ask(id, signal)
-        // A call from that voter in the meantime may be newer than an `empty` response.
+        // A state received from that voter meanwhile may be newer than an `empty` response.
         if (seen.get(id) === before || standing !== 'empty') seen.set(id, standing)
         return []
       } catch (error) {

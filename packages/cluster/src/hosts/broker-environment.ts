@@ -61,7 +61,7 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       throw new ConfigError(`${excerpt(name)}: ${error.message}`, { cause: error })
     }
   }
-  // Images of Next.js, for one, set HOSTNAME=0.0.0.0, which would make every instance broker 0.
+  // Some images, such as Next.js's, set HOSTNAME=0.0.0.0, which would give every instance id 0.
   const { HOSTNAME: name = '' } = variables
   return { values, hostname: name === '' || isIP(name) !== 0 ? undefined : name }
 }
@@ -93,7 +93,7 @@ function configOf(name: string): string {
 }
 
 function unknown(name: string, settings: ReadonlyMap<string, Setting>): never {
-  // Throws with the nearest config.
+  // Throws an error that suggests the most similar config name.
   if (name.startsWith(configPrefix)) checkedConfig({ [configOf(name)]: '' })
   const problem = unknownName(name, [...settings.keys()], prefix)
   throw new ConfigError(`${problem} (see docs/reference/broker-file.md)`)

@@ -55,7 +55,7 @@ const clientListener = listener.extend({
     .describe('Default: `SASL_PLAINTEXT` if there are `users`, otherwise `PLAINTEXT`.'),
 })
 
-/** A recorded handshake allows guessing offline, so a password is not enough. */
+/** A recorded handshake allows offline brute-force attacks, so a password is too weak. */
 const secret = z
   .string()
   .min(32, "must have at least 32 random characters, for example from 'openssl rand -hex 32'")

@@ -29,7 +29,7 @@ export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): s
   const keys = path.map(String)
   const isFromFile = file !== undefined && valueAt(environment.values, path) === undefined
   if (isFromFile || keys.length === 0) return undefined
-  // One variable has the whole list.
+  // A single variable holds the whole list of voters or users.
   const [first = ''] = keys
   return variableOf(first === 'voters' || first === 'users' ? [first] : keys)
 }
@@ -57,12 +57,12 @@ function merged(below: Values, above: Values): Values {
   return { ...below, ...Object.fromEntries(entries) }
 }
 
-/** By its tag, which also holds for objects of another realm, as under Jest. */
+/** Checks the `toString` tag, which also works for objects of another realm, as under Jest. */
 function isMapping(value: unknown): value is Values {
   return Object.prototype.toString.call(value) === '[object Object]'
 }
 
-/** The number at the end of the first label: the ordinal of a StatefulSet's pod. */
+/** The number at the end of the host name's first DNS label: a StatefulSet pod's ordinal. */
 function ordinalOf(name: string): number {
   const digits = /^[^.]*?(\d+)(?:\.|$)/.exec(name)?.[1]
   if (digits !== undefined) return Number(digits)

@@ -9,7 +9,9 @@ import { z } from 'zod'
 
 const formatVersion = 1
 
-/** Instead of the version in a client's greeting, so that a broker that predates it rejects it. */
+/**
+ * Replaces the version in a client's greeting, so that brokers without client support reject it.
+ */
 const clientFormat = 'client-1'
 
 /** A small limit, because the peer is not yet identified. */

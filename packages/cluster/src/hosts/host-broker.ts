@@ -25,10 +25,10 @@ export interface HostBrokerOptions extends Pick<PeerNetworkOptions, 'log' | 'loo
   readonly signal?: AbortSignal
 }
 
-/** When a broker that is not ready logs whom it waits for, in ms: first, and from then on. */
+/** The delay before an unready broker logs which brokers it waits for, then the interval, in ms. */
 const waitingLogMs = { first: 3_000, next: 30_000 }
 
-/** In a new cluster, how long `ready` waits for the other voters to serve, and its poll, in ms. */
+/** How long `ready` waits for the other voters of a new cluster, and the poll interval, in ms. */
 const firstVotersMs = { most: 10_000, poll: 10 }
 
 export class HostBroker {
@@ -77,7 +77,7 @@ export class HostBroker {
     return self
   }
 
-  /** Settles when the voters of a new cluster have met and the storage is open. */
+  /** Settles when the bootstrap handshake of a new cluster is complete and the storage is open. */
   get opened(): Promise<void> {
     return this.#opened
   }
@@ -176,7 +176,7 @@ export class HostBroker {
   async #whenServing(): Promise<void> {
     await this.#opened
     await this.#broker?.ready()
-    // A topic that is created now needs all its replicas, and should have leaders on all brokers.
+    // Wait for all voters: a new topic needs all its replicas, and leaders on all brokers.
     const endMs = nodeClock.monotonicMs() + firstVotersMs.most
     const isServing = (id: number) => this.#broker?.quorum.image.cluster.isUnfenced(id)
     const voters = [...this.#settings.voters.keys()]
@@ -186,7 +186,7 @@ export class HostBroker {
     this.#isNewCluster = false
   }
 
-  /** Why the broker does not serve, if other brokers are the reason. */
+  /** Why the broker is not ready, if it is waiting for other brokers. */
   #waitingFor(): string | undefined {
     if (this.#broker?.isServing) return undefined
     const problems = [...this.#network.problems].map(([id, text]) => `broker ${id} (${text})`)
@@ -213,7 +213,7 @@ export class HostBroker {
   }
 }
 
-/** Checked first, because a new broker opens its storage only after it has met the other voters. */
+/** Checked first, because a new broker opens its storage only after the bootstrap handshake. */
 async function checkWritable(directory: string): Promise<void> {
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 })

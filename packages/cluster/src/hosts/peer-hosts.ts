@@ -49,7 +49,7 @@ const refusalPauseMs = 10_000
 /** Bounds the addresses learned from greetings; no cluster has this many brokers. */
 const maxLearned = 10_000
 
-/** After bootstrap: how long connections to other voters are retried, and the pause, in ms. */
+/** After bootstrap: how long to retry connections to other voters, and the backoff, in ms. */
 const starting = { forMs: 200, pauseMs: 5 }
 
 const usesTls = 'that broker uses peers.secret or peers.tls, and this one uses neither'
@@ -62,7 +62,10 @@ export class PeerHosts implements Network {
   readonly #failedCalls: LogThrottle
   readonly #problems = new Map<number, string>()
   #onClient: ((stream: ByteStream) => void) | undefined
-  /** Deadline for those retries. Undefined: the period starts with the next connection attempt. */
+  /**
+   * The deadline for retrying connections to starting voters. Undefined: the retry period starts
+   * with the next connection attempt.
+   */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
   /** Called for every accepted incoming connection. */
@@ -74,7 +77,7 @@ export class PeerHosts implements Network {
     this.#failedCalls = new LogThrottle(options.clock, refusalPauseMs)
   }
 
-  /** Why the last connection attempt failed, for each of `contacts` where it did. */
+  /** The error of the last connection attempt, for each broker in `contacts` where it failed. */
   get problems(): ReadonlyMap<number, string> {
     return this.#problems
   }
@@ -159,7 +162,7 @@ export class PeerHosts implements Network {
     }
   }
 
-  /** Fetches another broker's standing. Rejects with NetworkError if it is unreachable. */
+  /** Fetches another broker's bootstrap state. Rejects with NetworkError if it is unreachable. */
   async ask(brokerId: number, signal?: AbortSignal): Promise<BootstrapState> {
     const { stream, greeting } = await this.#call({ kind: 'peer', brokerId }, signal)
     stream.destroy()

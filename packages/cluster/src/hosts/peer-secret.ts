@@ -8,7 +8,7 @@ import type { TLSSocket } from 'node:tls'
 import { type Logger, LogThrottle, type Network, NetworkError } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, type SocketNetworkOptions, systemCode } from '@klamm/base/node'
 
-/** Only this suite, and not TLS 1.3: there a server may ignore the key and show a certificate. */
+/** Only this cipher suite. In TLS 1.3, a server could ignore the key and present a certificate. */
 const suite = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   minVersion: 'TLSv1.2',
@@ -38,7 +38,7 @@ export function peerSecretNetwork(
   }
   const keyForListener = (hint: string | null) => {
     const offered = hint?.split(' ') ?? []
-    // Without a common key the handshake goes on and fails there, so that both sides report it.
+    // Without a common key, let the handshake continue and fail, so that both sides report it.
     const [identity, psk] = [...keys].find(([id]) => offered.includes(id)) ?? noKey()
     return { identity, psk }
   }

@@ -16,7 +16,7 @@ import type { BrokerSettings } from './broker-settings.ts'
 
 type PeerTls = NonNullable<BrokerSettings['peers']['tls']>
 
-/** The key of `peers.tls` for each of Kafka's configs. */
+/** Maps Kafka's `ssl.*` config names to the keys of `peers.tls`. */
 const keys: Readonly<Record<string, keyof PeerTls>> = {
   'ssl.keystore.location': 'keystore',
   'ssl.keystore.password': 'keystorePassword',

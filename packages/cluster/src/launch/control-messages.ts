@@ -40,7 +40,7 @@ export type FromNode =
   | { readonly kind: 'started'; readonly ports: readonly number[] }
   | { readonly kind: 'notStarted'; readonly message: string; readonly operator: boolean }
   | { readonly kind: 'ready' }
-  /** Only a thread can share `unread`. */
+  /** `unread` is in shared memory, so only a thread sends it, never a process. */
   | { readonly kind: 'log'; readonly line: string; readonly unread?: UnreadChars }
   | { readonly kind: 'report'; readonly report: NodeReport }
   /** Acknowledges a `faults` message. */

@@ -10,7 +10,7 @@ import type { FromNode, ProcessData, ToNode } from './control-messages.ts'
 import { boundedLog, markRead } from './log-backlog.ts'
 import { runNode } from './run-node.ts'
 
-/** Brokers that stop together can get in each other's way while they clean up. */
+/** Cleanup is retried, because brokers that stop together race to remove the same directories. */
 const cleanUpAttempts = 3
 const cleanUpPauseMs = 100
 

@@ -8,7 +8,7 @@ import type { ThreadData, ToNode, ToThread } from './control-messages.ts'
 import { boundedLog } from './log-backlog.ts'
 import { runNode } from './run-node.ts'
 
-const port = present(parentPort, 'a node runs in a worker thread')
+const port = present(parentPort, 'this module must run in a worker thread')
 const data = workerData as ThreadData | HostThreadData
 
 port.on('message', (message: ToThread) => {

@@ -14,7 +14,9 @@ export interface Jwks {
 export interface RemoteJwksOptions {
   /** Keys older than this are fetched again before they are used. */
   readonly refreshMs: number
-  /** The first pause after a fetch that failed or lacked a token's key. It doubles each time. */
+  /**
+   * The initial backoff after a fetch that failed or lacked a token's key. It doubles each time.
+   */
   readonly backoffMs: number
   readonly maxBackoffMs: number
 }
@@ -81,10 +83,10 @@ export class RemoteJwks implements Jwks {
 
   async use<T>(nowMs: number, verify: (keys: JWTVerifyGetKey) => Promise<T>): Promise<T> {
     const before = this.#keys
-    // The wall clock may also be set back.
+    // Use the absolute difference, because the wall clock may be set back.
     if (Math.abs(nowMs - this.#fetchedMs) >= this.#refreshMs) {
       const fetching = this.#fetch(nowMs)
-      // Logins do not wait for an issuer that is known to be down.
+      // Authentication does not wait for an issuer that is known to be down.
       if (!this.#isFailing || before === undefined) await fetching
     }
     const keys = this.#keys
@@ -101,7 +103,7 @@ export class RemoteJwks implements Jwks {
     }
   }
 
-  /** One request at a time, and none during the pause after a failure. Never rejects. */
+  /** One request at a time, and none during the backoff after a failure. Never rejects. */
   async #fetch(nowMs: number): Promise<void> {
     if (this.#fetching === undefined && this.#failures.take(nowMs)) {
       this.#fetching = this.#download(nowMs).finally(() => {
@@ -112,7 +114,7 @@ export class RemoteJwks implements Jwks {
   }
 
   async #download(nowMs: number): Promise<void> {
-    // Without the query, which may be secret.
+    // Omit the URL's query string, which may contain a secret.
     const name = `${this.#url.origin}${this.#url.pathname}`
     try {
       this.#keys = parseJwks(decodeText(await download(this.#url), { name }), name)
@@ -129,7 +131,7 @@ export class RemoteJwks implements Jwks {
   }
 }
 
-/** Permits attempts with pauses that double, and starts over after a quiet period. */
+/** Rate-limits attempts with exponential backoff, which is reset after an idle period. */
 class Backoff {
   readonly #firstMs: number
   readonly #maxMs: number
@@ -156,7 +158,9 @@ class Backoff {
   }
 }
 
-/** An issuer that uses no key ids, or reuses one, shows a new key as a bad signature. */
+/**
+ * If an issuer omits or reuses key ids, a token signed with a new key fails the signature check.
+ */
 function needsOtherKey(error: unknown): boolean {
   return (
     error instanceof errors.JWKSNoMatchingKey ||

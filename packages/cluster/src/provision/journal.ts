@@ -135,10 +135,10 @@ export class Journal {
     await this.#save()
   }
 
-  /** Runs `work` as the first waiting step. Rejects if `work` rejects. */
+  /** Runs `work` as the first pending step. Rejects if `work` rejects. */
   async step(operation: Operation, work: () => Promise<void>): Promise<void> {
     const step = operation.steps.find(({ state }) => state === 'waiting')
-    assert(step !== undefined, 'the operation must have a waiting step')
+    assert(step !== undefined, 'the operation must have a pending step')
     step.state = 'running'
     step.startedMs = this.#clock.wallMs()
     await this.#save()

@@ -5,8 +5,8 @@ const sizePattern = /^(\d+(?:\.(?:\d{1,2}|\d{4,}))?)\s*(?:([kmgtp])(i?)b?|b)$/i
 
 /**
  * `10GiB`, `10Gi` and `1.5 GiB` are powers of 1,024; `10GB` and `10G` are powers of 1,000, as in
- * Kubernetes. Undefined when the text is no size. A number without a unit is none: Kafka would mean
- * bytes and Amazon MSK gibibytes.
+ * Kubernetes. Returns undefined for an invalid size. A number without a unit is invalid because it
+ * is ambiguous: bytes in Kafka, gibibytes in Amazon MSK.
  */
 export function sizeBytes(text: string): number | undefined {
   const [, count, prefix, binary] = sizePattern.exec(text.trim()) ?? []

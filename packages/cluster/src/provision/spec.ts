@@ -141,8 +141,8 @@ export function provisionJsonSchema(): z.core.JSONSchema.BaseSchema {
 }
 
 /**
- * Throws ConfigError that says what is wrong, where, and what was probably meant. Rejected configs
- * that the `stored` spec of the cluster has already are dropped instead.
+ * Throws a ConfigError with the problem, its location and a suggested correction. An unsupported
+ * config that is already in the cluster's `stored` spec is dropped instead of rejected.
  */
 export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)

@@ -30,7 +30,7 @@ export function withoutStoredRejects(config: ConfigValues, stored: ConfigValues)
   )
 }
 
-/** One for each rejected config of a spec that has passed `checkProvision`. */
+/** One warning for each rejected config of a spec that has passed `checkProvision`. */
 export function rejectWarnings({ config = {} }: Pick<ProvisionSpec, 'config'>): string[] {
   return Object.entries(config).flatMap(([name, value]) => {
     const rejection = staticConfigRejection(name, `${value}`)

@@ -45,8 +45,9 @@ export interface ReadyOptions {
 const clientsTimeoutMs = 5_000
 
 /**
- * The time between a consumer's leaving and the transfer of leaderships, in ms. A group whose
- * coordinator moves during the rebalance has to start it again, and its partitions wait for both.
+ * The delay between a consumer leaving its group and the leadership transfer, in ms. If the
+ * coordinator moves during the rebalance, the group must rebalance again, which pauses its
+ * partitions twice.
  */
 const rebalanceMs = 1_000
 
@@ -209,7 +210,7 @@ export class ServiceBroker implements AsyncDisposable {
       this.#lastFailure = error
       this.#supervisor.recordCrash(this.id, error)
     }
-    // If the directory is empty after a crash, the volume has gone and the cluster is not new.
+    // An empty directory after a crash means that the volume was lost, not a new cluster.
     const settings = { ...this.#settings, ...(this.#hasBeenReady && { mayBootstrap: false }) }
     const host = await launchHost(this.#mode, settings, { onLog: this.#onLog, onFailure })
     this.#host = host

@@ -30,7 +30,7 @@ export function serviceClient(
   return new ServiceKafka({ ...options, brokers }, owner)
 }
 
-/** `owner`, with a callback for the end of each consumer. */
+/** Wraps `owner` so that `onConsumerClosed` is called whenever a consumer closes. */
 export function watching(owner: ClientOwner, onConsumerClosed: () => void): ClientOwner {
   return {
     get isClosed() {
@@ -46,7 +46,7 @@ export function watching(owner: ClientOwner, onConsumerClosed: () => void): Clie
 /** With Kafka's default, the partitions of a killed instance would wait for 45 s. */
 function withShortSession<K, V>(given: ConsumerOptions<K, V>): ConsumerOptions<K, V> {
   const { sessionTimeoutMs, heartbeatIntervalMs: interval, groupProtocol } = given ?? {}
-  // Under KIP-848 the brokers set both.
+  // Under KIP-848 the brokers set both the session timeout and the heartbeat interval.
   if ((sessionTimeoutMs ?? interval) !== undefined || groupProtocol === 'consumer') return given
   return { ...given, sessionTimeoutMs: serviceSessionMs, heartbeatIntervalMs: serviceHeartbeatMs }
 }
@@ -63,7 +63,7 @@ export function clientNetwork(settings: BrokerSettings, log: Logger): Network {
     if (peers !== undefined && (tls === undefined || nowMs - loadedMs < reloadMs)) return peers
     const before = peers
     loadedMs = nowMs
-    // The broker logs stores that cannot be read, and keeps the previous ones too.
+    // On failure, keep the previous key stores. The broker does the same, and logs the error.
     peers = peerNetwork(settings, { log }).catch(error => before ?? Promise.reject(error))
     return peers
   }

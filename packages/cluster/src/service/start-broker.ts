@@ -26,7 +26,7 @@ export type BrokerOptions = Optional<{
   dataDirectory: string
   /** Another name for `dataDirectory`. */
   data: string
-  /** Whether voters that are all empty create a new cluster. Default: true. */
+  /** Whether the voters create a new cluster if all their directories are empty. Default: true. */
   bootstrap: boolean
   /** The failure domain. Default: a zone of its own. */
   zone: string

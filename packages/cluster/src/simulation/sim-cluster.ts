@@ -49,7 +49,7 @@ export class SimCluster {
   }
 
   node(brokerId: number): SimNode {
-    return present(this.#nodes.get(brokerId), 'every broker has a machine')
+    return present(this.#nodes.get(brokerId), 'every broker must have a machine')
   }
 
   /** The broker, while it runs. */
@@ -83,11 +83,11 @@ export class SimCluster {
       brokerId,
       clusterId: this.#clusterId,
       zone: `zone-${brokerId}`,
-      directoryId: present(this.#directoryIds.get(brokerId), 'every broker has a directory'),
+      directoryId: present(this.#directoryIds.get(brokerId), 'every broker must have a directory'),
       mayFormat: !this.#replaced.has(brokerId),
       voters: this.brokerIds.map(id => ({
         nodeId: id,
-        directoryId: present(this.#directoryIds.get(id), 'every broker has a directory'),
+        directoryId: present(this.#directoryIds.get(id), 'every broker must have a directory'),
       })),
       listeners: this.#listenersOf(brokerId),
       firstUsers: this.#options.users ?? [],

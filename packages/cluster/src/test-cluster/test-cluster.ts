@@ -92,7 +92,7 @@ async function heal(cluster: Cluster): Promise<void> {
   const running = new Set(cluster.brokers.map(({ brokerId }) => brokerId))
   for (const brokerId of running) cluster.resume(brokerId)
   await cluster.faults.heal()
-  // Together: none of them is ready before a majority runs.
+  // Restart them concurrently, because no broker is ready until a majority is running.
   const stopped = cluster.brokerIds.filter(brokerId => !running.has(brokerId))
   await Promise.all(stopped.map(brokerId => cluster.restart(brokerId)))
   await cluster.ready()

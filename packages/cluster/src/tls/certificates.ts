@@ -62,7 +62,7 @@ export function tlsSourceOf(
       onChange(options)
       log.info('reloaded the key store and trust store', { listener })
     } catch (error) {
-      // A file may be half written: its next change is another attempt.
+      // A file may be half written; the reload is retried when it changes again.
       const reason = error instanceof ConfigError ? error.message : error
       log.warn('reloading certificates failed; the previous ones stay in use', { reason })
     }
@@ -109,14 +109,14 @@ function optionsOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOp
   return { ...identity, ...clientAuthOf(ssl, warn), ...negotiationOptions(ssl, warn) }
 }
 
-/** `ca` is always set: without it Node would trust every public CA to name Kafka users. */
+/** `ca` is always set: without it Node would accept client certificates from every public CA. */
 function clientAuthOf(ssl: SslConfig, warn: (message: string) => void): TlsListenOptions {
   const clientAuth = ssl('ssl.client.auth')?.trim().toLowerCase()
   const isRequired = clientAuth === 'required'
   if (!isRequired && clientAuth !== 'requested') {
     const anyClient = { ca: [], requestCert: false, rejectUnauthorized: false }
     try {
-      // OpenSSL completes the broker's own chain from these.
+      // OpenSSL uses the trusted certificates to complete the broker's own chain.
       return { ...anyClient, ...trustOptions(ssl) }
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error

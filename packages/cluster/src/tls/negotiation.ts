@@ -15,7 +15,7 @@ export interface NegotiationOptions {
 
 const versions: readonly Version[] = ['TLSv1.2', 'TLSv1.3']
 
-/** Older configs list them, and Java disables them. */
+/** Obsolete protocols: older configs still list them, and Java disables them. */
 const obsoleteProtocols = /^(?:TLSv1(?:\.1)?|SSLv3|SSLv2Hello)$/i
 
 /** Suites that Java knows and that Node's OpenSSL may lack. */
@@ -25,10 +25,10 @@ const obsoleteSuites = new RegExp(
     'CBC_SHA384)|CHACHA20_POLY1305_SHA256|3DES_EDE_CBC_SHA|RC4_128_(?:SHA|MD5))$',
 )
 
-/** A signal in the handshake that Java lists among its suites. */
+/** Not a real cipher suite: a renegotiation signal (RFC 5746) that Java lists as one. */
 const renegotiationSignal = 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV'
 
-/** Throws ConfigError. `warn` receives what is listed and will not be used. */
+/** Throws ConfigError. `warn` is called for configured values that will be ignored. */
 export function negotiationOptions(
   config: SslConfig,
   warn: (message: string) => void,
@@ -55,7 +55,7 @@ function offers(version: Version, names: readonly string[], suites: readonly str
   return suites.some(isJavaName) || !names.some(isJavaName)
 }
 
-/** The suites of TLS 1.3 have such names in OpenSSL too. */
+/** OpenSSL also uses Java-style names for the TLS 1.3 suites. */
 function isJavaName(name: string): boolean {
   return /^(?:TLS|SSL)_/i.test(name)
 }

@@ -6,7 +6,7 @@ export interface StoredCertificate {
   readonly certificate: X509Certificate
   /** Keeps the trust settings of OpenSSL's `TRUSTED CERTIFICATE`, which X509Certificate drops. */
   readonly pem: string
-  /** Whether a trust store trusts it: Java does not trust the issuers in the chain of a key. */
+  /** Whether it is trusted in a trust store. Java does not trust the CAs in a key's chain. */
   readonly isTrusted: boolean
 }
 
@@ -16,7 +16,7 @@ export interface StoreContents {
   readonly privateKey: ((password: string | undefined) => KeyObject) | undefined
 }
 
-/** The store's checksum or encryption does not fit the password. */
+/** The password does not match the store's checksum or encryption. */
 export class StorePasswordError extends Error {}
 
 export function stored(certificate: X509Certificate, isTrusted: boolean): StoredCertificate {

@@ -17,7 +17,10 @@ import {
 /** Enough for about 5,000 topics or ACLs. */
 export const maxYamlBytes = 512 * 1024
 
-/** Keys, values, punctuation and spaces; parse time follows their number. A topic has about 30. */
+/**
+ * Tokens are keys, values, punctuation and spaces; parse time grows with their number. A topic has
+ * about 30.
+ */
 const maxYamlTokens = 250_000
 
 /** Levels of nesting. The deepest valid setting is at level 4; the parser recurses per level. */
@@ -56,7 +59,7 @@ export function parseYamlDocument(text: string): YamlDocument {
     const { line, col } = lines.linePos(offset)
     return new ConfigError(`line ${line}, column ${col}: ${problem}`)
   }
-  // Text copied from a web page has them. They look like spaces, and YAML reads them as letters.
+  // Text copied from a web page can have non-breaking spaces, which YAML treats as letters.
   const nonBreaking = /^[ -]*(?:\w[\w.-]*:)?\u00a0/m.exec(text)
   if (nonBreaking !== null) {
     const offset = nonBreaking.index + nonBreaking[0].length - 1

@@ -5,10 +5,10 @@ import type { z } from 'zod'
 import { unknownName } from '../config-names.ts'
 import { type JsonSchema, memberSchema } from './values.ts'
 
-/** A file of another kind has a problem on every line; the first few tell enough. */
+/** A file of the wrong kind has a problem on every line, so only the first few are reported. */
 const maxProblems = 5
 
-/** Characters of a key or value that a message quotes. */
+/** The maximum number of characters of a key or value that a message quotes. */
 const maxQuoted = 80
 
 const typeNames: Readonly<Record<string, string>> = {
@@ -33,10 +33,13 @@ const secretKeys = new Set<PropertyKey>([
   'truststorePassword',
 ])
 
-/** With a wrong separator, a secret becomes part of a key or of another setting's value. */
+/** After a mistyped separator, a secret becomes part of a key or of another setting's value. */
 const secretAssignment = /((?:password|secret|token|jaas\.config|\.key) ?[:=]).+/is
 
-/** One line. `input` is what was validated against `schema`; `sourceOf` names a value's origin. */
+/**
+ * Returns a one-line message. `input` is the value that was validated against `schema`; `sourceOf`
+ * names a value's origin.
+ */
 export function validationError(
   issues: readonly z.core.$ZodIssue[],
   input: unknown,

@@ -19,10 +19,10 @@ import { maxYamlDepth, type YamlDocument } from './document.ts'
 
 export type JsonSchema = z.core.JSONSchema.BaseSchema
 
-/** Values after aliases are expanded. Ten lines of aliases can stand for billions. */
+/** The limit on values after aliases are expanded. Ten lines of aliases can expand to billions. */
 const maxYamlValues = 200_000
 
-/** Characters of keys and values after aliases are expanded. */
+/** The limit on characters of keys and values after aliases are expanded. */
 const maxYamlCharacters = 4_000_000
 
 const booleans = new Map([
@@ -30,7 +30,7 @@ const booleans = new Map([
   ...['false', 'no', 'off'].map(word => [word, false] as const),
 ])
 
-/** Where a node stands: what the schema expects there, and under which key. */
+/** The position of a YAML node: its key and the schema that applies to it. */
 interface Position {
   readonly schema: JsonSchema
   readonly key: string
@@ -170,7 +170,7 @@ function emptyValue(schema: JsonSchema): unknown {
   return json === '[]' || json === '{}' ? JSON.parse(json) : null
 }
 
-/** Text from outside a document, such as an environment variable, as the type that `schema` has. */
+/** Converts text from outside a document, such as an environment variable, to the schema's type. */
 export function typedText(text: string, schema: JsonSchema): unknown {
   const isDecimal = schema.type !== 'string' && /^-?\d+(?:\.\d+)?$/.test(text)
   return scalarValue({ value: isDecimal ? Number(text) : text, source: text }, { schema, key: '' })
@@ -200,7 +200,10 @@ function configValue(value: unknown, source: string, key: string): unknown {
   return isDigits || /password|secret|\.key$/.test(key) ? source : value
 }
 
-/** The one of `names` that differs only in letter case, hyphens and underscores; else `written`. */
+/**
+ * The entry of `names` that matches `written` apart from letter case, hyphens and underscores;
+ * otherwise `written`.
+ */
 function spelledAsIn(names: readonly string[], written: string): string {
   if (names.length === 0 || names.includes(written)) return written
   const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()

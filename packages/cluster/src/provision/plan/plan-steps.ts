@@ -118,7 +118,7 @@ export function planSteps(wanted: DesiredCluster, found: FoundCluster): readonly
     // Brokers are removed last, so that their capacity is available for the other steps.
     ...surplus,
   ]
-  // This cannot be undone, so it waits until everything else has succeeded with the new version.
+  // A feature upgrade cannot be undone, so it runs after all else has succeeded on the new version.
   if (steps.length > 0 || found.upgradable.length === 0) return steps
   return [{ kind: 'upgradeFeatures', updates: found.upgradable }]
 }

@@ -203,7 +203,7 @@ export class Provisioner implements AsyncDisposable {
     return this.#enqueue(async () => {
       await this.#journal.begin('delete', ['the cluster is deleted with everything in it'])
       await this.#close()
-      // The journal goes last, because it records that a deletion is in progress.
+      // Delete the journal last, because it records that a deletion is in progress.
       await removeData(this.#directory)
       await rm(this.#directory, { recursive: true, force: true })
     })
