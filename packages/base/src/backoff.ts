@@ -19,7 +19,7 @@ export interface BackoffOptions {
 
 /** The delay in ms after `failures` consecutive failures (1 or more). */
 export function backoffMs(options: BackoffOptions, failures: number, random: Random): number {
-  assert(failures >= 1, 'backoff requires at least one failure')
+  assert(failures >= 1, 'the failure count must be at least 1')
   const { initialMs, maxMs, multiplier = 2, jitter = 0.2 } = options
   // Bound the exponent so that many failures cannot produce Infinity times zero.
   const plainMs = Math.min(maxMs, initialMs * multiplier ** Math.min(failures - 1, 64))

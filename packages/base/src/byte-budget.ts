@@ -66,7 +66,7 @@ export class ByteBudget {
   }
 
   release(bytes: number): void {
-    assert(bytes >= 0 && bytes <= this.#takenBytes, 'only acquired bytes may be released', () => {
+    assert(bytes >= 0 && bytes <= this.#takenBytes, 'released bytes must be in use', () => {
       return `${this.name}: ${bytes} of ${this.#takenBytes}`
     })
     this.#takenBytes -= bytes

@@ -51,7 +51,7 @@ export class Heap<T> {
     this.#values = []
   }
 
-  /** Moves the hole up to where the element belongs. */
+  /** Sifts up: moves the empty slot toward the root until the element fits there. */
   #rise(from: number, rank: number, arrival: number, value: T): void {
     let hole = from
     while (hole > 0) {
@@ -63,7 +63,7 @@ export class Heap<T> {
     this.#put(hole, rank, arrival, value)
   }
 
-  /** Moves the hole down to where the element belongs. */
+  /** Sifts down: moves the empty slot toward the leaves until the element fits there. */
   #sink(from: number, rank: number, arrival: number, value: T): void {
     const size = this.#values.length
     let hole = from
@@ -81,7 +81,7 @@ export class Heap<T> {
     this.#put(hole, rank, arrival, value)
   }
 
-  /** Whether the element at `index` sorts after one with this rank and arrival. */
+  /** Whether the element at `index` sorts after one with this rank and insertion order. */
   #isAfter(index: number, rank: number, arrival: number): boolean {
     const own = at(this.#ranks, index)
     return own > rank || (own === rank && at(this.#arrivals, index) > arrival)

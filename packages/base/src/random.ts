@@ -10,7 +10,7 @@ export interface Random {
   float(): number
   /** True with the given probability. */
   chance(probability: number): boolean
-  /** One element, uniformly. */
+  /** Picks one element uniformly at random. */
   pick<T>(items: readonly T[]): T
   bytes(length: number): Uint8Array
   /** An independent generator, determined by this generator's seed and the name alone. */
@@ -43,7 +43,7 @@ class Xoshiro implements Random {
     this.#a = hash(name, 1)
     this.#b = hash(name, 2)
     this.#c = hash(name, 3)
-    // Never all zero, the one state the generator cannot leave.
+    // The state must not be all zeros, or the generator would return zeros forever.
     this.#d = hash(name, 4) | 1
   }
 

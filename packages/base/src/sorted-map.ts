@@ -49,14 +49,14 @@ export class SortedMap<V> {
     return true
   }
 
-  /** The entry with the greatest key that is not above `key`. */
+  /** The entry with the greatest key at or below `key`. */
   floor(key: number): SortedEntry<V> | undefined {
     const index = this.#lowerBound(key)
     const entry = this.#entries[index]
     return entry?.key === key ? entry : this.#entries[index - 1]
   }
 
-  /** The entry with the smallest key that is not below `key`. */
+  /** The entry with the smallest key at or above `key`. */
   ceiling(key: number): SortedEntry<V> | undefined {
     return this.#entries[this.#lowerBound(key)]
   }
@@ -96,7 +96,7 @@ export class SortedMap<V> {
     return this.#entries.slice(this.#lowerBound(from), this.#lowerBound(to))
   }
 
-  /** Index of the first key that is not below `key`. */
+  /** The index of the first key at or above `key`. */
   #lowerBound(key: number): number {
     let low = 0
     let high = this.#entries.length

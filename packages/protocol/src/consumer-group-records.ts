@@ -76,7 +76,7 @@ const heldPartitions = {
 export const consumerGroupRecordTypes = {
   metadata: new RecordType('ConsumerGroupMetadata', 3, groupKey, {
     epoch: int32(),
-    /** Of the subscribed topics. Klamm and Kafka compute it differently. */
+    /** A hash of the subscribed topics' metadata. Klamm and Kafka compute it differently. */
     metadataHash: int64Rounded({ tag: 0 }),
     /** Klamm-specific: when the epoch started, in ms since the Unix epoch. */
     epochTimestamp: int64({ tag: ownTag }),
@@ -123,7 +123,7 @@ export const consumerGroupRecordTypes = {
     { groupId: string(), regularExpression: string() },
     {
       topics: array(string()),
-      /** The metadata offset at which Kafka resolved it. Klamm writes 0. */
+      /** The metadata offset at which Kafka resolved the regular expression. Klamm writes 0. */
       version: int64(),
       /** Ms since the Unix epoch. */
       timestamp: int64(),

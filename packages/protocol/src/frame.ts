@@ -27,7 +27,7 @@ export function decodeRequest<S extends ApiSchema>(
   return read(schema, 'request', version, () => codec.read(reader))
 }
 
-/** A response frame with its length prefix. Large byte strings are passed on, not copied. */
+/** Encodes a response frame with its length prefix. Large byte strings are not copied. */
 export function encodeResponse<S extends ApiSchema>(
   schema: S,
   version: number,
@@ -42,7 +42,7 @@ export function encodeResponse<S extends ApiSchema>(
   return writer.finishFrame()
 }
 
-/** A request frame with its length prefix. Large byte strings are passed on, not copied. */
+/** Encodes a request frame with its length prefix. Large byte strings are not copied. */
 export function encodeRequest<S extends ApiSchema>(
   schema: S,
   version: number,
@@ -100,8 +100,8 @@ const smallChunkBytes = 4096
 const gatheringBytes = 16 * 1024
 
 /**
- * The most that `room` allocates for a frame before its bytes arrive: enough for one consumer
- * fetch. The buffer grows beyond this only after that much has been received.
+ * The maximum number of bytes that `room()` allocates for a frame before its data arrives: enough
+ * for one consumer fetch. The buffer grows beyond this only after that much has been received.
  */
 const maxPreallocatedBytes = 32 * 1024 * 1024
 
@@ -125,7 +125,7 @@ export class FrameReader {
   /** The coalescing buffer. The last chunk, if any, ends where its filled part ends. */
   #gathering: Buffer | undefined
   #gatheredBytes = 0
-  /** Set once `room` is used. The unused part of `#gathering` is then kept for it. */
+  /** Set once `room()` is called. The unused part of `#gathering` is then reserved for it. */
   #givesRoom = false
 
   constructor(options: FrameReaderOptions = {}) {

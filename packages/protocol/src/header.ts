@@ -20,8 +20,8 @@ const controlledShutdownKey = 7
 const apiVersionsKey = 18
 
 /**
- * The version of a request's header: 0 for ControlledShutdown v0 alone, 2 for flexible requests, 1
- * for the rest and for keys that are unknown.
+ * The version of a request's header: 0 only for ControlledShutdown v0, 2 for flexible requests, and
+ * 1 for all others, including unknown API keys.
  */
 export function requestHeaderVersion(apiKey: number, apiVersion: number): 0 | 1 | 2 {
   if (apiKey === controlledShutdownKey && apiVersion === 0) return 0

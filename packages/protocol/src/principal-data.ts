@@ -15,8 +15,8 @@ const DefaultPrincipalData = dataSchema({
     /** Whether the client authenticated with a delegation token. */
     tokenAuthenticated: bool(),
     /**
-     * Klamm-specific: the primary name of a principal that has two. `name` is then its alias, the
-     * only name known to a controller that skips this field during a rolling upgrade.
+     * Klamm-specific: the primary name of a principal that also has an alias. `name` then holds the
+     * alias, the only name known to a controller that skips this field during a rolling upgrade.
      */
     primaryName: nullableString({ tag: 10_000, default: null }),
   },

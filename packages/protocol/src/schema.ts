@@ -4,7 +4,7 @@
 import { zeroUuid } from '@klamm/base'
 import type { ApiName } from './api-keys.ts'
 
-/** One element of an array field: `ItemOf<FetchRequest['topics']>`. */
+/** The element type of an array field, such as `ItemOf<FetchRequest['topics']>`. */
 export type ItemOf<A> = A extends readonly (infer T)[] ? T : never
 
 /** The wire layout of one value, independent of version and nullability. */
@@ -68,7 +68,7 @@ export interface Options<T> {
   /** Last version that carries the field; never removed when omitted. */
   readonly until?: number
   readonly tag?: number
-  /** Zero, false, empty or null when omitted. */
+  /** The field's default value. If omitted, it is zero, false, empty or null. */
   readonly default?: T
 }
 

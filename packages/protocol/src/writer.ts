@@ -119,7 +119,7 @@ export class Writer {
   openPart(): number {
     this.#openParts += 1
     this.#reserve(1)
-    // Relative to #start: growing moves the block, but no chunk is cut while a part is open.
+    // Relative to #start: growing moves the block, but no chunk is emitted while a part is open.
     return this.#offset - this.#start
   }
 

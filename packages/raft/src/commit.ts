@@ -26,7 +26,7 @@ export type EntryBody =
 /** Appends to the leader's own log. The entry is sent to followers with the next `Ready`. */
 export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   const { leadership, log } = core
-  assert(leadership !== undefined, 'only the leader may create entries')
+  assert(leadership !== undefined, 'entries must be created by the leader')
   const position = { term: core.term, index: log.lastIndex + 1 }
   const entry: Entry = { ...position, ...body }
   log.append(entry)

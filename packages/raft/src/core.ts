@@ -109,7 +109,7 @@ export class RaftCore {
 
   transition(to: Role): void {
     const allowed: readonly Role[] = roleTransitions[this.#role]
-    assert(allowed.includes(to), 'illegal role transition', () => `${this.#role} to ${to}`)
+    assert(allowed.includes(to), 'role change must be legal', () => `${this.#role} to ${to}`)
     this.#role = to
     this.roleChanged = true
   }

@@ -1,4 +1,4 @@
-// @klamm/raft: consensus for the metadata quorum, pure and synchronous.
+// @klamm/raft: Raft consensus for the metadata quorum. Synchronous, and performs no I/O.
 
 export {
   decodeEntry,

@@ -152,7 +152,7 @@ export class RaftLog {
 
   /** Installs a snapshot from the leader, discarding the entire log. */
   restore(snapshot: Snapshot): void {
-    assert(snapshot.index > this.#commitIndex, 'a restored snapshot must exceed the commit index')
+    assert(snapshot.index > this.#commitIndex, 'the snapshot index must exceed the commit index')
     this.#changedFrom = Math.min(this.#changedFrom, this.#commitIndex + 1)
     this.#snapshot = snapshot
     this.#start = { term: snapshot.term, index: snapshot.index }
@@ -174,7 +174,7 @@ export class RaftLog {
     return { entries, changedFrom }
   }
 
-  /** For tools and checkers. */
+  /** Used by tools and invariant checkers. */
   entriesFrom(index: LogIndex): readonly Entry[] {
     return this.#entries.slice(Math.max(0, index - this.#start.index - 1))
   }

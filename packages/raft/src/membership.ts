@@ -85,7 +85,7 @@ export class Membership {
   }
 
   get #last(): Placed {
-    return present(this.#placed.at(-1), 'a configuration must exist')
+    return present(this.#placed.at(-1), 'there must be at least one configuration')
   }
 }
 

@@ -225,7 +225,7 @@ export class RaftNode {
     return statusOf(this.#core, this.#unreadable)
   }
 
-  /** Entries kept in memory, from `fromIndex` on: for tools and checkers. */
+  /** The entries in memory, starting at `fromIndex`. Used by tools and invariant checkers. */
   entries(fromIndex: LogIndex): readonly Entry[] {
     return this.#core.log.entriesFrom(fromIndex)
   }

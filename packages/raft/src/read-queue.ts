@@ -40,7 +40,7 @@ export class ReadQueue {
     this.#postponed.push(requestId)
   }
 
-  /** Everything acknowledged before the read arrived is at or below `commitIndex`. */
+  /** Queues a read. All writes acknowledged before it arrived are at or below `commitIndex`. */
   add(requestId: number, commitIndex: LogIndex): void {
     this.#waiting.push({ requestId, index: commitIndex, round: this.#round + 1 })
     this.#needsRound = true

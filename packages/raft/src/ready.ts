@@ -55,7 +55,7 @@ export interface RoleChange {
  * 4. `role` and `failedReads` may be processed at any time, in `Ready` order.
  */
 export interface Ready {
-  /** 1, 2, 3, … within one incarnation of the node. */
+  /** A sequence number that starts at 1 each time the node starts. */
   readonly id: number
   readonly send: readonly Packet[]
   readonly write: Write | undefined

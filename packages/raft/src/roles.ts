@@ -14,7 +14,7 @@ export function resetElectionTimer(core: RaftCore): void {
   core.electionDeadlineMs = core.nowMs + electionTimeoutMs + core.random.below(spreadMs)
 }
 
-/** Follower if this node may be elected, else observer. */
+/** Returns follower if this node may be elected, and observer otherwise. */
 export function passiveRole(core: RaftCore): Role {
   return core.membership.isElectable(core.id, core.log.commitIndex) ? 'follower' : 'observer'
 }

@@ -28,7 +28,7 @@ export interface Rules {
   /** Whether the candidate's log is at least as up to date as the voter's (Raft §5.4.1). */
   isUpToDate(candidate: LogPosition, own: LogPosition): boolean
 
-  /** One vote per term. */
+  /** A voter grants at most one vote per term. */
   mayVoteFor(votedFor: VoterId | undefined, candidate: VoterId): boolean
 
   /**

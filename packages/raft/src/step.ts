@@ -59,7 +59,7 @@ function isAddressedToSelf(core: RaftCore, to: VoterId): boolean {
   return to.directoryId === core.id.directoryId || to.directoryId === zeroUuid
 }
 
-/** True when the message is to be handled. */
+/** Returns true if the message should be handled. */
 function higherTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].higher) {
     case 'handle':
@@ -96,7 +96,7 @@ function isFromTrackedPeer(core: RaftCore, from: VoterId): boolean {
   }
 }
 
-/** True when the message is to be handled. */
+/** Returns true if the message should be handled. */
 function lowerTerm(core: RaftCore, from: VoterId, message: Message): boolean {
   switch (termRules[message.kind].lower) {
     case 'handle':

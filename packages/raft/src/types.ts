@@ -5,7 +5,7 @@ import { type Uuid, zeroUuid } from '@klamm/base'
 /** The election term. 0 before the first election; never decreases on a node. */
 export type Term = number
 
-/** Position in the replicated log. The first entry has index 1; 0 is the place before it. */
+/** A position in the replicated log. The first entry has index 1; 0 is the position before it. */
 export type LogIndex = number
 
 /**

@@ -11,7 +11,7 @@ interface PendingWrite {
   readonly id: number
   /** The first index whose stored content this write changes; infinity if none. */
   readonly changedFrom: LogIndex
-  /** Last stored index once this is written. */
+  /** The last stored index once this write completes. */
   readonly endIndex: LogIndex
   readonly hardState: HardState
   readonly restored: Snapshot | undefined

@@ -7,7 +7,10 @@ import { NetworkError } from './errors.ts'
 import type { ByteStream, StreamHandlers } from './network.ts'
 import { NextTurn } from './next-turn.ts'
 
-/** `write` returns false at the high mark of unread bytes, and drains below the low mark. */
+/**
+ * `write` returns false at the high-water mark of unread bytes. `onDrain` is called below the
+ * low-water mark.
+ */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18
 

@@ -14,7 +14,7 @@ export class LogThrottle {
     this.#pauseMs = pauseMs
   }
 
-  /** Calls `write` at most once per pause, with the number of calls suppressed in between. */
+  /** Calls `write` at most once per `pauseMs`, with the number of calls suppressed in between. */
   log(write: (suppressed: number) => void): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#lastMs < this.#pauseMs) {

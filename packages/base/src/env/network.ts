@@ -19,7 +19,7 @@ export interface StreamHandlers {
    * buffer and passes the filled prefix to `onData`. If undefined, the stream allocates its own.
    */
   room?(): Uint8Array | undefined
-  /** The write queue has fallen below the low mark after `write` returned false. */
+  /** The write queue has fallen below the low-water mark after `write` returned false. */
   onDrain?(): void
   /** The stream has closed, for any reason. Called exactly once, after all other callbacks. */
   onClose(error: Error | undefined): void

@@ -1,7 +1,10 @@
 // The storage interface: small, ordered key-value environments with atomic commits, implemented by
 // LMDB and the simulated disk. A visible write is not necessarily durable; see `commit`.
 
-/** One write of a commit. `value: null` deletes. Value parts are stored joined, without a copy. */
+/**
+ * One write of a commit. `value: null` deletes the key. A value given in parts is stored as their
+ * concatenation, without an intermediate copy.
+ */
 export interface Put {
   /** 1 to 64 bytes; keys are ordered bytewise. */
   readonly key: Uint8Array
@@ -71,7 +74,7 @@ export type Durability =
   /** Survives nothing: kept in memory, or in temporary files. */
   | 'memory'
 
-/** Whether a commit to such an environment is flushed before it resolves. */
+/** Whether a commit to an environment with these options is flushed before it resolves. */
 export function flushesEachCommit(durability: Durability, options: EnvironmentOptions): boolean {
   return durability === 'fsync' || (durability === 'os' && options.appendOnly !== true)
 }

@@ -11,7 +11,7 @@ export interface SubjectNames {
   readonly alias: string | undefined
 }
 
-/** An ASN.1 element. OpenSSL has parsed the certificate before, so it is well formed. */
+/** An ASN.1 element. OpenSSL has already parsed the certificate, so it is well formed. */
 interface Element {
   readonly tag: number
   readonly content: Buffer

@@ -22,7 +22,7 @@ const youngMb = { usual: 32, ours: 16 }
 /** Other V8 versions may lack these flags, and would print errors to stderr. */
 const hasFlags = process.versions.v8.startsWith('13.')
 
-/** Whether this thread has changed the flags. Only a process that Klamm owns does. */
+/** Whether this thread has changed V8's flags. That happens only in a process that Klamm owns. */
 let isTuned = false
 
 /**

@@ -25,7 +25,7 @@ const node = NodeModule as {
 export function openCompileCache(): string | undefined {
   const directory = process.env.NODE_COMPILE_CACHE || ownDirectory()
   if (directory === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined
-  // compiled-code.ts needs only a directory.
+  // Without Node's compile cache, still return a directory for compiled-code.ts to use.
   if (node.enableCompileCache === undefined) return join(directory, process.version)
   node.enableCompileCache(directory)
   return node.getCompileCacheDir?.()

@@ -34,7 +34,8 @@ interface Compiled {
 
 interface CodeCache {
   /**
-   * The number of contributing runs that lasted long enough. Shorter runs may have failed early.
+   * The number of runs that added to the cache and lasted long enough to count. Shorter runs may
+   * have failed early.
    */
   readonly wholeRuns: number
   readonly flags: number
@@ -54,7 +55,10 @@ const [head, foot] = ['(function(exports,require,module,__filename,__dirname){',
 /** Larger than the largest file of a release. */
 const readBufferBytes = 2 * 1024 * 1024
 
-/** The number of runs that add to the cache, since a broker is not controller or leader in each. */
+/**
+ * The number of runs that add to the cache. One is not enough, because a broker does not run the
+ * controller and leader code in every run.
+ */
 export const learningRuns = 5
 
 /** The delay before the cache is saved. By then a broker has handled its first requests. */
@@ -158,8 +162,8 @@ export class CompiledFiles {
   }
 
   /**
-   * The file wrapped in a function, valid until the next call. A string would be copied three
-   * times.
+   * Returns the file's source wrapped in a function, in a buffer that is valid until the next call.
+   * A string would be copied three times.
    */
   #wrapped(path: string): Buffer {
     const file = openSync(path, 'r')
@@ -201,7 +205,10 @@ export class CompiledFiles {
   }
 }
 
-/** Whether `theirs` should be kept. Among programs started together, the largest cache wins. */
+/**
+ * Whether to keep the cache that another process wrote (`theirs`). Among programs started together,
+ * the largest cache wins.
+ */
 function hasMore(theirs: CodeCache | undefined, ours: CodeCache): boolean {
   if (theirs?.flags !== ours.flags || theirs.wholeRuns < ours.wholeRuns) return false
   let moreBytes = 0

@@ -13,7 +13,9 @@ interface Host {
   readonly env: Readonly<Record<string, string | undefined>>
 }
 
-/** A flag by its name with dashes, and the arguments that spell it and its value. */
+/**
+ * A Node.js flag: its name in dashed form, and the arguments that make up the flag and its value.
+ */
 interface Flag {
   readonly name: string
   readonly args: readonly string[]
@@ -51,7 +53,7 @@ export function launchOptions(kind: 'thread' | 'process', host: Host = process):
   }
   const onCommandLine = flagsIn(host.execArgv)
   const all = [...onCommandLine, ...inEnvironment]
-  // Node's own inheritance is exact, and covers flags that the list above does not know.
+  // Prefer Node's default inheritance: it is exact, and covers flags missing from the list above.
   if (!all.some(({ name }) => name === '--input-type')) return {}
   return {
     execArgv: onCommandLine.filter(isPerThread).flatMap(({ args }) => args),
@@ -64,7 +66,7 @@ function isPerThread({ name }: Flag): boolean {
   return perThread.some(pattern => pattern.test(bare))
 }
 
-/** Node.js takes no separate value that starts with a dash, so every such argument is a flag. */
+/** Node.js accepts no separate value that starts with a dash, so every such argument is a flag. */
 function flagsIn(args: readonly string[]): Flag[] {
   const flags: { name: string; args: string[] }[] = []
   for (const arg of args) {

@@ -10,7 +10,8 @@ import { type ByteStream, NetworkError, type StreamHandlers } from '../env/index
 const windowBytes = 8 << 20
 
 /**
- * `write` returns false at the high mark of queued or unacknowledged bytes; drains at the low mark.
+ * `write` returns false at the high-water mark of queued or unacknowledged bytes. `onDrain` is
+ * called at the low-water mark.
  */
 const highMarkBytes = 1 << 20
 const lowMarkBytes = 1 << 18

@@ -50,7 +50,7 @@ export interface SocketNetworkOptions {
    * writable.
    */
   readonly openSocket?: OpenSocket
-  /** Resolves host names, anew for each connection. Default: the system's resolver. */
+  /** Resolves host names, again for each connection. Default: the system's resolver. */
   readonly lookup?: LookupFunction | undefined
 }
 

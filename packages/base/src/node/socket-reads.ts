@@ -12,8 +12,8 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * Used after a direct read: the receiver will likely offer a buffer again once it sees the next
- * header.
+ * A small buffer for the read after a direct read: the receiver will likely offer its own buffer
+ * again once it sees the next header.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 

@@ -10,11 +10,11 @@ import { systemCode } from './socket-errors.ts'
 export const maxUserFileBytes = 1024 * 1024
 
 export interface DecodeOptions {
-  /** The file or stream, for messages. */
+  /** The name of the file or stream, used in error messages. */
   readonly name: string
   /** The encoding to assume when the bytes are not UTF-8. By default such input is rejected. */
   readonly fallback?: 'latin1' | 'windows-1252'
-  /** Receives one sentence when the fallback is used, because the encoding is then a guess. */
+  /** Called with a warning when the fallback is used, because the encoding is then a guess. */
   readonly onFallback?: (warning: string) => void
 }
 
@@ -46,7 +46,7 @@ const readFailures: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
 }
 
-/** The text of a file, as `decodeText` returns it. Throws ConfigError that names the path. */
+/** Reads a file's text, as `decodeText` returns it. Throws a ConfigError that names the path. */
 export function readTextFile(path: string, options: TextFileOptions = {}): string {
   return decodeText(readUserFile(path, options.maxBytes), { ...options, name: path })
 }
@@ -137,7 +137,7 @@ function decodeUtf8(bytes: Uint8Array, { name, fallback, onFallback }: DecodeOpt
   if (!buffer.includes(0)) {
     onFallback?.(`${problem} and is read as ${fallback}; if that is wrong, save the file as UTF-8`)
   }
-  // Line by line: a UTF-8 file with one comment from another editor keeps its other lines.
+  // Decode line by line, so that one line in another encoding does not garble the UTF-8 lines.
   const legacy = new TextDecoder('windows-1252')
   return lines
     .map(line => {

@@ -1,4 +1,4 @@
-// Splits a stream of users' text into lines without decoding it, so that every byte of a line is
+// Splits a stream of user-supplied text into lines without decoding it, so every byte of a line is
 // kept whatever its encoding. Lines end at LF or CRLF only. For whole files see text-file.ts.
 
 import { Buffer } from 'node:buffer'
@@ -6,9 +6,9 @@ import { ConfigError } from '../env/errors.ts'
 import { detectEncoding } from './text-file.ts'
 
 export interface LineOptions {
-  /** The stream, for messages. */
+  /** The name of the stream, used in error messages. */
   readonly name: string
-  /** The longest line, without its line end. Read again for each line, so it may change. */
+  /** Maximum line length, excluding the line ending. Called for each line, so it may change. */
   readonly maxBytes: () => number
   /** The input is not text: only LF is removed, and its first bytes have no special meaning. */
   readonly isBinary?: boolean | undefined
@@ -99,7 +99,7 @@ async function* withoutByteOrderMark(
       continue
     }
     head = Buffer.concat([head, chunk])
-    // A line that is typed must not wait for the next one, but in UTF-16LE a NUL follows the LF.
+    // Yield an interactively typed line immediately, except that in UTF-16LE a NUL follows the LF.
     const isInsideUnit = head.length % 2 === 1 && head.at(-2) === 0 && head.at(-1) === lineFeed
     if (head.length < headBytes && (!head.includes(lineFeed) || isInsideUnit)) continue
     yield checkedHead(head, name)

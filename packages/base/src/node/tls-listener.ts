@@ -48,7 +48,8 @@ export function createTlsListener(
   // Start watching only once listening, so that a failed `listen` leaks no watcher.
   server.once('listening', () => {
     const stop = source.watch(options => {
-      // The new context has new ticket keys: no session of the old trust store is resumed.
+      // The new context has new ticket keys, so sessions verified by the old trust store cannot
+      // resume.
       server.setSecureContext(withDefaults(options))
       applyPartialTrust(server, options)
     })

@@ -1,5 +1,5 @@
-// Answers whether the running code was called by a given asynchronous task, also after awaits. An
-// object needs that to keep a callback from waiting for itself.
+// Detects whether the running code was called by a given asynchronous task, even across awaits. An
+// object uses this to prevent a callback from deadlocking by waiting for itself.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 
@@ -14,11 +14,11 @@ export interface TrackedTask {
   enter(callee?: () => unknown): void
   readonly isCurrent: boolean
   /**
-   * Whether the work of `run` is awaiting the running async function. False also where V8 loses the
-   * trail: at a callback, or at a promise with several listeners.
+   * Whether the work passed to `run` is awaiting the running async function. Also false where V8's
+   * async stack trace ends: at a callback, or at a promise with several listeners.
    */
   readonly isAwaiting: boolean
-  /** Nothing belongs to the task until the next `run` or `enter`. */
+  /** Ends the task: no code belongs to it until the next `run` or `enter`. */
   end(): void
 }
 
@@ -26,7 +26,7 @@ interface Mark {
   isLive: boolean
 }
 
-/** Tasks nest, so a context has several marks. */
+/** Tasks can nest, so an async context holds one mark for each enclosing task. */
 type Marks = AsyncLocalStorage<readonly Mark[]>
 
 /** Before Node.js 24, AsyncLocalStorage turns on hooks that slow every promise of the process. */
@@ -87,7 +87,7 @@ let lastTaskId = 0
  */
 class TaskOnStack implements TrackedTask {
   readonly #name = `klammTask${++lastTaskId}$`
-  /** Where the function that has entered is defined. */
+  /** The source location of the function that called `enter`. */
   #entered: string | undefined
 
   run<T>(work: () => Promise<T>): Promise<T> {
@@ -116,7 +116,7 @@ class TaskOnStack implements TrackedTask {
   }
 }
 
-/** The running and the awaiting functions, from the caller of `callee` outwards. */
+/** The call sites of the async stack trace, from the caller of `callee` outwards. */
 function callSites(stackTraceLimit: number, callee?: () => unknown): NodeJS.CallSite[] {
   const prepareStackTrace = (_: Error, sites: NodeJS.CallSite[]): unknown => sites
   return withStackSettings({ stackTraceLimit, prepareStackTrace }, () => {

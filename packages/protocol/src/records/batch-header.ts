@@ -66,12 +66,12 @@ export const minRecordBytes = 7
 export interface BatchHeader {
   /** Offset of the batch's original first record, which compaction may have removed. */
   readonly baseOffset: number
-  /** As on the wire: without base offset and length. */
+  /** The length field as on the wire, which excludes the base offset and length fields. */
   readonly batchLength: number
-  /** -1 before a leader has appended it. */
+  /** -1 until a leader appends the batch. */
   readonly partitionLeaderEpoch: number
   readonly magic: number
-  /** CRC-32C of everything after it, unsigned. */
+  /** The unsigned CRC-32C of all bytes after this field. */
   readonly crc: number
   /** See `batchAttribute`. */
   readonly attributes: number
@@ -150,7 +150,7 @@ export function hasDeleteHorizon({ attributes }: Attributes): boolean {
   return (attributes & batchAttribute.deleteHorizon) !== 0
 }
 
-/** Inclusive. */
+/** The offset of the batch's last record. */
 export function lastOffsetOf(header: Pick<BatchHeader, 'baseOffset' | 'lastOffsetDelta'>): number {
   return header.baseOffset + header.lastOffsetDelta
 }

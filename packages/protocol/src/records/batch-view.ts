@@ -167,7 +167,7 @@ export function stampMaxTimestamp(bytes: Uint8Array, timestampMs: number | bigin
 
 /**
  * Makes the header agree with the records of a CreateTime batch: sets the max timestamp and the
- * timestamp type. The checksum is renewed only if one of them changes.
+ * timestamp type. The checksum is recomputed only if one of them changes.
  */
 export function stampCreateTime(
   batch: Uint8Array,
@@ -196,7 +196,7 @@ export function stampProducer(batch: Uint8Array, stamp: ProducerStamp): void {
   sealCrc(batch)
 }
 
-/** Computes the checksum of the whole batch at `at` and writes it in. */
+/** Computes the checksum of the complete batch at `at` and stores it in the header. */
 export function sealCrc(bytes: Uint8Array, at = 0): void {
   asBuffer(bytes).writeUInt32BE(crcOf(bytes, at), at + batchField.crc)
 }

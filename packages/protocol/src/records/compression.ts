@@ -1,6 +1,6 @@
-// The four codecs of record batches, each with a hard limit on its output. Synchronous and
-// deterministic, so that the same code runs under simulation. Any input gives bytes or a
-// RecordsError; nothing is allocated because the input declares a size.
+// The four compression codecs of record batches, each with a hard output limit. Synchronous and
+// deterministic, so that the same code runs under simulation. Any input yields bytes or a
+// RecordsError, and a size declared by the input is never trusted for an allocation.
 
 import { constants, gzipSync } from 'node:zlib'
 import type { CompressionName } from './batch-header.ts'

@@ -36,7 +36,7 @@ export function crc32c(bytes: Uint8Array, previous = 0): number {
   return crc
 }
 
-/** The same in plain TypeScript, for any length. */
+/** Like `crc32c`, but in plain TypeScript. Works for any length. */
 export function crc32cByTable(bytes: Uint8Array, previous = 0): number {
   let crc = ~previous
   for (let i = 0; i < bytes.length; i++) {

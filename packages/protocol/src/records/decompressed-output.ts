@@ -6,7 +6,7 @@ import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 
 export class DecompressedOutput {
-  /** Set when this package can read the data but Kafka's Java consumer cannot: the reason. */
+  /** The reason that Kafka's Java consumer cannot read the data, if only this package can. */
   javaProblem: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []
@@ -35,7 +35,7 @@ export class DecompressedOutput {
     throw new RecordsError('MESSAGE_TOO_LARGE', 'the compressed records have too many frames')
   }
 
-  /** A decoder has failed, after producing at most `byteLength` bytes that were discarded. */
+  /** Records that a decoder failed after producing at most `byteLength` bytes, now discarded. */
   frameFailed(byteLength: number): void {
     this.#failureCostBytes += Math.min(byteLength, this.remainingBytes)
   }

@@ -10,13 +10,13 @@ export const maxOpenedBatchBytes = 64 * 1024 * 1024
 export const frameCostBytes = 4 * 1024
 
 /**
- * A zstd frame also costs by the window that it declares. V8 collects garbage when a decoder
- * allocates 64 MiB or more, so such a frame takes milliseconds, however little it holds.
+ * The cost of a zstd frame also grows with the window size it declares. V8 collects garbage when a
+ * decoder allocates 64 MiB or more, so such a frame takes milliseconds even if it is tiny.
  */
 export const zstdWindowBytesPerCostByte = 256
 
-/** By how much the cost of the frames may exceed the size limit, so that small limits work. */
+/** How far the cost of the frames may exceed the size limit, so that small limits still work. */
 export const freeFrameCostBytes = 512 * 1024
 
-/** Record errors reported for one batch. */
+/** Maximum number of record errors reported for one batch. */
 export const maxRecordErrors = 1000

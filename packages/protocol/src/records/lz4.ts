@@ -11,14 +11,14 @@ import { lz4 } from './native-codecs.ts'
 import { RecordsError } from './records-error.ts'
 
 const frameMagic = 0x184d2204
-/** The low four bits of a skippable frame's magic are free. */
+/** The low four bits of a skippable frame's magic number may have any value. */
 const skippableMagic = 0x184d2a50
 const endMark = 0
 /** Marks an uncompressed block; the other bits are its size. */
 const storedFlag = 0x80000000
 const sizeMask = 0x7fffffff
 
-/** By the block size code of a frame descriptor, with the matching header checksum. */
+/** Maximum block size and header checksum, keyed by the block size code of a frame descriptor. */
 const blockSizes = new Map([
   [0x40, { maxBytes: 65_536, checksum: 0x82 }],
   [0x50, { maxBytes: 262_144, checksum: 0xfb }],
@@ -39,7 +39,7 @@ const flag = {
 } as const
 
 interface Frame {
-  /** Exclusive. */
+  /** The end offset of the frame, exclusive. */
   readonly end: number
   /** The decompressed size that the frame declares, if any. */
   readonly declaredBytes: number | undefined
@@ -76,7 +76,7 @@ function blockSizeFor(byteLength: number) {
     code = nextCode
     if (byteLength <= maxBytes) break
   }
-  return { code, ...present(blockSizes.get(code), 'a block size must have a code') }
+  return { code, ...present(blockSizes.get(code), 'the block size code must be known') }
 }
 
 function uint32(value: number): Buffer {

@@ -1,5 +1,5 @@
-// The codecs that are native modules. Each is loaded on first use, so a process that never sees it
-// does not pay for it.
+// The compression codecs that are native modules. Each is loaded on first use, so a process does
+// not pay for codecs it never uses.
 
 import { createRequire } from 'node:module'
 

@@ -73,7 +73,7 @@ export class RecordCursor {
     if (length < 0 || length > total - this.#at) throw invalid(`invalid record length ${length}`)
     this.#start = this.#at
     this.#end = this.#at + length
-    // The attributes of a record have no meaning yet.
+    // Skip the record's attributes, which the format does not use yet.
     this.#skip(1)
     const timestampDelta = this.#varlong()
     const timestamp = this.#baseTimestamp + timestampDelta
@@ -134,7 +134,7 @@ export class RecordCursor {
     return this.#bytes.subarray(this.#keyStart, this.#keyEnd)
   }
 
-  /** As `keyBuffer`. */
+  /** Like `keyBuffer`, but for the value. */
   get valueBuffer(): Buffer | null {
     if (this.#valueStart === absent) return null
     return this.#bytes.subarray(this.#valueStart, this.#valueEnd)

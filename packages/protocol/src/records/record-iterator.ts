@@ -78,7 +78,7 @@ export interface TimestampedOffset {
 
 /**
  * The first record of the batch whose timestamp is at least `timestampMs`; undefined when there is
- * none. With the batch's own max timestamp this finds the first of the latest records.
+ * none. Given the batch's max timestamp, this finds the first record with that timestamp.
  */
 export function firstRecordAtOrAfter(
   batch: Uint8Array,

@@ -11,7 +11,7 @@ const maxScannedBytes = 2 ** 30
 /** The length -1 after zigzag. All other odd values are invalid lengths. */
 const nullLength = 1
 
-/** Stands for a varint that is truncated or too wide; as a length it is invalid. */
+/** The result for a truncated or oversized varint. It is never a valid length. */
 const unreadable = -1
 
 /**
@@ -107,7 +107,7 @@ function afterBytes(bytes: Uint8Array, start: number): number {
   return (zigzag & 1) === 0 ? at + (zigzag >> 1) : bytes.length + 1
 }
 
-/** The position after up to 63 headers; anything but `end` if they are invalid or more. */
+/** The position after the headers. Differs from `end` if they are invalid or more than 63. */
 function afterHeaders(bytes: Uint8Array, start: number, end: number): number {
   const zigzag = bytes[start] ?? unreadable
   if ((zigzag & 0x81) !== 0) return -1

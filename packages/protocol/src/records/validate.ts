@@ -49,12 +49,12 @@ export function validateRecords(
   records: Uint8Array,
   rules: RecordRules,
 ): ValidRecords | InvalidRecords {
-  // With this, offset deltas that increase and stay within the batch are 0, 1, 2….
+  // Given this check, offset deltas that increase and stay within the batch must be 0, 1, 2….
   if (header.lastOffsetDelta !== header.recordCount - 1) {
     const message = `${header.recordCount} records cannot end at offset delta ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', message)
   }
-  // The records' own timestamps count, whichever timestamp type the producer has set.
+  // Check the records' own timestamps, whichever timestamp type the producer has set.
   const attributes = header.attributes & ~batchAttribute.logAppendTime
   return validateEach(new RecordCursor(records, { ...header, attributes }, batch), rules)
 }

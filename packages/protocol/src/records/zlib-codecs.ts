@@ -106,7 +106,7 @@ function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: Decompre
     return { part: buffer, readBytes: engine.bytesWritten }
   } catch (cause) {
     output.frameFailed(bytes.length * maxCompressionRatios[codec])
-    // By name, because Jest's global RangeError is not Node's.
+    // Compare by name, because Jest's global RangeError is not Node's.
     if ((cause as Error).name === 'RangeError') throw output.tooLarge()
     throw malformed(codec, 'the records do not decompress', { cause })
   }

@@ -5,7 +5,7 @@ import type { Buffer } from 'node:buffer'
 import { RecordsError } from './records-error.ts'
 
 const frameMagic = 0xfd2fb528
-/** The low four bits of a skippable frame's magic are free. */
+/** The low four bits of a skippable frame's magic number may have any value. */
 const skippableMagic = 0x184d2a50
 
 const flag = { singleSegment: 0x20, checksum: 0x04 } as const
@@ -16,9 +16,9 @@ const repeatedByteBlock = 1
 const maxWindowBytes = 2 ** 27
 
 export interface ZstdFrame {
-  /** Exclusive. */
+  /** The end offset of the frame, exclusive. */
   readonly end: number
-  /** At most what the decoder allocates for the window; 0 if the output serves as the window. */
+  /** An upper bound on the decoder's window allocation; 0 if the output serves as the window. */
   readonly windowBytes: number
 }
 
