@@ -36,5 +36,5 @@ test('a success starts over', () => {
 })
 
 test('before the first failure there is nothing to wait for', () => {
-  expect(() => backoffMs(plain, 0, seededRandom(4))).toThrow('at least one failure')
+  expect(() => backoffMs(plain, 0, seededRandom(4))).toThrow('at least 1')
 })

@@ -262,7 +262,7 @@ test('an append-only environment refuses what does not append', async () => {
   const world = new SimWorld({ seed: 1 })
   const log = world.node('machine').start().storage.open('log', { appendOnly: true })
   await world.scheduler.settle(log.commit([put('b', 'x')]))
-  await expect(log.commit([put('a', 'x')])).rejects.toThrow('ascend')
+  await expect(log.commit([put('a', 'x')])).rejects.toThrow('must increase')
   await expect(log.commit([put('c', null)])).rejects.toThrow('must not be deleted')
 })
 

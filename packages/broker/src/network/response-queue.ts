@@ -48,7 +48,7 @@ export class ResponseQueue<Request> {
 
   /** Completes a request. `chunks` is undefined if it has no response (Produce with acks=0). */
   settle(ticket: Ticket<Request>, chunks: readonly Uint8Array[] | undefined): void {
-    assert(!ticket.isSettled, 'a request is answered once')
+    assert(!ticket.isSettled, 'a request must get only one response')
     ticket.isSettled = true
     if (!this.#ordered) {
       this.#leave(ticket.request, chunks)

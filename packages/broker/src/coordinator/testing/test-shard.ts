@@ -56,7 +56,7 @@ export class Asked<Reply> implements Ticket<Reply> {
   }
 
   settle(reply: unknown, error: ErrorName | undefined): void {
-    assert(!this.isAnswered, 'a request is answered once')
+    assert(!this.isAnswered, 'a request must get only one response')
     this.#reply = reply as Reply
     this.#error = error
     this.isAnswered = true

@@ -87,7 +87,7 @@ export class ClusterDelta {
     const before = brokers.get(record.brokerId)
     assert(
       before === undefined || record.brokerEpoch >= before.epoch,
-      'a broker epoch never decreases',
+      'a broker epoch must not decrease',
     )
     brokers.set(record.brokerId, {
       id: record.brokerId,

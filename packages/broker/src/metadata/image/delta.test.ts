@@ -138,17 +138,17 @@ test('a config set and taken back leaves nothing behind', () => {
 test('records that do not fit the image are bugs', () => {
   const image = imageOf(topic('A', 'a'), partition('A', 0), broker(1, 5))
   const unfit: readonly (readonly [MetadataRecord, string])[] = [
-    [topic('A', 'b'), 'a topic id is used once'],
-    [topic('B', 'a'), 'topic names are unique'],
-    [{ kind: 'removeTopic', topicId: 'B' }, 'only topics that exist are removed'],
-    [partition('A', 2), 'partitions are added in index order'],
-    [partition('B', 0), 'a changed topic exists'],
-    [change('A', { leader: 2, isr: [1] }), 'the leader is in the ISR'],
-    [change('A', { isr: [1, 3] }), 'the ISR is among the replicas'],
-    [change('A', { isr: [1, 1] }), 'the members of the ISR are distinct'],
+    [topic('A', 'b'), 'a topic id must be unique'],
+    [topic('B', 'a'), 'topic names must be unique'],
+    [{ kind: 'removeTopic', topicId: 'B' }, 'a removed topic must exist'],
+    [partition('A', 2), 'partitions must be added in index order'],
+    [partition('B', 0), 'a changed topic must exist'],
+    [change('A', { leader: 2, isr: [1] }), 'the leader must be in the ISR'],
+    [change('A', { isr: [1, 3] }), 'the ISR must be a subset of the replicas'],
+    [change('A', { isr: [1, 1] }), 'the ISR members must be distinct'],
     [change('A', { elr: [2] }), 'ISR and ELR are disjoint'],
-    [change('A', { replicas: [1, 1, 2] }), 'replicas are distinct'],
-    [broker(1, 4), 'a broker epoch never decreases'],
+    [change('A', { replicas: [1, 1, 2] }), 'replicas must be distinct'],
+    [broker(1, 4), 'a broker epoch must not decrease'],
     [{ kind: 'unregisterBroker', brokerId: 1, brokerEpoch: 4 }, 'the broker to unregister'],
     [
       {
@@ -170,9 +170,9 @@ test('producer ids and positions never go back', () => {
   const ids = { kind: 'producerIds', brokerId: 1, brokerEpoch: 5 } as const
   const image = imageOf({ ...ids, nextProducerId: 2000 })
   const delta = new MetadataDelta(image)
-  expect(() => delta.replay({ ...ids, nextProducerId: 1000 })).toThrow('never allocated twice')
+  expect(() => delta.replay({ ...ids, nextProducerId: 1000 })).toThrow('allocated twice')
   expect(() => imageAfter(image, [], { offset: 0, epoch: 1 })).toThrow(
-    'the image offset never decreases',
+    'the image offset must not decrease',
   )
 })
 

@@ -91,7 +91,7 @@ export class MetadataDelta {
 
   /** The image with everything replayed so far; `position` is that of the last record. */
   apply(position: LogPosition): MetadataImage {
-    assert(position.offset >= this.#image.position.offset, 'the image offset never decreases')
+    assert(position.offset >= this.#image.position.offset, 'the image offset must not decrease')
     return new MetadataImage(position, {
       topics: this.#topics.apply(),
       cluster: this.#cluster.apply(),
@@ -106,7 +106,7 @@ export class MetadataDelta {
 
   #replayProducerIds({ brokerId, brokerEpoch, nextProducerId }: ProducerIdsRecord): void {
     const before = this.#producerIds.nextProducerId
-    assert(nextProducerId >= before, 'producer ids are never allocated twice')
+    assert(nextProducerId >= before, 'producer ids must not be allocated twice')
     this.#producerIds = { brokerId, brokerEpoch, nextProducerId }
   }
 

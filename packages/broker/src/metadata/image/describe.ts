@@ -17,7 +17,7 @@ export function describeImage(image: MetadataImage): string {
     lines.push(describeBroker(present(image.cluster.broker(id), 'every id must have a broker')))
   }
   for (const name of image.topics.sortedNames()) {
-    const topic = present(image.topics.byName(name), 'every name has a topic')
+    const topic = present(image.topics.byName(name), 'every name must have a topic')
     lines.push(`topic ${name}`)
     topic.partitions.forEach((partition, index) => {
       lines.push(`  ${name}-${index} ${describePartition(partition)}`)

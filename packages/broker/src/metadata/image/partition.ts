@@ -82,14 +82,14 @@ export function isReassigning(partition: PartitionImage): boolean {
 function checked(partition: PartitionImage): PartitionImage {
   const { replicas, isr, elr, leader } = partition
   assert(replicas.length > 0, 'a partition must have at least one replica')
-  assert(areDistinct(replicas), 'replicas are distinct', () => `${replicas}`)
-  assert(areDistinct(isr), 'the members of the ISR are distinct', () => `${isr}`)
-  for (const id of isr) assert(replicas.includes(id), 'the ISR is among the replicas')
+  assert(areDistinct(replicas), 'replicas must be distinct', () => `${replicas}`)
+  assert(areDistinct(isr), 'the ISR members must be distinct', () => `${isr}`)
+  for (const id of isr) assert(replicas.includes(id), 'the ISR must be a subset of the replicas')
   for (const id of elr) {
     assert(replicas.includes(id), 'every ELR member must be a replica')
     assert(!isr.includes(id), 'ISR and ELR are disjoint')
   }
-  assert(leader === noLeader || isr.includes(leader), 'the leader is in the ISR')
+  assert(leader === noLeader || isr.includes(leader), 'the leader must be in the ISR')
   return partition
 }
 

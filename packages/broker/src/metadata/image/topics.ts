@@ -93,7 +93,7 @@ export class TopicsImage {
   toRecords(): MetadataRecord[] {
     const records: MetadataRecord[] = []
     for (const name of this.sortedNames()) {
-      const topic = present(this.byName(name), 'every name has a topic')
+      const topic = present(this.byName(name), 'every name must have a topic')
       records.push({ kind: 'topic', topicId: topic.id, name })
       topic.partitions.forEach((partition, index) => {
         records.push(partitionToRecord(topic.id, index, partition))
@@ -121,14 +121,14 @@ export class TopicsDelta {
   }
 
   replayTopic({ topicId, name }: TopicRecord): void {
-    assert(this.#find(topicId) === undefined, 'a topic id is used once', () => topicId)
-    assert(!this.#isNameTaken(name), 'topic names are unique', () => name)
+    assert(this.#find(topicId) === undefined, 'a topic id must be unique', () => topicId)
+    assert(!this.#isNameTaken(name), 'topic names must be unique', () => name)
     this.#changed.set(topicId, { id: topicId, name, partitions: [] })
     this.#created.set(name, topicId)
   }
 
   replayRemoveTopic({ topicId }: RemoveTopicRecord): string {
-    const topic = present(this.#find(topicId), 'only topics that exist are removed')
+    const topic = present(this.#find(topicId), 'a removed topic must exist')
     this.#changed.set(topicId, undefined)
     this.#created.delete(topic.name)
     return topic.name
@@ -137,7 +137,7 @@ export class TopicsDelta {
   replayPartition(record: PartitionRecord): void {
     const { partitions } = this.#mutable(record.topicId)
     const isNext = record.partitionIndex === partitions.length
-    assert(isNext, 'partitions are added in index order', () => `${record.partitionIndex}`)
+    assert(isNext, 'partitions must be added in index order', () => `${record.partitionIndex}`)
     partitions.push(partitionFromRecord(record))
   }
 
@@ -166,7 +166,7 @@ export class TopicsDelta {
     const changed = this.#changed.get(topicId)
     if (changed !== undefined) return changed
     assert(!this.#changed.has(topicId), 'a removed topic must not be changed')
-    const topic = present(this.#image.byId(topicId), 'a changed topic exists')
+    const topic = present(this.#image.byId(topicId), 'a changed topic must exist')
     const own = { id: topicId, name: topic.name, partitions: topic.partitions.slice() }
     this.#changed.set(topicId, own)
     return own

@@ -148,8 +148,8 @@ test('the records of an entry keep their order', () => {
 })
 
 test('a record of an unknown type or version is refused loudly', () => {
-  expect(() => fromPlain([99, 0])).toThrow('type of a metadata record is known: 99')
-  expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('type of a metadata record is known')
+  expect(() => fromPlain([99, 0])).toThrow('must be known: 99')
+  expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('must be known')
   expect(() => fromPlain([2, 1, 'id', 't'])).toThrow('topic version 1')
   expect(() => fromPlain({})).toThrow('is a list')
   expect(() => batchFromPlain([[2, 0, 'id', 't'], null])).toThrow('is a list')
@@ -164,7 +164,7 @@ test('a record with a wrong field is refused loudly, whichever field it is', () 
       wrong[index] = { nobody: 'expects this' } as unknown as Plain
       expect(() => fromPlain(wrong)).toThrow()
     }
-    expect(() => fromPlain([...values, 1])).toThrow('has all its fields')
+    expect(() => fromPlain([...values, 1])).toThrow('have all its fields')
     if (values.length > 2) expect(() => fromPlain(values.slice(0, -1))).toThrow('all its fields')
   }
 })

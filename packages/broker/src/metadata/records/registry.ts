@@ -222,15 +222,15 @@ export function toPlain(record: MetadataRecord): Plain {
  * unknown: the broker must stop rather than skip a controller decision.
  */
 export function fromPlain(value: unknown): MetadataRecord {
-  assert(Array.isArray(value), 'a metadata record is a list')
+  assert(Array.isArray(value), 'a metadata record must be a list')
   const [code, version, ...values]: readonly unknown[] = value
   const table = typeof code === 'number' ? byCode.get(code) : undefined
-  assert(table !== undefined, 'the type of a metadata record is known', () => `${code}`)
+  assert(table !== undefined, 'the type of a metadata record must be known', () => `${code}`)
   const { kind, fields } = table
   assert(version === table.version, 'the metadata record version must be known', () => {
     return `${kind} version ${version}`
   })
-  assert(values.length === fields.length, 'a metadata record has all its fields', () => kind)
+  assert(values.length === fields.length, 'a metadata record must have all its fields', () => kind)
   const read: { [name: string]: unknown } = {}
   fields.forEach(({ name, where, codec }, index) => {
     read[name] = codec.read(values[index], where)
@@ -246,6 +246,6 @@ export function batchToPlain(records: readonly MetadataRecord[]): Plain {
 
 /** Throws InvariantError, see `fromPlain`. */
 export function batchFromPlain(value: unknown): readonly MetadataRecord[] {
-  assert(Array.isArray(value), 'an entry of the metadata log is a list of records')
+  assert(Array.isArray(value), 'a metadata log entry must be a list of records')
   return value.map(fromPlain)
 }

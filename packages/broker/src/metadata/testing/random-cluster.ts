@@ -367,7 +367,7 @@ export class RandomCluster {
   #partitions() {
     const found: { key: string; name: string; index: number; partition: PartitionImage }[] = []
     for (const name of this.image.topics.sortedNames()) {
-      const topic = present(this.image.topics.byName(name), 'every name has a topic')
+      const topic = present(this.image.topics.byName(name), 'every name must have a topic')
       topic.partitions.forEach((partition, index) => {
         found.push({ key: `${topic.id}/${index}`, name, index, partition })
       })

@@ -171,7 +171,7 @@ export class ToyController {
       partitionEpoch: isPartitionChange ? partitionEpoch + 1 : partitionEpoch,
       eligible: this.#eligible(),
     }
-    assert(next.leader === -1 || next.isr.includes(next.leader), 'the leader is in the ISR')
+    assert(next.leader === -1 || next.isr.includes(next.leader), 'the leader must be in the ISR')
     this.images.push(next)
     this.onChange()
   }
