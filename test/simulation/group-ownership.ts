@@ -3,6 +3,7 @@
 // events; who is a member comes from the committed records of __consumer_offsets. A consumer that
 // was removed from the group may hold partitions until it finds out.
 
+import { staticLeaveEpoch } from '../../packages/broker/src/coordinator/group/core/consumer/types.ts'
 import { groupCodec } from '../../packages/broker/src/coordinator/group/group-codec.ts'
 import type { CommittedBatch } from './committed-log.ts'
 import { demand } from './violation.ts'
@@ -58,6 +59,9 @@ export class GroupOwnership {
       } else if (record.kind === 'memberMetadata') {
         if (record.value === undefined) this.#consumerMembers.delete(record.memberId)
         else this.#consumerMembers.add(record.memberId)
+      } else if (record.kind === 'memberAssignment' && record.value?.epoch === staticLeaveEpoch) {
+        // A static member that has closed stays in the group, but no longer consumes.
+        for (const partition of this.#holders.keys()) this.released(record.memberId, partition)
       }
     }
     for (const [partition, holder] of this.#holders) {
