@@ -151,8 +151,8 @@ test('a record of an unknown type or version is refused loudly', () => {
   expect(() => fromPlain([99, 0])).toThrow('must be known: 99')
   expect(() => fromPlain(['2', 0, 'id', 't'])).toThrow('must be known')
   expect(() => fromPlain([2, 1, 'id', 't'])).toThrow('topic version 1')
-  expect(() => fromPlain({})).toThrow('is a list')
-  expect(() => batchFromPlain([[2, 0, 'id', 't'], null])).toThrow('is a list')
+  expect(() => fromPlain({})).toThrow('must be a list')
+  expect(() => batchFromPlain([[2, 0, 'id', 't'], null])).toThrow('must be a list')
   expect(() => batchFromPlain('')).toThrow('is a list of records')
 })
 
