@@ -1,6 +1,6 @@
-// The life of a managed cluster on one machine, while a program with KafkaJS writes all the time:
-// made, loaded until its volumes have grown, without one of its zones for a while, configured anew
-// broker by broker, scaled, deleted.
+// The lifecycle of a provisioned cluster on one machine, while a KafkaJS producer keeps writing:
+// create it, fill it until its volumes expand, isolate a zone, change a config with a rolling
+// restart, scale out, and delete it.
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -43,9 +43,10 @@ try {
   let isOver = false
   const writing = (async () => {
     for (; !isOver; sent++) {
-      // Without keys a retry of KafkaJS may go to another partition, and the next order gets lost.
+      // Without a key, KafkaJS may retry on another partition, which loses the next order.
       const key = `${sent}`
-      await producer.send({ topic: 'orders', messages: [{ key, value: key.padEnd(valueBytes) }] })
+      const messages = [{ key, value: key.padEnd(valueBytes) }]
+      await retryingAuthentication(() => producer.send({ topic: 'orders', messages }))
       await sleep(50)
     }
   })()
@@ -91,3 +92,19 @@ try {
   await rm(home, { recursive: true, force: true })
 }
 console.log('the cluster is deleted')
+
+/** KafkaJS does not retry if a broker shuts down during SASL authentication. */
+async function retryingAuthentication(send: () => Promise<unknown>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await send()
+      return
+    } catch (error) {
+      const isInterrupted = /authentication failed: (Closed connection|Connection error)/.test(
+        `${error}`,
+      )
+      if (!isInterrupted || attempt === 5) throw error
+      await sleep(200)
+    }
+  }
+}
