@@ -153,7 +153,7 @@ test('a record of an unknown type or version is refused loudly', () => {
   expect(() => fromPlain([2, 1, 'id', 't'])).toThrow('topic version 1')
   expect(() => fromPlain({})).toThrow('must be a list')
   expect(() => batchFromPlain([[2, 0, 'id', 't'], null])).toThrow('must be a list')
-  expect(() => batchFromPlain('')).toThrow('is a list of records')
+  expect(() => batchFromPlain('')).toThrow('must be a list of records')
 })
 
 test('a record with a wrong field is refused loudly, whichever field it is', () => {
