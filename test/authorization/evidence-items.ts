@@ -17,7 +17,7 @@ export interface Answered<S extends ApiSchema> {
   readonly request: RequestOf<S>
   readonly response: ResponseOf<S>
   readonly version: number
-  /** The name a topic had when it was given this id; undefined when nobody knows. */
+  /** The name of the topic with this id; undefined if the id is unknown. */
   readonly topicName: (topicId: string) => string | undefined
 }
 
@@ -39,9 +39,9 @@ export const onCluster = (operation: Operation) => (may: May) =>
   may(operation, 'cluster', 'kafka-cluster')
 
 /**
- * What a request is told that makes no sense, whoever sends it: an unknown id of a topic, an
- * invalid request, an unsupported version, acks that there are not. And that the coordinator is
- * elsewhere, or not there yet.
+ * Errors that do not depend on the sender's permissions: an unknown topic id, an invalid
+ * request, an unsupported version, invalid acks, and a coordinator that has moved or is not
+ * available yet.
  */
 export const tellNothing = [100, 42, 35, 21, 14, 15, 16]
 
@@ -69,7 +69,7 @@ export function named(
   return topicName(topicId ?? '') ?? (name ? name : undefined)
 }
 
-/** Of a topic that nobody knows by its id there is nothing to be told. */
+/** A topic with an unknown id has nothing to disclose. */
 export function ofTopic(
   operation: Operation,
   name: string | undefined,

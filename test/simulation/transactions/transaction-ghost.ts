@@ -98,7 +98,7 @@ export class TransactionGhost {
   checkSettled(): void {
     for (const { name, acked, told, outcome } of this.#attempts) {
       demand('TXN-1', told === undefined || outcome === undefined || told === outcome, () => {
-        return `the producer of ${name} was told ${told}, and its markers say ${outcome}`
+        return `the producer of ${name} received ${told}, but the markers are ${outcome}`
       })
       if (told !== 'commit' && outcome !== 'commit') continue
       const lost = acked.find(value => this.outcomeOf(value) !== 'commit')

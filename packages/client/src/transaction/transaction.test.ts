@@ -183,7 +183,7 @@ describe.for([1, 2] as const)('version %i', version => {
     expect(values(fake, 't')).toEqual(['new'])
   })
 
-  test('a fenced producer fails for good, without taking the id back', async () => {
+  test('a fenced producer fails permanently and does not reclaim its id', async () => {
     const { fake, coordinator, write } = bench(version)
     await fake.settle(write())
     coordinator.epoch += 1

@@ -134,7 +134,7 @@ test('an empty group changes its type whatever the policy, and keeps its offsets
   expect([typeOf(shard), typeOf(next), next.committedOffsetOf()]).toEqual(['classic', 'classic', 5])
 })
 
-test('requests that were parked in the classic group are told to rejoin', () => {
+test('requests that were parked in the classic group make their members rejoin', () => {
   const shard = newShard()
   classicGroup(shard)
   const parked = shard.join({ protocols: owning([]) }, 'waiting')
