@@ -118,6 +118,10 @@ export class Checkers {
   #watch(running: readonly Broker[]): void {
     const { cluster } = this.#options
     this.#running = running
+    // A broker may have acknowledged records in the same event in which it crashed.
+    for (const { broker, seen } of this.#watched) {
+      if (!running.includes(broker)) for (const each of seen) this.#lookAtUnreadable(each)
+    }
     this.#watched = running.map(broker => {
       const known = this.#watched.find(watched => watched.broker === broker)
       const node = cluster.node(broker.brokerId)

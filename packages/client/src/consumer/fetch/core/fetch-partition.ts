@@ -153,10 +153,7 @@ export class FetchPartition {
     this.#batches = []
     this.#head = 0
     this.bufferedBytes = this.#workBytes
-    if (this.hasPosition) {
-      this.fetchOffset = this.takenOffset
-      this.fetchEpoch = -1
-    }
+    if (this.hasPosition) this.#fetchFrom(this.takenOffset, -1)
     return droppedBytes
   }
 
@@ -205,8 +202,16 @@ export class FetchPartition {
     this.position = offset
     this.positionEpoch = leaderEpoch
     this.takenOffset = offset
+    this.#fetchFrom(offset, leaderEpoch)
+  }
+
+  #fetchFrom(offset: number, leaderEpoch: number): void {
     this.fetchOffset = offset
     this.fetchEpoch = leaderEpoch
+    if (leaderEpoch >= 0 || this.phase !== 'validating') return
+    // Without an epoch there is nothing to validate: the leader's "unknown" would reset the offset.
+    this.phase = 'fetching'
+    this.isLookupInFlight = false
   }
 
   #drop(): void {

@@ -107,6 +107,9 @@ export class FetcherScript {
       case 'seek':
         partition.seek(command.number('offset'))
         break
+      case 'rewind':
+        partition.rewind()
+        break
       case 'reset':
         partition.reset(command.number('to'))
         break
