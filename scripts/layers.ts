@@ -1,6 +1,6 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft ← broker, client ← cluster ← cli, library;  sim: base, protocol
+//   base ← protocol, raft ← broker, client ← cluster ← console ← cli, library;  sim: base, protocol
 //   examples: client, cluster
 //
 // The broker's folders are layered too. Pure code imports only pure code, and only listed files
@@ -20,9 +20,10 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'protocol', 'raft'],
   client: ['base', 'protocol'],
   cluster: ['base', 'protocol', 'raft', 'broker', 'client', 'sim'],
-  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster'],
+  console: ['base', 'protocol', 'client', 'cluster'],
+  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster', 'console'],
   sim: ['base', 'protocol'],
-  library: ['client', 'cluster'],
+  library: ['client', 'cluster', 'console'],
 }
 
 /** The packages that applications import. */
@@ -122,6 +123,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/cluster/src/provision/{passwords,journal,control,supervisor/*,upgrade/*}.ts'],
     why: 'the supervisor process, its journal and its control socket',
   },
+  { files: ['packages/console/src/server/**'], why: 'the HTTP server of the console' },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
     files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', 'examples/**'],

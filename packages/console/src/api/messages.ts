@@ -1,0 +1,128 @@
+// Reading, searching, tailing and producing the records of a topic.
+
+import type { ErrorResponse, Offset } from './common.ts'
+
+export type Format = 'json' | 'text' | 'msgpack' | 'hex'
+
+/** A key, a value or a header value, as text. */
+export interface Payload {
+  /** `hex` if the bytes are not valid in the requested format; `problem` then says so. */
+  readonly format: Format
+  /** JSON is as it was produced, and msgpack is shown as JSON. Hex is lower case without spaces. */
+  readonly text: string
+  readonly sizeBytes: number
+  /** Lists show 4,096 characters, and a single message 1,048,576. */
+  readonly isTruncated: boolean
+  readonly problem?: string
+}
+
+export interface Message {
+  readonly partition: number
+  readonly offset: Offset
+  readonly timestamp: number
+  readonly key: Payload | null
+  /** Null for a tombstone. */
+  readonly value: Payload | null
+  /** In the order produced; a name can repeat. At most 100 of the `headerCount`. */
+  readonly headers: readonly { readonly name: string; readonly value: Payload | null }[]
+  readonly headerCount: number
+}
+
+/** A condition on a record. It is data: there are no expressions and no regular expressions. */
+export interface Filter {
+  readonly field: 'key' | 'value' | 'header'
+  /** For `header`, its name. Otherwise a path into JSON or msgpack, such as `items.0.price`. */
+  readonly path?: string
+  /** `contains` ignores case. `lt` and `gt` compare numbers. A tombstone has no value. */
+  readonly op: 'contains' | 'equals' | 'startsWith' | 'lt' | 'gt' | 'exists'
+  /** Required, except for `exists`. At most 256 characters. */
+  readonly value?: string
+  readonly not?: boolean
+}
+
+export interface FormatQuery {
+  /** Default: `auto`, the first of JSON, text, msgpack and hex that fits. */
+  readonly keyFormat?: Format | 'auto'
+  readonly valueFormat?: Format | 'auto'
+}
+
+/** GET /api/v1/topics/:topic/tail: server-sent events, see `TailEvents`. */
+export interface TailQuery extends FormatQuery {
+  /** Default: all partitions. */
+  readonly partition?: number
+  /** A substring of the key, the value or a header, in any case. */
+  readonly search?: string
+  /** JSON of up to ten `Filter`s, all of which must match. */
+  readonly filters?: string
+  /** Also shows records of open and aborted transactions. */
+  readonly uncommitted?: boolean
+}
+
+/** GET /api/v1/topics/:topic/messages */
+export interface MessagesQuery extends TailQuery {
+  /** `newest`, the default, reads backwards and lists the newest first. Others read forwards. */
+  readonly from?: 'newest' | 'oldest' | 'offset' | 'time'
+  readonly offset?: Offset
+  readonly time?: number
+  /** Default: 50. At most 500. */
+  readonly limit?: number
+  /** The `cursor` of the previous response, to continue the same query. */
+  readonly cursor?: string
+}
+
+export interface Messages {
+  readonly items: readonly Message[]
+  /** `bytes` and `time`: the search used up its budget, and `cursor` continues it. */
+  readonly stoppedBy: 'end' | 'limit' | 'bytes' | 'time'
+  /** Null at the end. Valid for ten minutes. */
+  readonly cursor: string | null
+  readonly scanned: Scanned
+  /** Partitions that could not be read and are left out, such as those without a leader. */
+  readonly warnings: readonly string[]
+}
+
+export interface Scanned {
+  readonly records: number
+  readonly bytes: number
+}
+
+/** The data of each event, by its name. After `end` or `failure`, close the EventSource. */
+export interface TailEvents {
+  /**
+   * Oldest first. The first event has no items and means that the tail has started; an idle tail
+   * sends an empty one every few seconds. `skipped` is the total of offsets that were not shown
+   * because records arrived faster than the tail shows them.
+   */
+  readonly messages: {
+    readonly items: readonly Message[]
+    readonly scanned: Scanned
+    readonly skipped: number
+  }
+  readonly end: { readonly stoppedBy: 'bytes' | 'time' }
+  /** Also for a tail that cannot start, because an EventSource cannot read an error response. */
+  readonly failure: ErrorResponse
+}
+
+// GET /api/v1/topics/:topic/messages/:partition/:offset with a `FormatQuery` returns one `Message`.
+// GET /api/v1/topics/:topic/messages/:partition/:offset/key and .../value download the raw bytes.
+
+export interface PayloadInput {
+  /** `json` is checked and sent as typed. `msgpack` takes JSON text. Hex may contain spaces. */
+  readonly format: Format
+  readonly text: string
+}
+
+/** POST /api/v1/topics/:topic/messages. Responds with status 201 and `Produced`. */
+export interface ProduceRequest {
+  /** Default: chosen by the key, as by Kafka's Java producer. */
+  readonly partition?: number
+  readonly key?: PayloadInput | null
+  /** Null for a tombstone. */
+  readonly value: PayloadInput | null
+  readonly headers?: readonly { readonly name: string; readonly value: string }[]
+}
+
+export interface Produced {
+  readonly partition: number
+  readonly offset: Offset
+}

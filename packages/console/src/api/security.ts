@@ -1,0 +1,64 @@
+// SCRAM users and ACLs. Names are in the query or the body, because they can contain any character.
+
+import type { Page, PageQuery } from './common.ts'
+
+/** GET /api/v1/users */
+export type UsersQuery = PageQuery<'name'>
+
+export type UsersPage = Page<User>
+
+export interface User {
+  readonly name: string
+  /** Such as `scram-sha-512`. */
+  readonly mechanisms: readonly string[]
+}
+
+/** PUT /api/v1/users creates the user or changes the password, for both SCRAM mechanisms. */
+export interface SetUserRequest {
+  readonly name: string
+  readonly password: string
+}
+
+// DELETE /api/v1/users?name=NAME deletes the user's credentials. Their ACLs remain.
+
+/** GET /api/v1/acls. `search` matches the principal and the resource name. */
+export type AclsQuery = PageQuery<'principal' | 'resourceType' | 'resourceName' | 'operation'>
+
+export interface AclsPage extends Page<Acl> {
+  /** False if the cluster has no authorizer, so that every client may do everything. */
+  readonly isEnforced: boolean
+}
+
+/** The body of POST /api/v1/acls, which creates it, and of DELETE /api/v1/acls. */
+export interface Acl {
+  /** Such as `User:alice`. */
+  readonly principal: string
+  readonly permission: 'allow' | 'deny'
+  readonly operation:
+    | 'all'
+    | 'read'
+    | 'write'
+    | 'create'
+    | 'delete'
+    | 'alter'
+    | 'describe'
+    | 'clusterAction'
+    | 'describeConfigs'
+    | 'alterConfigs'
+    | 'idempotentWrite'
+    | 'createTokens'
+    | 'describeTokens'
+    | 'twoPhaseCommit'
+  readonly resourceType:
+    | 'topic'
+    | 'group'
+    | 'cluster'
+    | 'transactionalId'
+    | 'delegationToken'
+    | 'user'
+  /** `*` for all; `kafka-cluster` for the cluster. */
+  readonly resourceName: string
+  readonly patternType: 'literal' | 'prefixed'
+  /** An IP address, or `*`. */
+  readonly host: string
+}

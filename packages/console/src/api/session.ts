@@ -1,0 +1,22 @@
+// The session: who is using the console, and what they may do.
+
+/**
+ * GET /api/v1/session. Works without a session. While `needs` is set, all other routes respond with
+ * status 401 and TOKEN_REQUIRED or LOGIN_REQUIRED.
+ */
+export interface Session {
+  /** `token`: open the URL that the console printed, or post its token. `login`: log in. */
+  readonly needs: 'token' | 'login' | null
+  /** The user who logged in, and can log out; null if the console has no login. */
+  readonly user: string | null
+  readonly isReadOnly: boolean
+  /** True on a development cluster, if the user may inject faults. */
+  readonly canInjectFaults: boolean
+}
+
+/** POST /api/v1/session, with what `needs` names. Responds with the new `Session`. */
+export type SessionRequest =
+  | { readonly token: string }
+  | { readonly username: string; readonly password: string }
+
+// DELETE /api/v1/session logs out, and responds with the new `Session`.

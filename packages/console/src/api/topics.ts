@@ -1,0 +1,87 @@
+// Topics, their partitions and their configs.
+
+import type { Offset, Page, PageQuery } from './common.ts'
+
+/** GET /api/v1/topics */
+export interface TopicsQuery
+  extends PageQuery<'name' | 'partitions' | 'replicationFactor' | 'underReplicated'> {
+  /** Also lists internal topics. */
+  readonly internal?: boolean
+}
+
+export type TopicsPage = Page<Topic>
+
+export interface Topic {
+  readonly name: string
+  readonly isInternal: boolean
+  readonly partitions: number
+  readonly replicationFactor: number
+  /** Partitions with a replica that is not in sync. */
+  readonly underReplicated: number
+  /** Partitions without a leader. */
+  readonly offline: number
+  /**
+   * End offsets minus start offsets, which also counts transaction markers and compacted records.
+   * Null if a leader did not respond in time.
+   */
+  readonly records: number | null
+  /** Of one replica of each partition; null if the brokers do not report it to the user. */
+  readonly sizeBytes: number | null
+}
+
+/** GET /api/v1/topics/:topic */
+export interface TopicDetail extends Topic {
+  readonly topicId: string
+}
+
+/** GET /api/v1/topics/:topic/partitions. `search` matches the partition number. */
+export type PartitionsQuery = PageQuery<'partition' | 'leader' | 'inSync'>
+
+export type PartitionsPage = Page<Partition>
+
+export interface Partition {
+  readonly partition: number
+  readonly leader: number | null
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  /** Null if the leader did not respond in time. */
+  readonly startOffset: Offset | null
+  readonly endOffset: Offset | null
+  readonly sizeBytes: number | null
+}
+
+/** GET /api/v1/topics/:topic/configs. Configs set on the topic come first, then by name. */
+export interface TopicConfigs {
+  readonly configs: readonly Config[]
+}
+
+export interface Config {
+  readonly name: string
+  /** Null if unset or sensitive. */
+  readonly value: string | null
+  /** `topic` if set on the topic; otherwise such as `default` or `static-broker`. */
+  readonly source: string
+  readonly isReadOnly: boolean
+  readonly isSensitive: boolean
+  readonly documentation: string | null
+}
+
+/** POST /api/v1/topics. Responds with status 201 and `{ name }`. */
+export interface CreateTopicRequest {
+  readonly name: string
+  /** Default: the cluster's `num.partitions`. */
+  readonly partitions?: number
+  /** Default: the cluster's `default.replication.factor`. */
+  readonly replicationFactor?: number
+  readonly configs?: Readonly<Record<string, string>>
+}
+
+/** PATCH /api/v1/topics/:topic. Both changes are validated before either is made. */
+export interface AlterTopicRequest {
+  /** The new number of partitions, which can only grow. */
+  readonly partitions?: number
+  /** Null resets a config to its default. Other configs stay as they are. */
+  readonly configs?: Readonly<Record<string, string | null>>
+}
+
+// DELETE /api/v1/topics/:topic deletes the topic.

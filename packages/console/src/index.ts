@@ -1,0 +1,3 @@
+// @klamm/console: the web console.
+
+export type { ConsoleEnv } from './server/context.ts'

@@ -1,0 +1,49 @@
+// Reads and validates the query and the body of a request. Invalid input is an INVALID_REQUEST.
+
+import type { Context } from 'hono'
+import { z } from 'zod'
+import { ApiError } from './errors.ts'
+
+/** A query parameter with a decimal integer. */
+export function integerParameter(min: number, max = Number.MAX_SAFE_INTEGER) {
+  const error = `must be an integer from ${min} to ${max}`
+  return z
+    .string()
+    .refine(text => /^\d+$/.test(text) && Number(text) >= min && Number(text) <= max, { error })
+    .transform(Number)
+}
+
+/** A query parameter that is `true` or `false`, and false if omitted. */
+export const flagParameter = z
+  .enum(['true', 'false'])
+  .optional()
+  .transform(text => text === 'true')
+
+/** An empty parameter counts as omitted. */
+export function queryOf<S extends z.ZodType>(c: Context, schema: S): z.output<S> {
+  const given = Object.entries(c.req.query()).filter(([, value]) => value !== '')
+  return checked(schema, Object.fromEntries(given), 'the query')
+}
+
+export async function bodyOf<S extends z.ZodType>(c: Context, schema: S): Promise<z.output<S>> {
+  return checked(schema, parseJson(await c.req.text(), 'the request body'), 'the request body')
+}
+
+export function parseJson(text: string, what: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    // The parser's message quotes the text, which may contain a password.
+    throw new ApiError('INVALID_REQUEST', `${what} must be valid JSON`)
+  }
+}
+
+export function checked<S extends z.ZodType>(schema: S, input: unknown, what: string): z.output<S> {
+  const { data, error } = schema.safeParse(input, { reportInput: true })
+  if (error === undefined) return data
+  const [issue] = error.issues
+  const name = issue?.path.join('.') || what
+  const isShown = typeof issue?.input !== 'object' && !/password|token/.test(name)
+  const got = isShown ? `, got ${JSON.stringify(issue?.input)?.slice(0, 100) ?? 'nothing'}` : ''
+  throw new ApiError('INVALID_REQUEST', `${name}: ${issue?.message}${got}`)
+}
