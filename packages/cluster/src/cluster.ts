@@ -177,11 +177,17 @@ export class Cluster implements AsyncDisposable {
     const { defaultPort, ObserveServer } = await import('./metrics/http.ts')
     const host = '127.0.0.1'
     const states = () => this.#states()
-    await this.#server?.[Symbol.asyncDispose]()
+    await this.closeMetrics()
     this.#server =
       port === undefined
         ? await ObserveServer.openIfFree({ host, port: defaultPort }, states)
         : await ObserveServer.open({ host, port }, states)
+  }
+
+  /** @internal Closes the port that `serveMetrics` opened. */
+  async closeMetrics(): Promise<void> {
+    await using _server = this.#server
+    this.#server = undefined
   }
 
   /** The base URL of metrics and health, such as `http://127.0.0.1:9404`; undefined if disabled. */

@@ -21,6 +21,12 @@ import {
 import { stateOf } from './state.ts'
 import type { AskedPlan, ZoneCut } from './supervisor/control-server.ts'
 import type { ProvisionStatus } from './supervisor/provisioner.ts'
+import type {
+  TopicArgument,
+  TopicRequestName,
+  TopicResult,
+  TopicValue,
+} from './supervisor/topic-requests.ts'
 import { logName, type SupervisorProgram, spawnSupervisor } from './upgrade/next-supervisor.ts'
 import { installedVersion } from './upgrade/version.ts'
 
@@ -56,7 +62,7 @@ export class ProvisionedCluster {
   async status(): Promise<ProvisionStatus | undefined> {
     const status = await this.#request<ProvisionStatus>('/status')
     if (status !== undefined) return status
-    const { spec, operations } = await readJournal(this.#directory)
+    const { spec, operations, grownBytes } = await readJournal(this.#directory)
     // No supervisor is running, so unfinished operations were interrupted.
     interrupt(operations)
     if (operations.length === 0) return undefined
@@ -67,7 +73,7 @@ export class ProvisionedCluster {
     })
     const state = stateOf(left, false)
     const nobody = { pid: undefined, version: undefined, clusterId: undefined, brokers: [] }
-    return { ...nobody, state, operations: left, spec }
+    return { ...nobody, state, operations: left, spec, expandedBytes: grownBytes }
   }
 
   /**
@@ -110,8 +116,20 @@ export class ProvisionedCluster {
    */
   async cutZone(zone: string, durationMs: number): Promise<void> {
     const cut: ZoneCut = { zone, durationMs }
-    const done = await this.#request('/cut', cut)
-    if (done === undefined) throw new ConfigError('the cluster is not running; run apply first')
+    await this.#requestRunning('/cut', cut)
+  }
+
+  /** @internal Restarts a broker gracefully. Throws ConfigError if the cluster is not running. */
+  async restartBroker(brokerId: number): Promise<void> {
+    await this.#requestRunning('/restart', brokerId)
+  }
+
+  /** @internal Runs as the cluster's owner. Throws ConfigError if the cluster is not running. */
+  topicRequest<N extends TopicRequestName>(
+    name: N,
+    argument: TopicArgument<N>,
+  ): Promise<TopicResult<TopicValue<N>>> {
+    return this.#requestRunning('/topics', { name, argument })
   }
 
   /** Shuts down the running brokers gracefully; `apply` starts them again. */
@@ -130,10 +148,12 @@ export class ProvisionedCluster {
   async #ensureSupervisor(): Promise<void> {
     if ((await this.#request('/status')) !== undefined) return
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
-    const child = spawnSupervisor(ownProgram(), this.#directory, 'ignore')
+    const spawn = () => spawnSupervisor(ownProgram(), this.#directory, 'ignore')
+    let child = spawn()
     while ((await this.#request('/status')) === undefined) {
-      // If two supervisors start concurrently, the one that loses the lock exits with code 0.
-      if (child.exitCode !== null && child.exitCode !== 0) {
+      // A supervisor that loses the lock exits with code 0. The holder may have been shutting down.
+      if (child.exitCode === 0) child = spawn()
+      else if (child.exitCode !== null) {
         const log = await readFile(join(this.#directory, logName), 'utf8')
         const [last = ''] = log.trimEnd().split('\n').slice(-1)
         throw new ConfigError(`the supervisor failed to start: ${last}`)
@@ -160,6 +180,12 @@ export class ProvisionedCluster {
       }
       await nodeClock.sleep(pollMs)
     }
+  }
+
+  async #requestRunning<T>(path: string, body: unknown): Promise<T> {
+    const done = await this.#request<T>(path, body)
+    if (done === undefined) throw new ConfigError('the cluster is not running; run apply first')
+    return done
   }
 
   /** Sends a request to the supervisor. Undefined if none is running or it exits meanwhile. */

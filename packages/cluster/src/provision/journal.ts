@@ -46,6 +46,8 @@ const contentSchema = z.object({
   acls: z.array(z.custom<FullAcl>()).readonly(),
   /** When the volumes were last auto-expanded, in ms since 1970. */
   grownMs: z.number().optional(),
+  /** The volume size after that expansion. */
+  grownBytes: z.number().optional(),
   operations: z.array(operationSchema),
 })
 

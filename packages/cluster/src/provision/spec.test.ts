@@ -4,8 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { checkSpec } from '../spec.ts'
 import { storePath } from '../tls/testing/stores.ts'
 import { ProvisionedCluster } from './control.ts'
+import { startSpec } from './plan/settings.ts'
 import { checkProvision, type ProvisionSpec, parseProvision, provisionJsonSchema } from './spec.ts'
 
 const least: ProvisionSpec = {
@@ -142,4 +144,13 @@ test('key stores are opened with the passwords in config before anything is crea
 test('what editors are told of is what is checked', () => {
   const file = new URL('../../../../docs/cluster.schema.json', import.meta.url)
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(provisionJsonSchema())
+})
+
+test('zones with the same /32 subnet share its address, and brokers use consecutive ports', () => {
+  const network = { subnets: { a: '127.0.0.1/32', b: '127.0.0.1/32' } }
+  const { subnets, listeners } = checkSpec(startSpec(checkProvision({ ...least, network }), 'data'))
+  expect(subnets).toBeUndefined()
+  expect(listeners).toMatchObject([{ host: '127.0.0.1', port: 9092 }])
+  const mixed = { subnets: { ...network.subnets, c: '127.0.0.2/32' } }
+  expect(() => checkProvision({ ...least, network: mixed })).toThrow('overlap')
 })

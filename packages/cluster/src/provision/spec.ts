@@ -82,7 +82,10 @@ const schema = z.strictObject({
   /** Identifies the cluster in later commands. */
   name: z.string().regex(namePattern, nameRule),
   network: z.strictObject({
-    /** The subnet of each zone, by zone name. Brokers get their addresses from it. */
+    /**
+     * The subnet of each zone, by zone name. Brokers get their addresses from it. If all zones have
+     * the same /32 block, the brokers share that address and use consecutive ports.
+     */
     subnets: z
       .record(z.string().min(1), z.cidrv4('must be a CIDR block such as 10.0.1.0/24'))
       .refine(zones => Object.keys(zones).length > 0, 'must have at least one zone'),
@@ -114,6 +117,8 @@ const schema = z.strictObject({
     .strictObject({
       /** The port on 127.0.0.1 for the metrics and health endpoints. */
       port,
+      /** `false` closes the port. Removing `monitoring` leaves it open until the next start. */
+      enabled: z.boolean().optional(),
     })
     .optional(),
   /** Configs of all brokers, by their Kafka names. */

@@ -62,6 +62,9 @@ export async function carryOut(
     case 'serveMetrics':
       await cluster.serveMetrics(step.port)
       return
+    case 'closeMetrics':
+      await cluster.closeMetrics()
+      return
     case 'createTopic': {
       const { name: topic, partitions: numPartitions, replicas, config: configs } = step.topic
       const topics = [{ topic, numPartitions, replicationFactor: replicas, configs }]

@@ -53,6 +53,9 @@ function done(wanted: DesiredCluster, found: FoundCluster, step: Step): FoundClu
       return { ...found, live: changed(found.live, step.changes) }
     case 'serveMetrics':
       return { ...found, metricsPort: step.port }
+    case 'closeMetrics':
+      expect(found.metricsPort).toBeDefined()
+      return { ...found, metricsPort: undefined }
     case 'createTopic':
       expect(topics.map(({ name }) => name)).not.toContain(step.topic.name)
       return { ...found, topics: [...topics, step.topic] }
@@ -132,7 +135,7 @@ const anyWanted = fc.record<DesiredCluster>({
   ),
   users: configs,
   acls: fc.uniqueArray(anyAcl, { selector: textOfAcl }),
-  metricsPort: fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined }),
+  metricsPort: fc.constantFrom(1, 2, 'closed' as const, undefined),
 })
 
 /** What somebody wanted, and after how many steps he was interrupted. */

@@ -37,7 +37,7 @@ export interface DesiredCluster {
   readonly users: Configs
   readonly acls: readonly FullAcl[]
   /** The desired metrics port; undefined keeps the current one. */
-  readonly metricsPort: number | undefined
+  readonly metricsPort: number | 'closed' | undefined
 }
 
 export interface FoundCluster {
@@ -80,6 +80,7 @@ export type Step =
   | { readonly kind: 'resizeVolumes'; readonly from: number | undefined; readonly bytes: number }
   | { readonly kind: 'setConfig'; readonly changes: readonly ConfigChange[] }
   | { readonly kind: 'serveMetrics'; readonly port: number }
+  | { readonly kind: 'closeMetrics' }
   | { readonly kind: 'createTopic'; readonly topic: DesiredTopic }
   | {
       readonly kind: 'addPartitions'
@@ -180,6 +181,7 @@ function configSteps({ live }: DesiredCluster, found: FoundCluster): readonly St
 }
 
 function metricsSteps({ metricsPort: port }: DesiredCluster, found: FoundCluster): readonly Step[] {
+  if (port === 'closed') return found.metricsPort === undefined ? [] : [{ kind: 'closeMetrics' }]
   return port === undefined || port === found.metricsPort ? [] : [{ kind: 'serveMetrics', port }]
 }
 
@@ -252,6 +254,8 @@ export function textOfStep(step: Step): string {
       return `brokers: ${textOfChanges(step.changes)}`
     case 'serveMetrics':
       return `metrics are served on port ${step.port}`
+    case 'closeMetrics':
+      return 'the metrics port is closed'
     case 'createTopic':
       return `topic ${step.topic.name} with ${step.topic.partitions} partitions`
     case 'addPartitions':

@@ -15,21 +15,33 @@ const authorization = {
 /** The spec that the brokers are started with. */
 export function startSpec(spec: CheckedProvision, dataDirectory: string): ClusterSpec {
   const { subnets } = spec.network
+  const host = sharedHost(Object.values(subnets))
+  const { monitoring } = spec
+  const config: Readonly<Record<string, string>> = {
+    ...accessConfig(spec),
+    ...memoryOf(spec.brokerType),
+    ...pick(spec.config, name => !isLiveConfig(name)),
+  }
+  const listeners = config.listeners?.replaceAll('://:', `://${host ?? ''}:`) ?? ''
   return {
     mode: 'process',
     supervise: true,
     zones: Object.keys(subnets),
-    subnets: Object.values(subnets),
+    ...(host === undefined ? { subnets: Object.values(subnets) } : { host }),
     brokersPerZone: spec.brokersPerZone,
     dataDirectory,
     heapMiB: brokerTypes[spec.brokerType].heapMiB,
-    config: {
-      ...accessConfig(spec),
-      ...memoryOf(spec.brokerType),
-      ...pick(spec.config, name => !isLiveConfig(name)),
-    },
-    ...(spec.monitoring === undefined ? {} : { metricsPort: spec.monitoring.port }),
+    config: { ...config, listeners },
+    ...(monitoring === undefined || monitoring.enabled === false
+      ? {}
+      : { metricsPort: monitoring.port }),
   }
+}
+
+/** The address of all brokers, if every zone has the same subnet of one address. */
+function sharedHost([first = '', ...others]: readonly string[]): string | undefined {
+  const isShared = first.endsWith('/32') && others.every(subnet => subnet === first)
+  return isShared ? first.slice(0, -'/32'.length) : undefined
 }
 
 /**
@@ -54,7 +66,7 @@ export function desiredCluster(
     topics: spec.topics.map(topic => ({ ...topic, config: pick(topic.config, () => true) })),
     users,
     acls: spec.acls,
-    metricsPort,
+    metricsPort: spec.monitoring?.enabled === false ? 'closed' : metricsPort,
   }
 }
 

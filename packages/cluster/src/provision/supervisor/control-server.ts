@@ -10,6 +10,7 @@ import type { ProvisionSpec } from '../spec.ts'
 import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
 import type { SupervisorProgram } from '../upgrade/next-supervisor.ts'
 import type { Provisioner } from './provisioner.ts'
+import type { TopicRequest } from './topic-requests.ts'
 
 export interface ZoneCut {
   readonly zone: string
@@ -52,6 +53,8 @@ export class ControlServer implements AsyncDisposable {
         const { zone, durationMs } = cut as ZoneCut
         return provisioner.cutZone(zone, durationMs)
       },
+      '/restart': brokerId => provisioner.restartBroker(brokerId as number),
+      '/topics': request => provisioner.topicRequest(request as TopicRequest),
       '/succeed': async program => {
         ended.resolve(await provisioner.handOver(program as SupervisorProgram))
         return null

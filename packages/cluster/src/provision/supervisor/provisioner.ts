@@ -42,6 +42,7 @@ import {
 } from '../upgrade/next-supervisor.ts'
 import { UpgradeLauncher } from '../upgrade/upgrade-launcher.ts'
 import { Healing } from './healing.ts'
+import { runTopicRequest, type TopicRequest, type TopicResult } from './topic-requests.ts'
 import { Volumes } from './volumes.ts'
 
 /** The status of a cluster, as reported to the operator. */
@@ -57,6 +58,8 @@ export interface ProvisionStatus {
   readonly operations: readonly Operation[]
   /** The last applied spec, without passwords. */
   readonly spec: Journal['facts']['spec']
+  /** The size of each volume after the last auto-expansion, if there was one. */
+  readonly expandedBytes?: number | undefined
 }
 
 /** Planning must converge; more rounds than this indicate a bug. */
@@ -125,6 +128,7 @@ export class Provisioner implements AsyncDisposable {
       brokers: this.#cluster?.brokers ?? [],
       operations,
       spec: facts.spec,
+      expandedBytes: facts.grownBytes,
     }
   }
 
@@ -152,9 +156,7 @@ export class Provisioner implements AsyncDisposable {
    */
   cutZone(zone: string, durationMs: number): Promise<Operation> {
     return this.#enqueue(async () => {
-      const [cluster, admin] = [this.#cluster, this.#admin]
-      if (cluster === undefined || admin === undefined)
-        throw new ConfigError('the cluster is not running; run apply first')
+      const { cluster, admin } = this.#running()
       const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
       if (ids.length === 0) throw new ConfigError(`no broker runs in ${zone}`)
       return this.#journal.whole('cut', [
@@ -169,6 +171,25 @@ export class Provisioner implements AsyncDisposable {
         ['every partition has all its copies', () => allInSync({ admin, clock: this.#clock })],
       ])
     })
+  }
+
+  /** Restarts a broker while all replicas are in sync. Resolves when they are in sync again. */
+  restartBroker(brokerId: number): Promise<Operation> {
+    return this.#enqueue(async () => {
+      const { cluster, admin } = this.#running()
+      const inSync = () => allInSync({ admin, clock: this.#clock })
+      const restart = async (): Promise<void> => {
+        await inSync()
+        await cluster.restart(brokerId)
+        await inSync()
+      }
+      return this.#journal.whole('update', [[`broker ${brokerId} restarts on request`, restart]])
+    })
+  }
+
+  /** Does not wait for a running operation. */
+  topicRequest(request: TopicRequest): Promise<TopicResult> {
+    return runTopicRequest(this.#running().admin, request)
   }
 
   /**
@@ -215,6 +236,12 @@ export class Provisioner implements AsyncDisposable {
     await this.#close()
   }
 
+  #running(): { readonly cluster: Cluster; readonly admin: Admin } {
+    const [cluster, admin] = [this.#cluster, this.#admin]
+    if (cluster !== undefined && admin !== undefined) return { cluster, admin }
+    throw new ConfigError('the cluster is not running; run apply first')
+  }
+
   async #close(): Promise<void> {
     await this.#tasks[Symbol.asyncDispose]()
     await this.#closeCluster()
@@ -250,7 +277,11 @@ export class Provisioner implements AsyncDisposable {
     const wanted = desiredCluster(spec, this.#fingerprints(spec), this.#version)
     checkChange(this.#journal.facts.spec, spec)
     let steps = await this.#plan(wanted)
-    if (steps.length === 0) return undefined
+    if (steps.length === 0) {
+      // `storage.autoExpand` needs no step: it takes effect by being stored.
+      await this.#journal.remember({ spec: shown })
+      return undefined
+    }
     const { facts } = this.#journal
     const known = new Map([...facts.acls, ...wanted.acls].map(acl => [textOfAcl(acl), acl]))
     await this.#journal.remember({

@@ -50,7 +50,7 @@ export class Volumes {
     const raise = async (): Promise<void> => {
       const configs = { [volumeConfig]: `${bytes}` }
       await this.#admin.alterConfigs({ resources: [{ ...allBrokers, configs }] })
-      await this.#journal.remember({ grownMs: this.#clock.wallMs() })
+      await this.#journal.remember({ grownMs: this.#clock.wallMs(), grownBytes: bytes })
     }
     await this.#journal.whole('expand', [[what, raise]])
   }
