@@ -1,0 +1,57 @@
+// Explain: why a group, queue or topic is stuck. `klamm explain --json` prints the same object.
+
+export type ExplainKind = 'group' | 'queue' | 'topic'
+
+/**
+ * GET /api/v1/explain?kind=&name=&windowMs= -> Explanation
+ *
+ * Responds after observing the cluster for `windowMs`: 10,000 by default, from 1,000 to 60,000.
+ */
+export interface Explanation {
+  readonly kind: ExplainKind
+  readonly name: string
+  /** How long the cluster was observed. */
+  readonly windowMs: number
+  /** The finding that is most likely the cause. */
+  readonly diagnosis: Finding
+  /** Further findings, the most severe first. */
+  readonly others: readonly Finding[]
+  readonly unchecked: readonly Unchecked[]
+}
+
+export interface Finding {
+  readonly code: FindingCode
+  /** `unknown`: nothing was found, but an essential check was not possible. */
+  readonly severity: 'ok' | 'unknown' | 'warning' | 'problem'
+  /** One sentence. Like all texts here, it may contain any name, key or error text. */
+  readonly summary: string
+  /** The observed facts, one sentence each. */
+  readonly evidence: readonly string[]
+  /** Commands and config names are in backticks. Null if there is nothing to do. */
+  readonly nextStep: string | null
+}
+
+export type FindingCode =
+  | 'offline_partitions'
+  | 'under_min_isr'
+  | 'disk_full'
+  | 'no_members'
+  | 'rebalance_loop'
+  | 'rebalancing'
+  | 'offset_out_of_range'
+  | 'open_transaction'
+  | 'quota'
+  | 'failing_record'
+  | 'stalled'
+  | 'hot_partition'
+  | 'falling_behind'
+  | 'under_replicated'
+  | 'catching_up'
+  | 'healthy'
+  | 'unknown'
+
+/** Reads as "could not check WHAT: REASON". */
+export interface Unchecked {
+  readonly what: string
+  readonly reason: string
+}

@@ -1,0 +1,124 @@
+// Consumer groups and share groups. A group id can be any string, so it is never part of a path.
+
+/** `consumer` is the KIP-848 protocol. A cluster may report other types, such as `streams`. */
+export type GroupType = 'classic' | 'consumer' | 'share' | (string & {})
+
+/**
+ * GET /api/v1/groups?search=&sort=&page=&pageSize=&topic= -> Page<GroupSummary>
+ *
+ * Sorts by `groupId` (the default), `type`, `state`, `members` or `lag`. The last two, and `topic`,
+ * which selects the groups that have offsets in a topic, need at most 2,000 matching groups.
+ */
+export interface GroupSummary {
+  readonly groupId: string
+  readonly type: GroupType
+  /** `Stable`, `Empty`, `PreparingRebalance`, `Reconciling` and so on. */
+  readonly state: string
+  readonly members: number | null
+  /** The number of topics in which the group has offsets. */
+  readonly topics: number | null
+  /** The total lag in records; null if the group has no offsets, or a partition's is unknown. */
+  readonly lag: number | null
+  /** Why some of the numbers are null, such as a missing ACL. */
+  readonly error: string | null
+}
+
+/** GET /api/v1/group?groupId= -> GroupDetail */
+export interface GroupDetail extends GroupSummary {
+  /** Empty while the group has none. */
+  readonly assignor: string
+  /** Null for a classic group. */
+  readonly groupEpoch: number | null
+  /** The first 1,000 topics in which the group has offsets, by name. */
+  readonly topicLags: readonly TopicLag[]
+  /**
+   * Oldest first, at most 360 points. A point is added when this group is shown here or in the
+   * list, at most once every 2 s, so poll to extend it.
+   */
+  readonly history: readonly LagPoint[]
+}
+
+export interface TopicLag {
+  readonly topic: string
+  readonly partitions: number
+  readonly lag: number | null
+}
+
+export interface LagPoint {
+  /** In ms since the epoch. */
+  readonly timeMs: number
+  readonly lag: number
+}
+
+/**
+ * GET /api/v1/group/members?groupId=&search=&sort=&page=&pageSize= -> Page<GroupMember>
+ *
+ * Sorts by `memberId` (the default), `clientId`, `host` or `partitions`.
+ */
+export interface GroupMember {
+  readonly memberId: string
+  /** Set for a static member. */
+  readonly instanceId: string | null
+  readonly clientId: string
+  readonly host: string
+  /** The number of assigned partitions. */
+  readonly partitions: number
+  /** The first 100 of them. */
+  readonly assignment: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
+}
+
+/**
+ * GET /api/v1/group/partitions?groupId=&search=&sort=&page=&pageSize= -> Page<GroupPartition>
+ *
+ * `search` matches the topic. Sorts by `topic` (the default, then by partition) or `lag`.
+ */
+export interface GroupPartition {
+  readonly topic: string
+  readonly partition: number
+  /** The committed offset, or a share group's start offset. */
+  readonly offset: string | null
+  /** The high watermark; null if the partition's leader did not report it. */
+  readonly endOffset: string | null
+  readonly lag: number | null
+  /** The member that the partition is assigned to. Always null in a share group. */
+  readonly memberId: string | null
+  readonly clientId: string | null
+}
+
+/** GET /api/v1/group/reset-preview?groupId=&topic=&to=&... -> ResetPreview */
+export interface ResetPreviewQuery {
+  readonly groupId: string
+  readonly topic: string
+  /** Separated by commas. Default: all partitions. */
+  readonly partitions?: string
+  readonly to: 'earliest' | 'latest' | 'time' | 'offset'
+  /**
+   * For `time`, in ms since the epoch: the first record at or after it. For `offset`, the offset,
+   * which is moved into the log of each partition.
+   */
+  readonly value?: string
+}
+
+/** POST /api/v1/group/reset -> {}: sets the offsets of a preview, in a group without members. */
+export interface ResetRequest {
+  readonly groupId: string
+  readonly topic: string
+  readonly partitions: readonly { readonly partition: number; readonly offset: string }[]
+}
+
+export interface ResetPreview {
+  /** A reset needs this to be 0. */
+  readonly members: number
+  readonly partitions: readonly PartitionReset[]
+}
+
+export interface PartitionReset {
+  readonly partition: number
+  /** Null if the group has no offset in the partition. */
+  readonly before: string | null
+  readonly offset: string
+  /** `offset - before`: positive if records are skipped, negative if they are read again. */
+  readonly change: number | null
+  /** The lag after the reset. */
+  readonly lag: number
+}

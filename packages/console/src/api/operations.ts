@@ -1,0 +1,77 @@
+// The metadata quorum, partition reassignments and open transactions.
+
+/** GET /api/v1/operations/quorum -> Quorum */
+export interface Quorum {
+  readonly leaderId: number
+  readonly leaderEpoch: number
+  readonly highWatermark: string
+  /** Voters, then observers, each by id. */
+  readonly replicas: readonly QuorumReplica[]
+}
+
+export interface QuorumReplica {
+  readonly brokerId: number
+  readonly role: 'leader' | 'voter' | 'observer'
+  readonly directoryId: string
+  readonly logEndOffset: string | null
+  /** How many records the replica is behind the leader. */
+  readonly lag: number | null
+  /** In ms since the epoch. */
+  readonly lastFetchAt: number | null
+}
+
+/**
+ * GET /api/v1/operations/reassignments?search=&sort=&page=&pageSize= -> Page<Reassignment>
+ *
+ * Sorts by `topic`, then by partition.
+ */
+export interface Reassignment {
+  readonly topic: string
+  readonly partition: number
+  /** Includes the replicas that are being added and removed. */
+  readonly replicas: readonly number[]
+  readonly adding: readonly number[]
+  readonly removing: readonly number[]
+  /** The size of the log on all added replicas; null if a broker did not report it. */
+  readonly copiedBytes: number | null
+  /** The size of the largest existing replica, times the number of added replicas. */
+  readonly totalBytes: number | null
+}
+
+/** POST /api/v1/operations/reassignments/cancel -> {}. The partition keeps its old replicas. */
+export interface CancelReassignmentRequest {
+  readonly topic: string
+  readonly partition: number
+}
+
+/**
+ * GET /api/v1/operations/transactions?search=&sort=&page=&pageSize= -> Page<OpenTransaction>
+ *
+ * Sorts by `startedAt` (the default: oldest first) or `transactionalId`. With more than 2,000
+ * matching transactions, the order is always by id.
+ */
+export interface OpenTransaction {
+  readonly transactionalId: string
+  readonly producerId: string
+  /** `Ongoing`, `PrepareCommit` or `PrepareAbort`. */
+  readonly state: string
+  readonly coordinatorId: number
+  /** In ms since the epoch. */
+  readonly startedAt: number | null
+  readonly timeoutMs: number | null
+  readonly partitionCount: number
+  /** The first 20, as `topic-partition`. */
+  readonly partitions: readonly string[]
+}
+
+/** POST /api/v1/operations/transactions/abort -> AbortResponse. Also fences the producer. */
+export interface AbortRequest {
+  readonly transactionalId: string
+}
+
+export interface AbortResponse {
+  /** False if the id had no open transaction, so that nothing was changed. */
+  readonly isFenced: boolean
+  /** The state before the request. */
+  readonly state: string
+}

@@ -1,0 +1,115 @@
+// Job queues. Times are in ms since the epoch, and durations in ms.
+
+export interface JobCounts {
+  readonly waiting: number
+  /** Always 0 on Apache Kafka, where running jobs count as waiting. */
+  readonly active: number
+  /** Includes jobs that wait for a retry. */
+  readonly delayed: number
+  readonly dead: number
+  readonly oldestWaitingAt: number | null
+}
+
+/** GET /api/v1/queues?search=&sort=&page=&pageSize= -> Page<QueueSummary>. Sorts by `name`. */
+export interface QueueSummary {
+  readonly name: string
+  readonly counts: JobCounts | null
+  readonly workers: number | null
+  /** Why a field is null, such as a missing ACL. */
+  readonly error: string | null
+}
+
+/** GET /api/v1/queues/:name -> QueueDetail. The workers are the members of the group `name`. */
+export interface QueueDetail extends QueueSummary {
+  readonly settings: QueueSettings | null
+}
+
+export interface QueueSettings {
+  readonly attempts: number
+  readonly backoff:
+    | false
+    | {
+        readonly type: 'fixed' | 'exponential'
+        readonly delay: number
+        readonly maxDelay?: number | undefined
+        readonly jitter?: number | undefined
+      }
+  readonly limiter: false | { readonly max: number; readonly duration: number }
+  readonly ordered: boolean
+  readonly priorities: boolean
+  readonly partitions: number
+  readonly replicationFactor: number
+  readonly deadLetterRetention: number
+}
+
+/**
+ * `waiting` also lists the jobs that are active or wait up to a minute for a retry: brokers report
+ * their number, but not which they are.
+ */
+export type JobState = 'waiting' | 'delayed' | 'dead'
+
+/** GET /api/v1/queues/:name/jobs?state=&limit= -> JobList. `limit` is 50 by default, up to 500. */
+export interface JobList {
+  /** Waiting and delayed jobs in the order in which they run; dead letters oldest first. */
+  readonly items: readonly Job[]
+  readonly hasMore: boolean
+}
+
+export interface Job {
+  readonly id: string
+  readonly name: string
+  readonly key: string | null
+  readonly priority: 'high' | 'normal' | 'low'
+  readonly attemptsMade: number
+  /** When a waiting job became due, a delayed job will be due, or a dead letter failed. */
+  readonly time: number
+  /** Null if a dead letter's payload was not kept; `dataError` then has the reason. */
+  readonly data: JobData | null
+  readonly dataError: string | null
+  /** The error of a dead letter's last attempt. */
+  readonly error: string | null
+}
+
+export interface JobData {
+  /** The payload's first 16 KiB: as text (usually JSON), or in base64 if it is not UTF-8. */
+  readonly text: string
+  readonly encoding: 'utf8' | 'base64'
+  /** The size of the whole payload. */
+  readonly bytes: number
+  readonly isTruncated: boolean
+}
+
+/** GET /api/v1/queues/:name/schedulers?limit= -> SchedulerList */
+export interface SchedulerList {
+  readonly items: readonly Scheduler[]
+  readonly hasMore: boolean
+}
+
+export interface Scheduler {
+  readonly id: string
+  readonly name: string
+  /** A cron pattern. */
+  readonly pattern: string
+  readonly tz: string | null
+  readonly next: number
+}
+
+/** POST /api/v1/queues/:name/redrive -> RedriveResponse. At most 500 ids. */
+export type RedriveRequest = { readonly ids: readonly string[] } | { readonly all: true }
+
+export interface RedriveResponse {
+  readonly redriven: number
+}
+
+/** POST /api/v1/queues/:name/cancel -> CancelResponse. At most 500 ids. */
+export interface CancelRequest {
+  readonly ids: readonly string[]
+}
+
+export interface CancelResponse {
+  /**
+   * `removed`: the job was delayed and will not run. `requested`: a worker will drop or abort it,
+   * and it is listed as waiting until then.
+   */
+  readonly results: readonly { readonly id: string; readonly result: 'removed' | 'requested' }[]
+}
