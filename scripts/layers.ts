@@ -93,6 +93,7 @@ const nodeImporters: readonly Permission[] = [
       'packages/broker/src/security/authentication/credentials.ts',
       'packages/broker/src/compaction/key-offsets.ts',
       'packages/broker/src/schedule/schedule-records.ts',
+      'packages/cluster/src/iam/sigv4.ts',
       'packages/sim/src/secrets.ts',
     ],
     why: 'hashing is deterministic',
@@ -104,7 +105,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'the real storage engine',
   },
   {
-    files: ['packages/cluster/src/{config/listeners,oauth/jwks,tls/*}.ts'],
+    files: ['packages/cluster/src/{config/listeners,oauth/jwks,iam/keys-file,tls/*}.ts'],
     why: 'addresses, file URLs, keys and certificates',
   },
   {

@@ -37,10 +37,11 @@ const realTime = [
 
 const bannedGlobals: readonly Rule[] = [
   banned('Date.now', 'Clock.wallMs'),
-  // KafkaJS log entries and two libraries need a Date, which is built from the Clock's time.
+  // Log entries, AWS signatures and two libraries need a Date, built from the Clock's time.
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/schedule/cron.ts',
     'packages/client/src/kafkajs/logger.ts',
+    'packages/cluster/src/iam/{connect-request,sigv4}.ts',
     'packages/cluster/src/oauth/bearer-tokens.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),

@@ -6,12 +6,13 @@ import { readTextFile, type TlsConnectOptions } from '@klamm/base/node'
 import type { KafkaOptions } from '@klamm/client'
 import { identityOptions, negotiationOptions, trustOptions } from '@klamm/cluster/tls'
 import { type Properties, readClientProperties } from './client-properties.ts'
+import { iamSasl } from './iam-sasl.ts'
 import { jaasOptions } from './jaas-config.ts'
 
 type SecurityOptions = Pick<KafkaOptions, 'ssl' | 'sasl'>
 
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
-const mechanisms = 'PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER'
+const mechanisms = 'PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM'
 
 /** The keys that can supply each of Kafka's configs, in order of precedence. */
 const sources: Readonly<Record<string, readonly string[]>> = {
@@ -84,6 +85,8 @@ function saslOf(properties: Properties): NonNullable<KafkaOptions['sasl']> {
     throw new ConfigError(`${mechanism} needs sasl.${option}, or ${option} in sasl.jaas.config`)
   }
   const name = mechanism?.toLowerCase()
+  const iam = iamSasl(name, properties)
+  if (iam !== undefined) return iam
   switch (name) {
     case 'plain':
     case 'scram-sha-256':

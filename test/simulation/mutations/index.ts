@@ -7,6 +7,7 @@ import { consensusMutations } from './consensus.ts'
 import { consumerGroupMutations } from './consumer-groups.ts'
 import { diskMutations } from './disks.ts'
 import { groupMutations } from './groups.ts'
+import { iamMutations } from './iam.ts'
 import { inSyncMutations } from './in-sync.ts'
 import { javascriptMutations } from './javascript.ts'
 import type { Mutation } from './mutation.ts'
@@ -32,5 +33,6 @@ export const mutations: readonly Mutation[] = [
   ...queueMutations,
   ...clientMutations,
   ...accessMutations,
+  ...iamMutations,
   ...javascriptMutations,
 ]

@@ -9,12 +9,12 @@ import { maxClientRequestBytes } from '../limits.ts'
 import { peerListener, type UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
 import type { Intercept } from '../request/interception.ts'
-import type { CheckToken } from '../security/authentication/exchanges.ts'
+import type { TokenChecks } from '../security/authentication/exchanges.ts'
 import type { UserNames } from '../security/principal.ts'
 import type { StoresOptions } from '../storage/broker-stores.ts'
 
 /** One client listener. */
-export interface ListenerOptions {
+export interface ListenerOptions extends TokenChecks {
   readonly name: string
   readonly protocol: SecurityProtocol
   /** Port 0 selects a free port. */
@@ -28,8 +28,6 @@ export interface ListenerOptions {
    * By default the user name is the subject.
    */
   readonly userOf?: (subject: UserNames) => UserNames | undefined
-  /** Validates OAUTHBEARER tokens. If omitted, all tokens are rejected. */
-  readonly checkToken?: CheckToken | undefined
 }
 
 export interface BrokerOptions extends StoresOptions {

@@ -160,7 +160,11 @@ function destroy(): Command {
 async function commandInputs(command: Command) {
   const options = command.optsWithGlobals<ProvisionOptions>()
   const { parseProvision, ProvisionedCluster } = await import('@klamm/cluster/provision')
-  const spec = withPaths(parseConfigFile(options.file, parseProvision), dirname(options.file))
+  const directory = dirname(options.file)
+  const spec = withKeysPath(
+    withPaths(parseConfigFile(options.file, parseProvision), directory),
+    directory,
+  )
   const cluster = new ProvisionedCluster(resolve(options.home), `${spec.name ?? ''}`)
   return { options, spec, cluster }
 }
@@ -174,6 +178,16 @@ function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
     truststore: resolve(directory, tls.truststore),
   }
   return { ...spec, access: { ...spec.access, tls: { ...tls, keystore, ...truststore } } }
+}
+
+/** The same for the IAM keys file. */
+function withKeysPath(spec: ProvisionSpec, directory: string): ProvisionSpec {
+  const iam = spec.access?.iam
+  if (spec.access === undefined || typeof iam?.keys !== 'string') return spec
+  return {
+    ...spec,
+    access: { ...spec.access, iam: { ...iam, keys: resolve(directory, iam.keys) } },
+  }
 }
 
 async function warnOfConfigs(spec: ProvisionSpec): Promise<void> {

@@ -4,6 +4,7 @@
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { type ListenerPlan, listenerValue, planListeners } from '@klamm/broker/config'
+import { checkIamSettings, mechanismsOf } from '../iam/listener-settings.ts'
 
 /**
  * The listeners in `config`. Throws ConfigError if they are invalid, or if one accepts
@@ -31,17 +32,18 @@ export function checkedListeners(
         '(--allow-unauthenticated)',
     )
   }
+  checkIamSettings(plans, config, isLoopback)
   return plans
 }
 
 /** The enabled mechanisms that send a password or token over the network unencrypted. */
 export function readableSecrets(
-  { name, protocol, host }: ListenerPlan,
+  plan: ListenerPlan,
   config: ReadonlyMap<string, string>,
 ): readonly string[] {
-  if (protocol !== 'SASL_PLAINTEXT' || isLoopback(host)) return []
-  const enabled = listenerValue(config, name, 'sasl.enabled.mechanisms') ?? ''
-  return ['PLAIN', 'OAUTHBEARER'].filter(mechanism => enabled.split(/[,\s]+/).includes(mechanism))
+  if (plan.protocol !== 'SASL_PLAINTEXT' || isLoopback(plan.host)) return []
+  const enabled = mechanismsOf(plan, config)
+  return ['PLAIN', 'OAUTHBEARER', 'AWS_MSK_IAM'].filter(mechanism => enabled.includes(mechanism))
 }
 
 export function isLoopback(host: string): boolean {

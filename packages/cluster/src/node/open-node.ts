@@ -18,6 +18,7 @@ import {
 } from '@klamm/base/node'
 import {
   type Broker,
+  type CheckToken,
   type Intercept,
   type ListenerOptions,
   MemoryEngine,
@@ -25,10 +26,12 @@ import {
   openLmdbEngine,
   PooledCleaner,
   PooledRecordWorker,
+  type TokenChecks,
 } from '@klamm/broker'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 import { readableSecrets } from '../config/listeners.ts'
 import { hasStarted, isFirstStart } from '../directory/first-start.ts'
+import { iamSettingsOf, mechanismsOf } from '../iam/listener-settings.ts'
 import type { StopKind } from '../launch/launcher.ts'
 import { listenError } from './listen-error.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -153,7 +156,7 @@ async function listenerOf(
     protocol,
     listen,
     advertised: advertised ?? { host },
-    checkToken: await checkTokenOf(name, protocol, config, log),
+    ...(await tokenChecksOf(plan, config, log)),
   }
   if (!protocol.endsWith('SSL')) return options
   const { certificatesOf } = await import('../tls/certificates.ts')
@@ -168,16 +171,23 @@ async function listenerOf(
   return { ...options, network, userOf: subject => rules.userOf(subject) }
 }
 
-async function checkTokenOf(
-  name: string,
-  protocol: ListenerPlan['protocol'],
+async function tokenChecksOf(
+  plan: ListenerPlan,
   config: ReadonlyMap<string, string>,
   log: Logger,
-): Promise<ListenerOptions['checkToken']> {
-  const mechanisms = listenerValue(config, name, 'sasl.enabled.mechanisms') ?? ''
-  if (!protocol.startsWith('SASL') || !mechanisms.includes('OAUTHBEARER')) return undefined
-  const { bearerTokensOf } = await import('../oauth/bearer-tokens.ts')
-  return bearerTokensOf(config, name, log)
+): Promise<TokenChecks> {
+  const iam = iamSettingsOf(plan, config)
+  // With IAM, OAUTHBEARER needs no OAuth issuer.
+  const hasIssuer = !!listenerValue(config, plan.name, 'sasl.oauthbearer.jwks.endpoint.url')
+  let checkToken: CheckToken | undefined
+  if (mechanismsOf(plan, config).includes('OAUTHBEARER') && (hasIssuer || iam === undefined)) {
+    const { bearerTokensOf } = await import('../oauth/bearer-tokens.ts')
+    checkToken = bearerTokensOf(config, plan.name, log)
+  }
+  if (iam === undefined) return { checkToken }
+  const { IamAuthenticator, openKeysFile } = await import('../iam/index.ts')
+  const keys = iam.keysFile === undefined ? 'any' : openKeysFile(iam.keysFile, log)
+  return new IamAuthenticator(keys, log).checks(checkToken)
 }
 
 /** The client ports of a broker, in the order of its listeners. */

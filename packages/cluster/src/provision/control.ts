@@ -8,9 +8,10 @@ import { fileURLToPath } from 'node:url'
 import { ConfigError, silentLogger } from '@klamm/base/env'
 import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
+import { openKeysFile } from '../iam/keys-file.ts'
 import { interrupt, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
-import { desiredCluster, startSpec } from './plan/settings.ts'
+import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
 import {
   type CheckedProvision,
   checkChange,
@@ -209,10 +210,11 @@ export class ProvisionedCluster {
 }
 
 /**
- * Checks the TLS files early, so that errors are not only in the broker log. Throws ConfigError.
+ * Checks the TLS files and the keys file early, so that errors are not only in the broker log.
+ * Throws ConfigError.
  */
 async function checkFiles(spec: CheckedProvision): Promise<void> {
-  const { tls, listeners } = spec.access
+  const { tls, iam, listeners } = spec.access
   for (const [name, path] of Object.entries(tls ?? {})) {
     if (path === undefined) continue
     try {
@@ -222,8 +224,13 @@ async function checkFiles(spec: CheckedProvision): Promise<void> {
       throw new ConfigError(message, { cause: error })
     }
   }
-  for (const { protocol } of listeners.filter(each => each.protocol.endsWith('SSL'))) {
+  for (const listener of listeners.filter(each => each.protocol.endsWith('SSL'))) {
     const { certificatesOf } = await import('../tls/certificates.ts')
-    certificatesOf(checkedConfig(startSpec(spec, '').config ?? {}), protocol, silentLogger)
+    certificatesOf(
+      checkedConfig(startSpec(spec, '').config ?? {}),
+      listenerName(listener),
+      silentLogger,
+    )
   }
+  if (iam?.keys !== undefined) openKeysFile(iam.keys, silentLogger)
 }

@@ -154,3 +154,34 @@ test('zones with the same /32 subnet share its address, and brokers use consecut
   const mixed = { subnets: { ...network.subnets, c: '127.0.0.2/32' } }
   expect(() => checkProvision({ ...least, network: mixed })).toThrow('overlap')
 })
+
+const iamListener = '{ name: iam, protocol: SASL_SSL, port: 9098, sasl: [aws_msk_iam] }'
+
+function withAccess(listeners: string, more = ''): ProvisionSpec {
+  const access = `access: { listeners: [${listeners}], tls: { keystore: k.pem }, ${more} }`
+  return { ...least, ...parseProvision(access) }
+}
+
+test('a named listener has mechanisms of its own', () => {
+  const spec = withAccess(`{ protocol: SASL_SSL, port: 9096 }, ${iamListener}`, 'iam: { keys: k }')
+  const { listeners, config } = checkSpec(startSpec(checkProvision(spec), 'data'))
+  expect(listeners).toMatchObject([
+    { name: 'SASL_SSL', protocol: 'SASL_SSL', port: 9096 },
+    { name: 'IAM', protocol: 'SASL_SSL', port: 9098 },
+  ])
+  expect(Object.fromEntries(config)).toMatchObject({
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    'listener.name.iam.sasl.enabled.mechanisms': 'AWS_MSK_IAM',
+    'sasl.iam.keys.location': 'k',
+  })
+})
+
+test.each([
+  [iamListener, '', 'listener IAM: AWS_MSK_IAM needs a keys file'],
+  [iamListener.replace('aws_msk_iam', 'oauthbearer'), '', 'OAUTHBEARER needs access.iam.keys'],
+  [iamListener.replace('SASL_SSL', 'SSL'), '', 'sasl needs a SASL protocol, got SSL'],
+  [iamListener.replace('SSL', 'PLAINTEXT'), 'iam: { keys: k }', 'needs TLS'],
+  [`${iamListener}, { name: IAM, protocol: SSL, port: 1 }`, '', 'the name IAM is listed twice'],
+])('the listeners %s with %j are rejected', (listeners, more, message) => {
+  expect(() => checkProvision(withAccess(listeners, more))).toThrow(message)
+})

@@ -14,7 +14,7 @@ import { validationError } from '../config/yaml/validation-error.ts'
 import { checkSpec } from '../spec.ts'
 import { type BrokerTypeName, brokerTypes } from './broker-types.ts'
 import { isSecretConfig } from './plan/plan-steps.ts'
-import { startSpec } from './plan/settings.ts'
+import { listenerName, startSpec } from './plan/settings.ts'
 import { sizeBytes } from './size.ts'
 import { hiddenValue, isRejected, withoutStoredRejects } from './stored-configs.ts'
 
@@ -40,9 +40,29 @@ const nameRule = 'must be 1 to 63 lowercase letters, digits and hyphens'
 
 const anyNetwork = z.union([z.cidrv4(), z.cidrv6()], 'must be a CIDR block such as 10.0.0.0/8')
 
+const mechanisms = z.array(
+  z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'AWS_MSK_IAM', 'OAUTHBEARER']),
+)
+
 const listener = z.strictObject({
+  /** Default: the protocol. Needed if two listeners have the same protocol. */
+  name: z
+    .string()
+    .regex(/^[\w-]{1,64}$/, 'must be 1 to 64 letters, digits, hyphens and underscores')
+    .optional(),
   protocol: z.enum(securityProtocols),
   port,
+  /** The SASL mechanisms of this listener. Default: those in `access.sasl`. */
+  sasl: mechanisms.min(1).optional(),
+})
+
+const iam = z.strictObject({
+  /** The file with the access keys. */
+  keys: z.string().min(1).optional(),
+  /** For tests on loopback, instead of `keys`: accepts any access key, with its id as the user. */
+  anyKey: z.boolean().optional(),
+  /** Allows IAM authentication on listeners without TLS. */
+  allowPlaintext: z.boolean().optional(),
 })
 
 const autoExpand = z.strictObject({
@@ -106,7 +126,9 @@ const schema = z.strictObject({
     .strictObject({
       listeners: z.array(listener).min(1),
       /** The SASL mechanisms enabled on SASL listeners. */
-      sasl: z.array(z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])).default(['SCRAM-SHA-512']),
+      sasl: mechanisms.default(['SCRAM-SHA-512']),
+      /** The access keys for the mechanisms AWS_MSK_IAM and OAUTHBEARER. */
+      iam: iam.optional(),
       /** Files in PEM, PKCS12 or JKS. Their passwords are Kafka's `ssl.*` keys in `config`. */
       tls: z
         .strictObject({ keystore: z.string().min(1), truststore: z.string().min(1).optional() })
@@ -164,6 +186,7 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
   }
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],
+    ['access.listeners', access.listeners.map(each => `the name ${listenerName(each)}`)],
     ['topics', topics.map(({ name }) => name)],
     ['users', users.map(({ name }) => name)],
   ] as const) {
@@ -201,7 +224,18 @@ function checkFeasible(spec: CheckedProvision): void {
   if (secured !== undefined && access.tls === undefined) {
     throw new ConfigError(`access.tls: ${secured.protocol} needs a keystore`)
   }
-  checkSpec(startSpec(spec, 'data'))
+  const plain = access.listeners.find(({ protocol, sasl }) => sasl && !protocol.startsWith('SASL'))
+  if (plain !== undefined) {
+    throw new ConfigError(`access.listeners: sasl needs a SASL protocol, got ${plain.protocol}`)
+  }
+  const { config } = checkSpec(startSpec(spec, 'data'))
+  const hasIssuer = [...config.keys()].some(name => name.endsWith('oauthbearer.jwks.endpoint.url'))
+  const enabled = access.listeners.flatMap(({ sasl = access.sasl }) => sasl)
+  if (enabled.includes('OAUTHBEARER') && !access.iam?.keys && !access.iam?.anyKey && !hasIssuer) {
+    throw new ConfigError(
+      'access: OAUTHBEARER needs access.iam.keys, or sasl.oauthbearer.jwks.endpoint.url in config',
+    )
+  }
 }
 
 /** Throws ConfigError for a change that is not allowed. `before` is the last applied spec. */

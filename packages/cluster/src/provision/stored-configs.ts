@@ -11,6 +11,7 @@ import {
 } from '@klamm/broker/config'
 import type { ConfigValues } from '../config/config-names.ts'
 import { noEffectWarning } from '../config/ignored-configs.ts'
+import { listenerName } from './plan/settings.ts'
 import type { ProvisionSpec } from './spec.ts'
 
 /** Stored in place of a rejected secret, so that the next `apply` still knows the name. */
@@ -47,9 +48,9 @@ export function configWarnings(spec: ProvisionSpec): string[] {
   const { config = {}, topics = [], access } = spec
   const texts = new Map(Object.entries(config).map(([name, value]) => [name, `${value}`]))
   const own = texts.has('listeners') ? planListeners(texts) : undefined
-  const protocols = access?.listeners.map(({ protocol }) => protocol) ?? ['PLAINTEXT' as const]
+  const listed = access?.listeners ?? [{ protocol: 'PLAINTEXT' as const }]
   const listeners =
-    typeof own === 'object' ? own : protocols.map(protocol => ({ name: protocol, protocol }))
+    typeof own === 'object' ? own : listed.map(each => ({ ...each, name: listenerName(each) }))
   const ignored = new Set([
     ...Object.entries(config)
       .filter(([name, value]) => !isRejected(name, value) && isIgnoredAtStart(name, listeners))

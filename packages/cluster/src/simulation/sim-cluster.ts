@@ -7,6 +7,7 @@ import {
   type BrokerOptions,
   type ListenerOptions,
   openBroker,
+  type TokenChecks,
   type UserCredential,
 } from '@klamm/broker'
 import type { CrashKind, SimNode, SimWorld } from '@klamm/sim'
@@ -17,6 +18,8 @@ export interface SimClusterOptions {
   readonly config: ReadonlyMap<string, string>
   /** The users of an additional SASL listener. If omitted, there is no such listener. */
   readonly users?: readonly UserCredential[]
+  /** How that listener validates bearer tokens and IAM signatures. */
+  readonly tokenChecks?: TokenChecks
   readonly storeSizes?: BrokerOptions['storeSizes']
 }
 
@@ -122,7 +125,8 @@ export class SimCluster {
     const open = { name: 'PLAINTEXT', protocol: 'PLAINTEXT', listen, advertised } as const
     if (this.#options.users === undefined) return [open]
     const protocol = 'SASL_PLAINTEXT'
-    return [open, { name: protocol, protocol, listen: this.loginAddress(brokerId), advertised }]
+    const sasl = { name: protocol, listen: this.loginAddress(brokerId), advertised }
+    return [open, { ...sasl, protocol, ...this.#options.tokenChecks }]
   }
 
   /** Kills the process or the machine immediately. */

@@ -1,5 +1,5 @@
 // Broker configs of authentication, encryption and authorization.
-// Names, types and defaults are Kafka's.
+// Names, types and defaults are Kafka's, except for sasl.iam.*, which Kafka does not have.
 
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'
@@ -46,9 +46,23 @@ export const securityConfigs = {
   'sasl.enabled.mechanisms': {
     type: 'list',
     default: 'SCRAM-SHA-512,SCRAM-SHA-256',
-    oneOf: ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN', 'OAUTHBEARER'],
+    oneOf: ['SCRAM-SHA-512', 'SCRAM-SHA-256', 'PLAIN', 'OAUTHBEARER', 'AWS_MSK_IAM'],
     update: 'unchangedOnly',
     doc: 'The SASL mechanisms that clients may use.',
+  },
+  'sasl.iam.allow.any.key': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'For tests on loopback: accepts any IAM access key, with its id as the user name.',
+  },
+  'sasl.iam.allow.plaintext': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'Whether a listener without TLS may use IAM authentication.',
+  },
+  'sasl.iam.keys.location': {
+    type: 'string',
+    doc: 'File with the access keys for IAM authentication.',
   },
   'sasl.jaas.config': { type: 'password', rejected: rejections.jaas, update: 'storedOnly' },
   'sasl.kerberos.kinit.cmd': {

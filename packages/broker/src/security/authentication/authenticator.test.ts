@@ -45,7 +45,7 @@ function login(
     clock,
     log: silentLogger,
     secrets,
-    checksOfTokens: new Map(),
+    tokenChecks: new Map(),
     users: () => image.users,
     ...needs,
   })
@@ -165,9 +165,9 @@ test('a token ends when its issuer says, be that between two milliseconds or nev
     [1e300, 0],
   ] as const) {
     const check = async () => ({ user: 'alice', validMs })
-    const checksOfTokens = new Map([['EXTERNAL', check]])
+    const tokenChecks = new Map([['EXTERNAL', { checkToken: check }]])
     const session = login({ 'sasl.enabled.mechanisms': 'OAUTHBEARER' }, undefined, {
-      checksOfTokens,
+      tokenChecks,
     })
     session.handshake('OAUTHBEARER')
     const answer = await session.authenticate(bearerMessage('token'), signal)

@@ -5,17 +5,18 @@ import { listOf } from '../../config/definition.ts'
 import { listenerValue } from '../../config/listeners.ts'
 import {
   bearerExchange,
-  type CheckToken,
   type Exchange,
   type ExchangeNeeds,
+  iamExchange,
   plainExchange,
   scramExchange,
+  type TokenChecks,
 } from './exchanges.ts'
 import { SaslSession, type SaslSessionOptions } from './sasl-session.ts'
 
 export interface LoginsOptions extends ExchangeNeeds {
-  /** The bearer token validator of each listener that accepts tokens. */
-  readonly checksOfTokens: ReadonlyMap<string, CheckToken | undefined>
+  /** By listener name. */
+  readonly tokenChecks: ReadonlyMap<string, TokenChecks>
   /** The broker's static configs. */
   readonly config: ReadonlyMap<string, string>
   readonly log: Logger
@@ -29,6 +30,7 @@ const known: ReadonlyMap<string, Begin> = new Map([
   ['SCRAM-SHA-256', needs => scramExchange('SCRAM-SHA-256', needs)],
   ['PLAIN', plainExchange],
   ['OAUTHBEARER', bearerExchange],
+  ['AWS_MSK_IAM', iamExchange],
 ] satisfies [string, Begin][])
 
 export class Authenticator {
@@ -51,7 +53,8 @@ export class Authenticator {
   #settingsOf(listener: string): Omit<SaslSessionOptions, 'remoteAddress'> {
     const { config, clock, log, hasCurrentUsers } = this.#options
     const value = (name: string): string => listenerValue(config, listener, name) ?? ''
-    const needs = { ...this.#options, checkToken: this.#options.checksOfTokens.get(listener) }
+    const { checkToken, checkIamMessage } = this.#options.tokenChecks.get(listener) ?? {}
+    const needs = { ...this.#options, checkToken, checkIamMessage }
     const mechanisms = new Map<string, () => Exchange>()
     for (const name of listOf(value('sasl.enabled.mechanisms'))) {
       const begin = known.get(name)

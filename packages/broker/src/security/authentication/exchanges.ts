@@ -34,10 +34,16 @@ export type CheckToken = (
   wallMs: number,
 ) => Promise<{ readonly user: string; readonly validMs: number } | undefined>
 
-export interface ExchangeNeeds {
-  readonly clock: Clock
-  /** Undefined if the listener does not accept bearer tokens. */
+/** How a listener validates credentials that are not in the metadata. Default: it rejects them. */
+export interface TokenChecks {
+  /** For OAUTHBEARER. */
   readonly checkToken?: CheckToken | undefined
+  /** For AWS_MSK_IAM, whose token is the client's JSON message. */
+  readonly checkIamMessage?: CheckToken | undefined
+}
+
+export interface ExchangeNeeds extends TokenChecks {
+  readonly clock: Clock
   /** The users in the current metadata. */
   readonly users: () => UsersImage
   readonly secrets: Secrets
@@ -83,5 +89,16 @@ export function bearerExchange({ checkToken, clock }: ExchangeNeeds): Exchange {
     return found === undefined
       ? { kind: 'failed' }
       : { kind: 'authenticated', token: noBytes, ...found }
+  }
+}
+
+/** Amazon MSK's mechanism. AWS's Java client fails if the response is empty or has other fields. */
+export function iamExchange({ checkIamMessage, clock, secrets }: ExchangeNeeds): Exchange {
+  return async message => {
+    const found = await checkIamMessage?.(Buffer.from(message).toString(), clock.wallMs())
+    if (found === undefined) return { kind: 'failed' }
+    const requestId = Buffer.from(secrets.random(16)).toString('hex')
+    const response = JSON.stringify({ version: '2020_10_22', 'request-id': requestId })
+    return { kind: 'authenticated', token: Buffer.from(response), ...found }
   }
 }

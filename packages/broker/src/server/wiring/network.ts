@@ -25,7 +25,7 @@ export function createListeners(context: WiringContext): BrokerListeners {
       clock,
       log,
       secrets,
-      checksOfTokens: new Map(listeners.map(({ name, checkToken }) => [name, checkToken])),
+      tokenChecks: new Map(listeners.map(listener => [listener.name, listener])),
       users: () => image().users,
       // Once the metadata includes this incarnation's registration, it also includes all users that
       // were created before that registration.

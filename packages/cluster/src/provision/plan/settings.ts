@@ -81,12 +81,28 @@ function allowedConnections({ network }: CheckedProvision): Readonly<Record<stri
   return { 'allowed.connections': sources.join(',') }
 }
 
-/** Names listeners after their protocols. With authentication, ACLs are enforced. */
+/** A listener is named after its protocol by default. */
+export function listenerName(listener: { name?: string | undefined; protocol: string }): string {
+  return (listener.name ?? listener.protocol).toUpperCase()
+}
+
+/** With authentication, ACLs are enforced. */
 function accessConfig({ access }: CheckedProvision): Readonly<Record<string, string>> {
-  const { listeners, sasl, tls } = access
+  const { listeners, sasl, tls, iam } = access
+  const protocols = listeners.map(each => `${listenerName(each)}:${each.protocol}`).join(',')
+  const ownMechanisms = listeners.flatMap(each => {
+    const name = `listener.name.${listenerName(each).toLowerCase()}.sasl.enabled.mechanisms`
+    return each.sasl === undefined ? [] : [[name, each.sasl.join(',')] as const]
+  })
+  // A config is omitted unless it is needed, because a new one restarts existing brokers.
   return {
-    listeners: listeners.map(({ protocol, port }) => `${protocol}://:${port}`).join(','),
+    listeners: listeners.map(each => `${listenerName(each)}://:${each.port}`).join(','),
+    ...(listeners.some(({ name }) => name) && { 'listener.security.protocol.map': protocols }),
     'sasl.enabled.mechanisms': sasl.join(','),
+    ...Object.fromEntries(ownMechanisms),
+    ...(iam?.keys && { 'sasl.iam.keys.location': iam.keys }),
+    ...(iam?.anyKey && { 'sasl.iam.allow.any.key': 'true' }),
+    ...(iam?.allowPlaintext && { 'sasl.iam.allow.plaintext': 'true' }),
     ...(isOpen(listeners) ? {} : authorization),
     ...(tls === undefined ? {} : { 'ssl.keystore.location': tls.keystore }),
     ...(tls?.truststore === undefined ? {} : { 'ssl.truststore.location': tls.truststore }),

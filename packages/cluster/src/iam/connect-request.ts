@@ -1,0 +1,109 @@
+// The request that a client signs for IAM authentication, a presigned `GET /` with the action
+// kafka-cluster:Connect, in its two encodings: JSON for AWS_MSK_IAM, and a URL for OAUTHBEARER.
+
+import { Buffer } from 'node:buffer'
+import { algorithm, maxLifetimeMs, signatureOf } from './sigv4.ts'
+
+export interface ConnectRequest {
+  readonly host: string
+  readonly query: URLSearchParams
+}
+
+export interface SigningOptions {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+  readonly region: string
+  /** Unix time. */
+  readonly nowMs: number
+  /** Default: 15 minutes. */
+  readonly lifetimeMs?: number
+}
+
+export const connectService = 'kafka-cluster'
+export const connectAction = 'kafka-cluster:Connect'
+
+const messageVersion = '2020_10_22'
+
+/** The JSON message has these names in lower case, but they are signed as written here. */
+const parameters = [
+  'Action',
+  'X-Amz-Algorithm',
+  'X-Amz-Credential',
+  'X-Amz-Date',
+  'X-Amz-Expires',
+  'X-Amz-Security-Token',
+  'X-Amz-SignedHeaders',
+  'X-Amz-Signature',
+]
+
+/** The request in the form that is signed and verified. */
+export function httpRequestOf({ host, query }: ConnectRequest) {
+  return { method: 'GET', target: `/?${query}`, headers: { host } }
+}
+
+export function signConnect(options: SigningOptions): ConnectRequest {
+  const { accessKeyId, sessionToken, region, nowMs, lifetimeMs = maxLifetimeMs } = options
+  const date = new Date(nowMs).toISOString().replaceAll(/[-:]|\.\d+/g, '')
+  const query = new URLSearchParams({
+    Action: connectAction,
+    'X-Amz-Algorithm': algorithm,
+    'X-Amz-Credential': [
+      accessKeyId,
+      date.slice(0, 8),
+      region,
+      connectService,
+      'aws4_request',
+    ].join('/'),
+    'X-Amz-Date': date,
+    'X-Amz-Expires': `${lifetimeMs / 1_000}`,
+    ...(sessionToken && { 'X-Amz-Security-Token': sessionToken }),
+    'X-Amz-SignedHeaders': 'host',
+  })
+  const request = { host: `kafka.${region}.amazonaws.com`, query }
+  const signing = { date, region, service: connectService, signedHeaders: ['host'] }
+  query.set(
+    'X-Amz-Signature',
+    signatureOf(httpRequestOf(request), signing, options.secretAccessKey),
+  )
+  return request
+}
+
+export function iamMessageOf({ host, query }: ConnectRequest): string {
+  const fields = [...query].map(([name, value]) => [name.toLowerCase(), value])
+  const head = { version: messageVersion, host, 'user-agent': 'klamm' }
+  return JSON.stringify({ ...head, ...Object.fromEntries(fields) })
+}
+
+/** Undefined if the message is malformed or has another version. */
+export function readIamMessage(message: string): ConnectRequest | undefined {
+  let fields: Readonly<Record<string, unknown>> | null
+  try {
+    fields = JSON.parse(message)
+  } catch {
+    return undefined
+  }
+  const { version, host } = fields ?? {}
+  if (version !== messageVersion || typeof host !== 'string') return undefined
+  const query = new URLSearchParams()
+  for (const name of parameters) {
+    const value = fields?.[name.toLowerCase()]
+    const text = typeof value === 'string' || typeof value === 'number' ? `${value}` : ''
+    if (text !== '') query.set(name, text)
+  }
+  return { host, query }
+}
+
+export function iamTokenOf({ host, query }: ConnectRequest): string {
+  return Buffer.from(`https://${host}/?${query}`).toString('base64url')
+}
+
+/** Undefined if the token is not an encoded URL. */
+export function readIamToken(token: string): ConnectRequest | undefined {
+  const url = URL.parse(Buffer.from(token, 'base64url').toString())
+  if (url === null) return undefined
+  const query = new URLSearchParams(url.search)
+  // AWS's signers add it after signing.
+  query.delete('User-Agent')
+  return { host: url.host, query }
+}

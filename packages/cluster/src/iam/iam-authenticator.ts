@@ -1,0 +1,72 @@
+// IAM authentication as in Amazon MSK: verifies a client's signed request with local access keys,
+// and calls no AWS service. The session ends when the signature expires.
+
+import type { Logger } from '@klamm/base/env'
+import type { CheckToken, TokenChecks } from '@klamm/broker'
+import {
+  type ConnectRequest,
+  connectAction,
+  connectService,
+  httpRequestOf,
+  readIamMessage,
+  readIamToken,
+} from './connect-request.ts'
+import {
+  type AccessKeys,
+  type Rejected,
+  readSignature,
+  rejected,
+  remainingMs,
+  type SignedRequest,
+  type Verified,
+  verifyRequest,
+} from './sigv4.ts'
+
+/** Several times the size of a request with the longest session tokens. */
+const maxTextLength = 32 * 1024
+
+export class IamAuthenticator {
+  readonly #keys: AccessKeys | 'any'
+  readonly #log: Logger
+
+  /** With `any` as the keys, signatures are not verified, and the user is the access key id. */
+  constructor(keys: AccessKeys | 'any', log: Logger) {
+    this.#keys = keys
+    this.#log = log
+  }
+
+  /** The checks of a listener. `checkJwt` gets the bearer tokens that are not IAM's. */
+  checks(checkJwt?: CheckToken): TokenChecks {
+    const checkIamToken = this.#check(readIamToken)
+    return {
+      checkIamMessage: this.#check(readIamMessage),
+      // A JWT has dots, which base64url does not.
+      checkToken: (token, wallMs) =>
+        ((token.includes('.') && checkJwt) || checkIamToken)(token, wallMs),
+    }
+  }
+
+  verify(request: SignedRequest, nowMs: number): Verified | Rejected {
+    const keys = this.#keys
+    if (keys !== 'any') return verifyRequest(request, { keys, services: [connectService], nowMs })
+    const signature = readSignature(request)
+    if ('problem' in signature) return signature
+    const { accessKeyId, region } = signature
+    const validMs = remainingMs(signature, nowMs)
+    if (typeof validMs !== 'number') return validMs
+    return { isValid: true, accessKeyId, user: accessKeyId, region, validMs }
+  }
+
+  #check(read: (text: string) => ConnectRequest | undefined): CheckToken {
+    return async (text, wallMs) => {
+      const request = text.length > maxTextLength ? undefined : read(text)
+      const result =
+        request?.query.get('Action') === connectAction
+          ? this.verify(httpRequestOf(request), wallMs)
+          : rejected('malformed', `the client did not send a signed ${connectAction} request`)
+      if (result.isValid) return { user: result.user, validMs: result.validMs }
+      this.#log.warn('rejected an IAM signature', { reason: result.message })
+      return undefined
+    }
+  }
+}

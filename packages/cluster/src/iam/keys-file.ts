@@ -1,0 +1,144 @@
+// The keys file: access keys in the format of AWS's shared credentials file, with one section per
+// key. An error gives the line number and never the text, since any line may hold a secret.
+
+import { statSync } from 'node:fs'
+import { ConfigError, type Logger } from '@klamm/base/env'
+import { readTextFile } from '@klamm/base/node'
+import type { AccessKey, AccessKeys } from './sigv4.ts'
+
+interface Section {
+  readonly name: string
+  /** The file and line of the header, for messages. */
+  readonly at: string
+  readonly settings: Map<string, { readonly value: string; readonly at: string }>
+}
+
+/** Other settings, such as `region` and `aws_session_token`, are for AWS's tools. */
+const settingNames = ['aws_access_key_id', 'aws_secret_access_key', 'principal']
+
+/** `#` and `;` begin a comment at the start of a line or after a space, as in AWS's SDKs. */
+const comment = /(?:^|\s)[#;].*/
+
+/** Invisible characters, which arrive with copied text. */
+const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
+
+/**
+ * Reads the file now, and again whenever it has changed before a look-up. If it then cannot be
+ * read, the previous keys stay in use. Throws ConfigError.
+ */
+export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): AccessKeys {
+  const read = () => {
+    const onFallback = (warning: string): void => log.warn(warning)
+    return parseKeysFile(readTextFile(path, { fallback: 'windows-1252', onFallback }), path)
+  }
+  let version = versionOf(path)
+  let keys = read()
+  // Only at the start: emptying the file later revokes all keys.
+  if (keys.size === 0) {
+    throw new ConfigError(
+      `${path} has no access keys; add a section [USER] with aws_access_key_id and ` +
+        'aws_secret_access_key',
+    )
+  }
+  return {
+    get(accessKeyId) {
+      const current = versionOf(path)
+      if (current === version) return keys.get(accessKeyId)
+      version = current
+      try {
+        keys = read()
+        log.info('reloaded the keys file', { path, keys: keys.size })
+      } catch (error) {
+        if (!(error instanceof ConfigError)) throw error
+        const reason = error.message
+        log.warn('reloading the keys file failed; the previous keys stay in use', { reason })
+      }
+      return keys.get(accessKeyId)
+    },
+  }
+}
+
+/** Changes with the file's content. Constant for a pipe, which can be read only once. */
+function versionOf(path: string): string {
+  try {
+    const stats = statSync(path, { bigint: true })
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : 'not a file'
+  } catch {
+    return 'missing'
+  }
+}
+
+/** The keys by access key id. `text` has LF line ends. Throws ConfigError. */
+export function parseKeysFile(text: string, path: string): ReadonlyMap<string, AccessKey> {
+  const keys = new Map<string, AccessKey>()
+  for (const section of sectionsOf(text, path)) {
+    const key = keyOf(section)
+    const { secretAccessKey, user } = keys.get(key.accessKeyId) ?? key
+    if (secretAccessKey !== key.secretAccessKey || user !== key.user) {
+      throw new ConfigError(
+        `${section.at}: an earlier section has the same aws_access_key_id with another secret ` +
+          'or principal; remove one of them',
+      )
+    }
+    keys.set(key.accessKeyId, key)
+  }
+  return keys
+}
+
+function sectionsOf(text: string, path: string): readonly Section[] {
+  const sections: Section[] = []
+  for (const [i, written] of text.split('\n').entries()) {
+    const line = written.replace(comment, '').trim()
+    const at = `${path}: line ${i + 1}`
+    if (line === '') continue
+    if (line.startsWith('[') && line.endsWith(']')) {
+      // ~/.aws/config writes `[profile NAME]`.
+      const name = line.slice(1, -1).trim()
+      sections.push({ name: unquoted(name.replace(/^profile\s+/, '')), at, settings: new Map() })
+      continue
+    }
+    const separator = line.search(/[=:]/)
+    const name = line.slice(0, separator).trim().toLowerCase()
+    const settings = sections.at(-1)?.settings
+    if (separator < 0 || settings === undefined || !/^[\w.-]+$/.test(name)) {
+      const expected = settings === undefined ? '' : ' or a setting such as aws_access_key_id = …'
+      throw new ConfigError(`${at} must be a section header such as [alice]${expected}`)
+    }
+    if (!settingNames.includes(name)) continue
+    const value = unquoted(line.slice(separator + 1).trim())
+    if ((settings.get(name)?.value ?? value) !== value) {
+      throw new ConfigError(`${at}: ${name} is set twice; give each key a section of its own`)
+    }
+    settings.set(name, { value, at })
+  }
+  return sections
+}
+
+function keyOf({ name, at, settings }: Section): AccessKey {
+  const required = (setting: string, form: RegExp, rule: string): string => {
+    const found = settings.get(setting)
+    if (found === undefined) throw new ConfigError(`${at}: the section has no ${setting}`)
+    if (!form.test(found.value)) throw new ConfigError(`${found.at}: ${setting} must be ${rule}`)
+    return found.value
+  }
+  const accessKeyId = required(
+    'aws_access_key_id',
+    /^[\w.@-]{1,128}$/,
+    '1 to 128 letters, digits and characters of _.@-',
+  )
+  const secretAccessKey = required(
+    'aws_secret_access_key',
+    /^[!-~]{1,256}$/,
+    '1 to 256 ASCII characters without spaces',
+  )
+  const principal = settings.get('principal') ?? { value: name, at }
+  const user = principal.value.replace(/^user\s*:\s*/i, '')
+  if (user === '' || user.length > 2_048 || invisible.test(user)) {
+    throw new ConfigError(`${principal.at}: the user name must be 1 to 2048 visible characters`)
+  }
+  return { accessKeyId, secretAccessKey, user }
+}
+
+function unquoted(value: string): string {
+  return /^(["']).*\1$/.test(value) ? value.slice(1, -1) : value
+}
