@@ -69,9 +69,10 @@ export function manifestIn(path: string): Manifest {
   return JSON.parse(readFile(join(path, 'package.json'))) as Manifest
 }
 
-/** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. */
+/** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. `./internal` is left out. */
 export function entriesOf(path: string): Inputs {
-  const entries = Object.entries(manifestIn(path).exports ?? {})
+  const { './internal': _internal, ...exports } = manifestIn(path).exports ?? {}
+  const entries = Object.entries(exports)
   return Object.fromEntries(
     entries.map(([subpath, file]) => [subpath.slice(2) || 'index', join(path, file)]),
   )

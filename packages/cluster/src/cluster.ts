@@ -5,6 +5,7 @@ import { type Address, ConfigError, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
 import { InProcessNetwork } from './clients/in-process.ts'
+import { type LocalAccess, localAccessOf } from './clients/local-access.ts'
 import { OpenClients } from './clients/open-clients.ts'
 import { type SocketFactory, socketFactoryOn } from './clients/process-socket.ts'
 import { checkPositive, checkText } from './faults/checks.ts'
@@ -162,10 +163,16 @@ export class Cluster implements AsyncDisposable {
     throw new ConfigError('the clock can only be advanced in inline mode: set mode to inline')
   }
 
-  /** The metrics of all brokers in Prometheus' text format, to serve from your own HTTP server. */
-  async metrics(): Promise<string> {
+  /** @internal For the console. */
+  localAccess(): LocalAccess {
+    return localAccessOf([...this.#options.values()])
+  }
+
+  /** The metrics of all brokers in Prometheus' text format. `topic` omits partitions' series. */
+  async metrics(options?: { readonly level?: 'partition' | 'topic' }): Promise<string> {
     const { metricsText } = await import('./metrics/exposition.ts')
-    return metricsText((await this.#states()).flatMap(({ report }) => report ?? []))
+    const reports = (await this.#states()).flatMap(({ report }) => report ?? [])
+    return metricsText(reports, options?.level)
   }
 
   /**

@@ -1,3 +1,5 @@
-// @klamm/console: the web console.
+// @klamm/console: the web console, on a port of its own or as a request handler.
 
-export type { ConsoleEnv } from './server/context.ts'
+export { createConsole, type WebConsole } from './server/console.ts'
+export { type ConsoleServer, type ConsoleServerOptions, startConsole } from './server/listen.ts'
+export type { ConsoleOptions } from './server/options.ts'

@@ -3,6 +3,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { Admin, Kafka } from '@klamm/client'
+import type { ClientCore } from '@klamm/client/internal'
 
 /** Route files export a `new Hono<ConsoleEnv>()` with paths relative to /api/v1. */
 export interface ConsoleEnv {
@@ -20,11 +21,13 @@ export interface UserContext {
   readonly kafka: Kafka
   /** Shared by the user's requests: do not close it. */
   readonly admin: Admin
+  /** The connections and metadata of `admin`. */
+  readonly core: ClientCore
   readonly clock: Clock
   /**
    * Returns the result of `load`, or one that is at most `maxAgeMs` old. Concurrent requests share
-   * one load, so it gets options of its own. Failures are not cached, and every successful request
-   * other than GET clears the cache.
+   * one load, so it gets options of its own. Failures are not cached, and every request other than
+   * GET clears the cache.
    */
   cached<T>(key: string, maxAgeMs: number, load: (call: CallOptions) => Promise<T>): Promise<T>
   /**

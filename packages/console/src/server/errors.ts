@@ -46,6 +46,15 @@ export function isDenied(error: unknown): boolean {
   return KafkaError.is(error) && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
+/** For `catch`: a page that can do without a result shows none if Kafka does not return it. */
+export function unlessKafkaError(error: unknown): undefined {
+  const isEnded = KafkaError.is(error) && endsRequest.includes(error.code)
+  if (!KafkaError.is(error) || isEnded) throw error
+  return undefined
+}
+
+const endsRequest = ['SASL_AUTHENTICATION_FAILED', 'ERR_CLOSED', 'ERR_ABORTED']
+
 function kafkaStatus(error: KafkaError): ContentfulStatusCode {
   const { code } = error
   if (isDenied(error)) return 403

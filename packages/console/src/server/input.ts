@@ -1,8 +1,10 @@
 // Reads and validates the query and the body of a request. Invalid input is an INVALID_REQUEST.
 
+import { Buffer } from 'node:buffer'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { ApiError } from './errors.ts'
+import { maxBodyBytes } from './limits.ts'
 
 /** A query parameter with a decimal integer. */
 export function integerParameter(min: number, max = Number.MAX_SAFE_INTEGER) {
@@ -25,8 +27,23 @@ export function queryOf<S extends z.ZodType>(c: Context, schema: S): z.output<S>
   return checked(schema, Object.fromEntries(given), 'the query')
 }
 
-export async function bodyOf<S extends z.ZodType>(c: Context, schema: S): Promise<z.output<S>> {
-  return checked(schema, parseJson(await c.req.text(), 'the request body'), 'the request body')
+export async function bodyOf<S extends z.ZodType>(
+  c: Context,
+  schema: S,
+  maxBytes = maxBodyBytes,
+): Promise<z.output<S>> {
+  const what = 'the request body'
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  // Cancelling the stream would close the connection before the error is sent.
+  for await (const chunk of c.req.raw.body?.values({ preventCancel: true }) ?? []) {
+    bytes += chunk.length
+    if (bytes > maxBytes) {
+      throw new ApiError('BODY_TOO_LARGE', `${what} must have at most ${maxBytes} bytes`)
+    }
+    chunks.push(chunk)
+  }
+  return checked(schema, parseJson(Buffer.concat(chunks).toString(), what), what)
 }
 
 export function parseJson(text: string, what: string): unknown {

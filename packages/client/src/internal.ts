@@ -1,0 +1,14 @@
+// @klamm/client/internal: parts of the client that other packages of this repository build on.
+// It is not an entry point of the built packages.
+
+export { Admin } from './admin/admin.ts'
+export { settleMany } from './admin/call.ts'
+export { requestLeaders } from './admin/leaders.ts'
+export { errorOf } from './admin/results.ts'
+export {
+  type FetchedBatch,
+  type FetchedRecords,
+  fetchedRecords,
+} from './consumer/fetch/core/fetched-batches.ts'
+export type { ClientCore } from './core.ts'
+export type { TopicInfo } from './metadata/topic-info.ts'

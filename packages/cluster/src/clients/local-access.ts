@@ -1,0 +1,73 @@
+// How a cluster restricts its clients, and how a program in the cluster's own process logs in as
+// one of its users. In-process connections cannot do that: they always act as the owner.
+
+import { addressText, type Network, NetworkError } from '@klamm/base/env'
+import { SocketNetwork } from '@klamm/base/node'
+import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
+import type { KafkaOptions, PasswordSasl } from '@klamm/client'
+import { isLoopback } from '../config/listeners.ts'
+import type { NodeOptions } from '../node/node-options.ts'
+
+export interface LocalAccess {
+  /** False if other hosts can connect to a broker. */
+  readonly isLoopbackOnly: boolean
+  /** True if clients authenticate or the static config enforces ACLs. */
+  readonly isRestricted: boolean
+  /** Undefined unless a listener accepts passwords. */
+  readonly login: PasswordLogin | undefined
+}
+
+export interface PasswordLogin {
+  readonly mechanism: PasswordSasl['mechanism']
+  readonly options: Pick<KafkaOptions, 'brokers' | 'env'>
+}
+
+/** In order of preference. */
+const mechanisms = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
+
+export function localAccessOf(nodes: readonly NodeOptions[]): LocalAccess {
+  const config = new Map(nodes[0]?.config)
+  const listeners = nodes.flatMap(node => node.listeners)
+  const authenticates = ({ name, protocol }: ListenerPlan): boolean =>
+    protocol.startsWith('SASL_') ||
+    (protocol === 'SSL' && listenerValue(config, name, 'ssl.client.auth') !== 'none')
+  const logins = mechanisms.flatMap(mechanism =>
+    (nodes[0]?.listeners ?? []).flatMap(({ name, protocol }) => {
+      const enabled = listenerValue(config, name, 'sasl.enabled.mechanisms') ?? ''
+      const names = enabled.toLowerCase().split(/[,\s]+/)
+      if (!protocol.startsWith('SASL_') || !names.includes(mechanism)) return []
+      return [{ mechanism, options: optionsFor(listeners.filter(each => each.name === name)) }]
+    }),
+  )
+  return {
+    isLoopbackOnly: listeners.every(({ host }) => isLoopback(host)),
+    isRestricted: listeners.some(authenticates) || Boolean(config.get('authorizer.class.name')),
+    login: logins[0],
+  }
+}
+
+/** Connects to the addresses that the brokers are bound to, whichever they advertise. */
+function optionsFor(listeners: readonly ListenerPlan[]): PasswordLogin['options'] {
+  const bound = listeners.map(({ host, port, advertised }) => ({
+    advertised: { host: advertised?.host ?? host, port: advertised?.port || port },
+    local: {
+      host: host === '::' ? '::1' : ['', '0.0.0.0'].includes(host) ? '127.0.0.1' : host,
+      port,
+    },
+  }))
+  // The connection does not leave this machine, and the certificate names the advertised host.
+  const isTls = listeners[0]?.protocol === 'SASL_SSL'
+  const sockets = new SocketNetwork(isTls ? { tlsConnect: { rejectUnauthorized: false } } : {})
+  const network: Network = {
+    listen: (address, onStream) => sockets.listen(address, onStream),
+    async connect(address, signal) {
+      const found = bound.find(({ advertised: { host, port } }) => {
+        return address.kind === 'tcp' && address.host === host && address.port === port
+      })
+      if (found !== undefined) return await sockets.connect({ kind: 'tcp', ...found.local }, signal)
+      throw new NetworkError('refused', `this cluster has no broker at ${addressText(address)}`)
+    },
+  }
+  const brokers = bound.map(({ advertised }) => addressText({ kind: 'tcp', ...advertised }))
+  return { brokers, env: { network } }
+}

@@ -1,0 +1,121 @@
+// The HTTP application: the order of the checks that every request passes, and the routes.
+
+import { Buffer } from 'node:buffer'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { getRequestListener } from '@hono/node-server'
+import type { Logger } from '@klamm/base/env'
+import { createLogger, linesTo, nodeClock, standardError } from '@klamm/base/node'
+import { KafkaError } from '@klamm/client'
+import { type Context, Hono, type MiddlewareHandler } from 'hono'
+import { getPath } from 'hono/utils/url'
+import type { ConsoleEnv } from './context.ts'
+import { ApiError, failureOf } from './errors.ts'
+import { checkHost, checkOrigin, rejectChanges, securityHeaders } from './guards.ts'
+import { callTimeoutMs } from './limits.ts'
+import type { Settings } from './options.ts'
+import { apiRoutes } from './routes/index.ts'
+import { sessionRoutes } from './routes/session.ts'
+import { type Mount, Sessions } from './sessions.ts'
+import { uiRoutes } from './ui-routes.ts'
+
+interface AppEnv extends ConsoleEnv {
+  readonly Bindings: Mount
+}
+
+/** What Express and Connect add to a request. */
+interface FrameworkRequest extends IncomingMessage {
+  readonly originalUrl?: string
+  readonly baseUrl?: string
+  readonly body?: unknown
+  rawBody?: Buffer
+}
+
+export class App {
+  readonly #settings: Settings
+  readonly #log: Logger
+  readonly #sessions: Sessions
+  readonly #hono = new Hono<AppEnv>({ getPath: (_request, options) => options?.env?.path ?? '' })
+  readonly #listener = getRequestListener(
+    (request, { incoming }) => {
+      // Express removes its mount path from `url`.
+      const { originalUrl, baseUrl = '' } = incoming as FrameworkRequest
+      const path = originalUrl?.startsWith('/') ? originalUrl.split('?', 1)[0] : undefined
+      return this.#serve(request, path ?? getPath(request), baseUrl)
+    },
+    // The globals `Request` and `Response` belong to the embedding service.
+    { overrideGlobalObjects: false },
+  )
+
+  constructor(settings: Settings, isClosed: () => boolean) {
+    const { logger, allowedHosts = [] } = settings
+    this.#settings = settings
+    this.#log = createLogger({ destination: logger ? linesTo(logger) : standardError })
+    this.#sessions = new Sessions(settings, nodeClock)
+    this.#hono
+      .use(securityHeaders, checkHost(allowedHosts), async (_c, next) => {
+        if (isClosed()) throw new ApiError('CLOSED', 'the console was closed')
+        await next()
+      })
+      .use('/api/*', checkOrigin(allowedHosts))
+      .route('/api/v1', sessionRoutes(settings, this.#sessions))
+      .use('/api/*', this.#authenticate, rejectChanges(settings.readOnly === true))
+      .route('/api/v1', apiRoutes(settings, this.#log))
+      .route('/', uiRoutes(this.#sessions))
+      .notFound(c => {
+        const message = `the console has nothing at ${c.req.method} ${c.env.fullPath}`
+        return this.#respond(new ApiError('NOT_FOUND', message), c)
+      })
+      .onError((error, c) => this.#respond(error, c))
+  }
+
+  async fetch(request: Request): Promise<Response> {
+    return await this.#serve(request, getPath(request), '')
+  }
+
+  async handle(request: FrameworkRequest, response: ServerResponse): Promise<void> {
+    // A body parser of the service has already read the stream.
+    if (request.readableEnded && request.body !== undefined) {
+      const { body } = request
+      const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
+      request.rawBody = Buffer.from(isRaw ? body : JSON.stringify(body))
+    }
+    await this.#listener(request, response)
+  }
+
+  close(): Promise<void> {
+    return this.#sessions.close()
+  }
+
+  #serve(request: Request, fullPath: string, mountPath: string): Response | Promise<Response> {
+    const basePath = this.#settings.basePath ?? mountPath
+    const isBelow = fullPath === basePath || fullPath.startsWith(`${basePath}/`)
+    // No route has the path `/-/`.
+    const path = isBelow ? fullPath.slice(basePath.length) || '/' : '/-/'
+    return this.#hono.fetch(request, { basePath, fullPath, path })
+  }
+
+  readonly #authenticate: MiddlewareHandler<AppEnv> = async (c, next) => {
+    const user = this.#sessions.require(c).open()
+    c.set('context', {
+      ...user.context,
+      isReadOnly: this.#settings.readOnly === true,
+      call: { signal: c.req.raw.signal, timeoutMs: callTimeoutMs },
+    })
+    await next()
+    // A failed change may have been applied in part.
+    if (c.req.method !== 'GET') user.clearCache()
+  }
+
+  async #respond(thrown: Error, c: Context<AppEnv>): Promise<Response> {
+    const isRejected = KafkaError.is(thrown) && thrown.code === 'SASL_AUTHENTICATION_FAILED'
+    const isLoggedOut = isRejected && (await this.#sessions.logOut(c))
+    const message = 'the cluster no longer accepts your password: log in again'
+    const { status, error } = failureOf(
+      isLoggedOut ? new ApiError('LOGIN_REQUIRED', message) : thrown,
+    )
+    if (error.code === 'INTERNAL' && !c.req.raw.signal.aborted) {
+      this.#log.error('a request to the console failed', { path: c.env.path, error: thrown })
+    }
+    return c.json({ error }, status)
+  }
+}

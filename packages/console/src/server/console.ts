@@ -1,0 +1,47 @@
+// The console as a request handler. Its code and the client are loaded by the first request, so a
+// console that is not visited costs no start-up time, no connections and no timers.
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { App } from './app.ts'
+import { type ConsoleOptions, settingsOf } from './options.ts'
+
+export interface WebConsole extends AsyncDisposable {
+  /** Visitors open the console with `?token=` and this; undefined with `token: false`. */
+  readonly token: string | undefined
+  /** Handles a request of `node:http`, Express or Connect. Never rejects. */
+  readonly handler: (request: IncomingMessage, response: ServerResponse) => Promise<void>
+  /** Handles a request of a framework with the Fetch API, such as Hono or Next.js. */
+  readonly fetch: (request: Request) => Promise<Response>
+  /** Ends the tails and closes the connections to the brokers. Later requests get status 503. */
+  close(): Promise<void>
+}
+
+/** Does not connect. Throws ConfigError if an option is invalid. */
+export function createConsole(options: ConsoleOptions): WebConsole {
+  const settings = settingsOf(options)
+  let loading: Promise<App> | undefined
+  let isClosed = false
+  const app = (): Promise<App> => {
+    loading ??= import('./app.ts').then(({ App }) => new App(settings, () => isClosed))
+    return loading
+  }
+  const close = async (): Promise<void> => {
+    isClosed = true
+    await (await loading)?.close()
+  }
+  return {
+    token: settings.token,
+    async handler(request, response) {
+      try {
+        await (await app()).handle(request, response)
+      } catch (error) {
+        // The console's code did not load. A server would crash on a rejected handler.
+        if (!response.headersSent) response.writeHead(500, { 'content-type': 'text/plain' })
+        response.end(`the console failed to load: ${error}\n`)
+      }
+    },
+    fetch: async request => await (await app()).fetch(request),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}

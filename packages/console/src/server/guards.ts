@@ -1,0 +1,84 @@
+// The checks that protect the console from other web pages, and read-only mode.
+
+import { isIP } from 'node:net'
+import type { Context, MiddlewareHandler } from 'hono'
+import { ApiError } from './errors.ts'
+
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join('; ')
+
+const headers = {
+  'content-security-policy': contentSecurityPolicy,
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'cross-origin-opener-policy': 'same-origin',
+}
+
+export const securityHeaders: MiddlewareHandler = async (c, next) => {
+  await next()
+  for (const [name, value] of Object.entries(headers)) c.res.headers.set(name, value)
+  if (!c.res.headers.has('cache-control')) c.res.headers.set('cache-control', 'no-store')
+}
+
+/** The host and port that the browser addressed. */
+export function hostOf(c: Pick<Context, 'req'>): string {
+  return (c.req.header('host') ?? new URL(c.req.url).host).toLowerCase()
+}
+
+/**
+ * Guards against DNS rebinding: a web page can point its own host name at this machine, but it
+ * cannot choose the Host header.
+ */
+export function checkHost(allowedHosts: readonly string[]): MiddlewareHandler {
+  return async (c, next) => {
+    const host = hostOf(c)
+    const name = host.replace(/:\d+$/, '')
+    const isOwn = name === 'localhost' || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
+    if (isOwn || allowedHosts.includes(name) || allowedHosts.includes(host)) return await next()
+    const advice = 'add it to allowedHosts (--allowed-host)'
+    throw new ApiError('FORBIDDEN', `the console is not served as '${name}': ${advice}`)
+  }
+}
+
+/**
+ * Guards against cross-site request forgery. SameSite cookies are not enough, because all ports of
+ * a host are the same site.
+ */
+export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler {
+  return async (c, next) => {
+    const origin = c.req.header('origin')
+    const host = origin?.replace(/^https?:\/\//, '').toLowerCase()
+    const site = c.req.header('sec-fetch-site') ?? 'none'
+    const isOwn = host === undefined || host === hostOf(c) || allowedHosts.includes(host)
+    if (!isOwn || (site !== 'none' && site !== 'same-origin')) {
+      const message = `the console accepts requests only from its own pages, got one from ${origin ?? 'another origin'}`
+      throw new ApiError('FORBIDDEN', message)
+    }
+    // POST is the only method with a body that a page can send elsewhere without a preflight.
+    const type = c.req.header('content-type') ?? ''
+    if (c.req.method === 'POST' && !/^application\/json\s*(?:;|$)/i.test(type)) {
+      throw new ApiError('INVALID_REQUEST', `Content-Type must be application/json, got '${type}'`)
+    }
+    await next()
+  }
+}
+
+/** The only place that enforces read-only mode: routes that change anything do not use GET. */
+export function rejectChanges(isReadOnly: boolean): MiddlewareHandler {
+  return async (c, next) => {
+    if (isReadOnly && c.req.method !== 'GET' && c.req.method !== 'HEAD') {
+      throw new ApiError('READ_ONLY', 'the console is in read-only mode, and changes nothing')
+    }
+    await next()
+  }
+}

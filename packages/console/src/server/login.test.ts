@@ -1,0 +1,142 @@
+// The console on a cluster with users: logins, and what ACLs let each user see and do.
+
+import { startTestCluster, type TestCluster } from '@klamm/cluster/testing'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { createConsole } from '../index.ts'
+import { TestBrowser, type TestConsole, testConsole } from './testing/test-console.ts'
+
+let cluster: TestCluster
+let root: TestConsole
+
+const config = { 'super.users': 'User:root', 'connection.failed.authentication.delay.ms': 0 }
+
+beforeAll(async () => {
+  cluster = await startTestCluster({
+    zones: 1,
+    logLevel: 'silent',
+    users: ['root', 'bob'].map(name => ({ name, password: `secret of ${name}` })),
+    config,
+    topics: { open: { messages: [{ value: 'a' }] }, hidden: { messages: [{ value: 'b' }] } },
+  })
+  root = await testConsole({ cluster, faults: true })
+  await logIn(root, 'root')
+})
+
+afterAll(async () => {
+  await root[Symbol.asyncDispose]()
+  await cluster.close()
+})
+
+function logIn(browser: TestBrowser, username: string, password = `secret of ${username}`) {
+  return browser.post('/session', { username, password })
+}
+
+async function visitor(): Promise<TestBrowser> {
+  const browser = new TestBrowser(root.url)
+  await browser.fetch(root.url)
+  return browser
+}
+
+const acl = {
+  principal: 'User:bob',
+  permission: 'allow',
+  operation: 'describe',
+  resourceType: 'topic',
+  resourceName: 'open',
+  patternType: 'literal',
+  host: '*',
+}
+
+test('a visitor needs the token and a password, and logging out ends the session', async () => {
+  expect((await logIn(new TestBrowser(root.url), 'bob')).body.error.code).toBe('TOKEN_REQUIRED')
+  const bob = await visitor()
+  expect(await bob.get('/session')).toMatchObject({ needs: 'login' })
+  expect((await bob.request('GET', '/topics')).body.error.code).toBe('LOGIN_REQUIRED')
+  expect(await logIn(bob, 'bob', 'wrong')).toMatchObject({
+    status: 401,
+    body: { error: { code: 'LOGIN_FAILED' } },
+  })
+  expect((await logIn(bob, 'bob')).body).toMatchObject({ needs: null, user: 'bob' })
+  const copied = new Map(bob.cookies)
+  expect((await bob.request('DELETE', '/session')).body).toMatchObject({ needs: 'login' })
+  for (const [name, value] of copied) bob.cookies.set(name, value)
+  expect((await bob.request('GET', '/topics')).status).toBe(401)
+})
+
+test("a user's ACLs apply to lists, records, metrics and faults, and changes are audited", async () => {
+  expect((await root.post('/acls', acl)).status).toBe(201)
+  expect(await root.get('/acls', { search: 'BOB' })).toMatchObject({
+    isEnforced: true,
+    items: [acl],
+  })
+  const bob = await visitor()
+  expect((await logIn(bob, 'bob')).body.canInjectFaults).toBe(false)
+  expect((await root.get('/topics')).total).toBeGreaterThanOrEqual(2)
+  expect((await bob.get('/topics')).items).toMatchObject([
+    { name: 'open', records: 1, sizeBytes: null },
+  ])
+  expect(await bob.get('/overview')).toMatchObject({
+    topics: 1,
+    controllerId: null,
+    health: { status: 'healthy' },
+  })
+  for (const path of ['/topics/hidden', '/topics/open/messages', '/acls', '/users', '/faults']) {
+    expect((await bob.request('GET', path)).status, path).toBe(403)
+  }
+  expect((await bob.request('GET', '/topics/open/tail')).body).toContain(
+    'TOPIC_AUTHORIZATION_FAILED',
+  )
+  expect((await bob.post('/topics/open/messages', { value: null })).status).toBe(403)
+  expect((await bob.post('/faults', { action: 'kill', brokerId: 1 })).status).toBe(403)
+  expect((await bob.get('/series')).source).toBe('protocol')
+  expect((await root.get('/series')).source).toBe('metrics')
+  expect((await root.get('/session')).canInjectFaults).toBe(true)
+
+  expect((await bob.post('/topics', { name: 'of-bob' })).status).toBe(403)
+  const audited = async () =>
+    (await root.get('/topics/__audit_log/messages', { search: 'of-bob' })).items[0]?.value.text
+  await expect.poll(audited).toMatch(/"user":"User:bob".*"client":"klamm-console"/)
+
+  const { host: _host, ...partial } = acl
+  expect((await root.request('DELETE', '/acls', partial)).status).toBe(400)
+  expect((await root.request('DELETE', '/acls', acl)).status).toBe(200)
+  expect((await root.request('DELETE', '/acls', acl)).status).toBe(404)
+})
+
+test('a deleted user is logged out at their next connection', async () => {
+  const name = '../carol <b>'
+  expect((await root.request('PUT', '/users', { name, password: 'p' })).status).toBe(200)
+  const mechanisms = ['scram-sha-256', 'scram-sha-512']
+  expect((await root.get('/users', { search: 'carol' })).items).toEqual([{ name, mechanisms }])
+  await root.post('/acls', { ...acl, principal: `User:${name}`, operation: 'read' })
+  const carol = await visitor()
+  await logIn(carol, name, 'p')
+  await root.request('DELETE', `/users?name=${encodeURIComponent(name)}`)
+  expect((await carol.request('GET', '/topics/open/messages')).body.error.code).toBe(
+    'LOGIN_REQUIRED',
+  )
+  expect(await carol.get('/session')).toMatchObject({ needs: 'login' })
+})
+
+test('users log in to any cluster with the options of a client', async () => {
+  const kafka = { brokers: cluster.bootstrapServers }
+  await using web = await testConsole({
+    kafka,
+    login: 'scram-sha-256',
+    token: false,
+    readOnly: true,
+  })
+  expect((await logIn(web, 'root')).body).toMatchObject({ user: 'root', isReadOnly: true })
+  expect((await web.get('/topics/hidden/messages')).items).toMatchObject([{ value: { text: 'b' } }])
+})
+
+test("a cluster with ACLs but no passwords gives the owner's access only on request", async () => {
+  const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+  await using other = await startTestCluster({
+    zones: 1,
+    config: { 'authorizer.class.name': authorizer },
+  })
+  expect(() => createConsole({ cluster: other })).toThrow('login: false')
+  await using web = await testConsole({ cluster: other, login: false })
+  expect(await web.get('/acls')).toMatchObject({ isEnforced: true })
+})

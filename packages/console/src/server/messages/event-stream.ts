@@ -1,0 +1,67 @@
+// Sends the events of a tail as server-sent events, one whenever the browser has room for it.
+
+import { Buffer } from 'node:buffer'
+import type { UnderlyingSource } from 'node:stream/web'
+import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
+import { failureOf } from '../errors.ts'
+import type { TailEvent } from './tail.ts'
+
+export interface EventStream {
+  /** The signal aborts when the stream ends. */
+  readonly events: (signal: AbortSignal) => AsyncIterator<TailEvent, void>
+  readonly clock: Clock
+  readonly maxMs: number
+  /** Ends the stream, also if the browser does not read it. */
+  readonly closed: AbortSignal
+  /** Called once. */
+  readonly onEnd: () => void
+  readonly log: Logger
+}
+
+export function eventStream(options: EventStream): ReadableStream<Uint8Array> {
+  const { clock, maxMs, closed, onEnd, log } = options
+  const abort = new AbortController()
+  const deadline = new Deadline(clock, maxMs, 'the tail', closed)
+  const events = options.events(abort.signal)
+  const release = (): void => {
+    if (abort.signal.aborted) return
+    abort.abort()
+    deadline[Symbol.dispose]()
+    onEnd()
+  }
+  const send = (to: ReadableStreamDefaultController<Uint8Array>, event: TailEvent): void => {
+    if (abort.signal.aborted) return
+    // JSON has no raw line ends, so a record cannot forge an event.
+    to.enqueue(Buffer.from(`event: ${event.name}\ndata: ${JSON.stringify(event.data)}\n\n`))
+    if (event.name === 'messages') return
+    release()
+    to.close()
+  }
+  const ended: TailEvent = {
+    name: 'failure',
+    data: { error: { code: 'CLOSED', message: 'the session has ended' } },
+  }
+  const source: UnderlyingSource<Uint8Array> = {
+    start(controller) {
+      const { signal } = deadline
+      const end = (): void => {
+        const isTimeUp = signal.reason instanceof TimeoutError
+        send(controller, isTimeUp ? { name: 'end', data: { stoppedBy: 'time' } } : ended)
+      }
+      if (signal.aborted) end()
+      else signal.addEventListener('abort', end)
+    },
+    async pull(controller) {
+      try {
+        send(controller, (await events.next()).value ?? ended)
+      } catch (thrown) {
+        if (abort.signal.aborted) return
+        const { error } = failureOf(thrown)
+        if (error.code === 'INTERNAL') log.error('a tail of the console failed', { error: thrown })
+        send(controller, { name: 'failure', data: { error } })
+      }
+    },
+    cancel: release,
+  }
+  return new ReadableStream(source, { highWaterMark: 0 })
+}

@@ -1,0 +1,172 @@
+// The progress of a search in one partition, forwards or backwards. It performs no I/O: the caller
+// alternates between `nextFetch` and `receive`, `decodeBatch`, and `take`.
+//
+// Kafka can only read forwards. To read backwards, a scan fetches a window of offsets that ends at
+// its position. A window that does not fit in one fetch is dropped and tried again smaller.
+
+import type { FetchedBatch } from '@klamm/client/internal'
+import { RecordsError, readRecords, type StoredRecord } from '@klamm/protocol'
+import type { Fetched } from './fetch.ts'
+
+/** What remains to be read; enough to continue in a later request. */
+export interface Remainder {
+  readonly partition: number
+  readonly start: number
+  /** Exclusive. */
+  readonly end: number
+  /** The number of offsets in the next backward window. */
+  readonly window: number
+  readonly fetchBytes: number
+}
+
+export interface ScanOptions {
+  readonly isBackwards: boolean
+  /** The most records that the caller will take. */
+  readonly limit: number
+  readonly isMatch: (record: StoredRecord) => boolean
+  /** Counts the work done. */
+  readonly scanned: { records: number; bytes: number }
+  readonly warn: (message: string) => void
+}
+
+const maxFetchBytes = 1024 * 1024
+
+/** About what a record costs besides its key and value. */
+const recordBytes = 32
+
+export class PartitionScan {
+  readonly partition: number
+  readonly #options: ScanOptions
+  #start: number
+  #end: number
+  #window: number
+  #fetchBytes: number
+  /** Fetched but not decoded, the next one last. */
+  #batches: FetchedBatch[] = []
+  /** The matches of the current batch, the next one last. */
+  #matches: StoredRecord[] = []
+  /** The position after the last of `#matches`; undefined if the batch has more matches. */
+  #afterMatches: number | undefined
+  /** Where the backward window starts. */
+  #windowStart = 0
+
+  constructor(remainder: Remainder, options: ScanOptions) {
+    this.partition = remainder.partition
+    this.#options = options
+    this.#start = remainder.start
+    this.#end = remainder.end
+    this.#window = remainder.window
+    this.#fetchBytes = remainder.fetchBytes
+  }
+
+  get remainder(): Remainder {
+    const { partition } = this
+    return {
+      partition,
+      start: this.#start,
+      end: this.#end,
+      window: this.#window,
+      fetchBytes: this.#fetchBytes,
+    }
+  }
+
+  /** What the caller has to do before `next` is known. */
+  get needs(): 'fetch' | 'decode' | 'nothing' {
+    if (this.#matches.length > 0 || this.isDone) return 'nothing'
+    return this.#batches.length > 0 ? 'decode' : 'fetch'
+  }
+
+  get isDone(): boolean {
+    return this.#start >= this.#end
+  }
+
+  get next(): StoredRecord | undefined {
+    return this.#matches.at(-1)
+  }
+
+  nextFetch(): { readonly offset: number; readonly maxBytes: number } {
+    this.#windowStart = Math.max(this.#start, this.#end - this.#window)
+    const offset = this.#options.isBackwards ? this.#windowStart : this.#start
+    return { offset, maxBytes: this.#fetchBytes }
+  }
+
+  receive({ batches, bytes, partialBatchBytes, problem, endOffset }: Fetched): void {
+    const { isBackwards, scanned, warn } = this.#options
+    scanned.bytes += bytes
+    const reached = batches.at(-1)?.nextOffset
+    this.#fetchBytes = Math.max(this.#fetchBytes, partialBatchBytes)
+    if (reached === undefined) {
+      if (problem !== undefined) warn(`partition ${this.partition} is unreadable: ${problem}`)
+      if (problem !== undefined) this.skipTo(this.#end)
+      // The log was truncated, or the new leader has not caught up yet.
+      this.#end = Math.min(this.#end, endOffset < 0 ? this.#end : endOffset)
+      return
+    }
+    const canGrow = this.#fetchBytes < maxFetchBytes
+    if (!isBackwards) this.#batches = batches.toReversed()
+    else if (reached >= this.#end) {
+      const isInside = (_: FetchedBatch, i: number): boolean =>
+        (batches[i - 1]?.nextOffset ?? this.#windowStart) < this.#end
+      this.#batches = batches.filter(isInside)
+      const used = this.#batches.reduce((sum, batch) => sum + (batch.bytes?.length ?? 0), 0)
+      if (used < this.#fetchBytes / 2) this.#window *= used < this.#fetchBytes / 8 ? 4 : 2
+    } else this.#window = Math.max(1, Math.floor(0.75 * (reached - this.#windowStart)))
+    if (canGrow) this.#fetchBytes = Math.min(maxFetchBytes, 2 * this.#fetchBytes)
+  }
+
+  /** The log now starts at this offset. */
+  skipTo(offset: number): void {
+    this.#start = Math.max(this.#start, offset)
+  }
+
+  decodeBatch(): void {
+    const batch = this.#batches.pop()
+    if (batch === undefined) return
+    const { isBackwards, limit } = this.#options
+    const found = this.#matchesIn(batch)
+    const before = this.#batches.at(-1)?.nextOffset ?? this.#windowStart
+    const boundary = isBackwards
+      ? Math.min(before, batch.header?.baseOffset ?? before)
+      : batch.nextOffset
+    this.#afterMatches = found.length >= limit ? undefined : boundary
+    this.#matches = isBackwards ? found.slice(-limit) : found.reverse()
+    if (found.length === 0) this.#moveTo(boundary)
+  }
+
+  take(): StoredRecord | undefined {
+    const record = this.#matches.pop()
+    if (record === undefined) return undefined
+    const after = this.#options.isBackwards ? record.offset : record.offset + 1
+    this.#moveTo(this.#matches.length === 0 ? (this.#afterMatches ?? after) : after)
+    return record
+  }
+
+  #moveTo(offset: number): void {
+    if (this.#options.isBackwards) this.#end = Math.min(this.#end, offset)
+    else this.skipTo(offset)
+  }
+
+  /** Forwards the first `limit` matches; backwards at least the last `limit`. */
+  #matchesIn({ bytes, header }: FetchedBatch): StoredRecord[] {
+    const { isBackwards, limit, isMatch, scanned, warn } = this.#options
+    let found: StoredRecord[] = []
+    if (bytes === undefined) return found
+    let openedBytes = 0
+    try {
+      for (const record of readRecords(bytes, header)) {
+        openedBytes += recordBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
+        if (record.offset < this.#start) continue
+        if (record.offset >= this.#end || (!isBackwards && found.length === limit)) break
+        scanned.records += 1
+        if (isMatch(record)) found.push(record)
+        if (found.length > 2 * limit) found = found.slice(-limit)
+      }
+    } catch (error) {
+      if (!(error instanceof RecordsError)) throw error
+      const where = `offset ${header?.baseOffset} of partition ${this.partition}`
+      warn(`the batch at ${where} is unreadable: ${error.message}`)
+    }
+    scanned.bytes += Math.max(0, openedBytes - bytes.length)
+    return found
+  }
+}

@@ -1,0 +1,137 @@
+// Converts keys and values between bytes and the text that the browser shows or sends.
+
+import { Buffer, isUtf8 } from 'node:buffer'
+import { Packr, Unpackr } from 'msgpackr'
+import type { Format, Payload, PayloadInput } from '../../api/messages.ts'
+import { ApiError } from '../errors.ts'
+
+/** Larger payloads are not parsed: parsing blocks the event loop, and multiplies their size. */
+export const maxParsedBytes = 4 * 1024 * 1024
+
+/** Bytes that are parsed at most once, however many filters look at them. */
+export class Decoded {
+  readonly bytes: Buffer
+  readonly #requested: Format | 'auto'
+  #result: { readonly format: Format; readonly text: string; readonly data?: unknown } | undefined
+
+  constructor(bytes: Uint8Array, format: Format | 'auto') {
+    this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.#requested = format
+  }
+
+  /** The text in which filters search. Unlike `payload`, it needs no JSON parsing. */
+  get searchText(): string {
+    const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
+    if (isText) return this.bytes.toString()
+    const { format, text } = this.#decoded
+    // Text inside a binary format, such as Avro or Protobuf, can still be found.
+    return format === 'hex' && this.#requested === 'auto' ? this.bytes.toString() : text
+  }
+
+  /** The parsed JSON or msgpack; undefined in other formats. */
+  get data(): unknown {
+    return this.#decoded.data
+  }
+
+  payload(maxChars: number): Payload {
+    const { format, text } = this.#decoded
+    const isAsRequested = this.#requested === 'auto' || this.#requested === format
+    const isTooLarge = this.#requested !== 'text' && this.bytes.length > maxParsedBytes
+    return {
+      format,
+      text: cut(text, maxChars),
+      sizeBytes: this.bytes.length,
+      isTruncated: text.length > maxChars,
+      ...(!isAsRequested && {
+        problem: isTooLarge
+          ? 'too large to parse'
+          : `not valid ${names[this.#requested as Format]}`,
+      }),
+    }
+  }
+
+  get #decoded() {
+    this.#result ??= decode(this.bytes, this.#requested)
+    return this.#result
+  }
+}
+
+const names = { json: 'JSON', text: 'UTF-8', msgpack: 'MessagePack', hex: 'hex' } as const
+
+/** Control characters other than tab, line feed, carriage return and escape suggest binary data. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for
+const binary = /[\x00-\x08\x0b\x0c\x0e-\x1a\x1c-\x1f]/
+
+function decode(bytes: Buffer, format: Format | 'auto') {
+  const isAuto = format === 'auto'
+  const text =
+    format !== 'hex' && format !== 'msgpack' && isUtf8(bytes) ? bytes.toString() : undefined
+  const canParse = bytes.length <= maxParsedBytes
+  if (text !== undefined) {
+    const isCandidate = format === 'json' || (isAuto && /^\s*[[{]/.test(text))
+    const data = isCandidate && canParse ? attempt(() => JSON.parse(text)) : undefined
+    if (data !== undefined) return { format: 'json', text, data } as const
+    if (!isAuto || !binary.test(text)) return { format: 'text', text } as const
+  }
+  // Nearly every single byte is valid msgpack, so only maps and arrays are detected.
+  const first = bytes[0] ?? 0
+  const isContainer = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf)
+  if (canParse && (format === 'msgpack' || (isAuto && isContainer))) {
+    const json = attempt(() => msgpackAsJson(bytes))
+    if (json !== undefined)
+      return { format: 'msgpack', text: json, data: JSON.parse(json) } as const
+  }
+  return { format: 'hex', text: bytes.toString('hex', 0, maxParsedBytes) } as const
+}
+
+/** Undefined if the parser rejects its input. */
+function attempt<T>(parse: () => T): T | undefined {
+  try {
+    return parse()
+  } catch {
+    return undefined
+  }
+}
+
+/** Binary data becomes hex, and an integer beyond 2^53 a string. */
+function msgpackAsJson(bytes: Buffer): string | undefined {
+  const options = { useRecords: false, mapsAsObjects: true, structuredClone: false }
+  // A copy, because the library attaches a view to its input and returns views of it.
+  const data: unknown = new Unpackr(options).unpack(Buffer.from(bytes))
+  // The library's extensions can repeat a long key many times.
+  let budget = 16 * bytes.length + 100
+  return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
+    const value = this[key]
+    budget -= key.length + 1
+    if (budget < 0) throw new RangeError('the value expands too much')
+    if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`
+    if (typeof value !== 'bigint') return converted
+    if (BigInt.asIntN(65, value) !== value) throw new RangeError('the integer is too large')
+    return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
+  })
+}
+
+/** Does not split a surrogate pair. */
+export function cut(text: string, maxChars: number): string {
+  if (text.length <= maxChars) return text
+  const last = text.charCodeAt(maxChars - 1)
+  return text.slice(0, last >= 0xd800 && last <= 0xdbff ? maxChars - 1 : maxChars)
+}
+
+/** `name` is that of the field, for the error. */
+export function encode({ format, text }: PayloadInput, name: string): Uint8Array {
+  if (format === 'text') return Buffer.from(text)
+  if (format === 'hex') {
+    const digits = text.replaceAll(/\s/g, '')
+    if (digits.length % 2 === 0 && !/[^\da-f]/i.test(digits)) return Buffer.from(digits, 'hex')
+    const message = `${name} must be pairs of hex digits, got '${cut(text, 100)}'`
+    throw new ApiError('INVALID_REQUEST', message)
+  }
+  try {
+    const data: unknown = JSON.parse(text)
+    if (format === 'json') return Buffer.from(text)
+    return new Packr({ useRecords: false, variableMapSize: true }).pack(data)
+  } catch (error) {
+    throw new ApiError('INVALID_REQUEST', `${name} must be valid JSON: ${(error as Error).message}`)
+  }
+}

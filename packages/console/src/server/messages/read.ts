@@ -1,0 +1,173 @@
+// Connects searches and tails to the cluster, and keeps the cursors of searches.
+
+import { randomBytes } from 'node:crypto'
+import type { StoredRecord } from '@klamm/protocol'
+import type { Messages } from '../../api/messages.ts'
+import type { RequestContext } from '../context.ts'
+import { ApiError, isDenied, unlessKafkaError } from '../errors.ts'
+import { searchBytes, searchMs, tailBytes } from '../limits.ts'
+import { topicOf } from '../topics.ts'
+import { fetcherOf } from './fetch.ts'
+import type { Remainder } from './partition-scan.ts'
+import { type Range, type RangeQuery, rangesOf } from './ranges.ts'
+import { type Found, maxWarnings, type Search, search } from './search.ts'
+import { type TailEvent, tailEvents } from './tail.ts'
+import { matches, messageOf, type View } from './view.ts'
+
+export interface PageQuery extends RangeQuery, View {
+  readonly from: 'newest' | 'oldest' | 'offset' | 'time'
+  readonly limit: number
+  readonly cursor?: string | undefined
+}
+
+/** A position in every partition is too long for a URL, so the console keeps it. */
+interface Cursor {
+  /** What the positions refer to. */
+  readonly subject: string
+  readonly remainders: readonly Remainder[]
+  readonly warnings: readonly string[]
+  readonly untilMs: number
+}
+
+const cursorMs = 10 * 60_000
+
+/** Per user. The oldest is dropped. */
+const maxCursors = 32
+
+const newCursors = () => new Map<string, Cursor>()
+
+/** The budget of one poll of a tail. */
+const poll = { maxBytes: 8 * 1024 * 1024, maxMs: 1_000 }
+
+export async function readPage(
+  context: RequestContext,
+  name: string,
+  query: PageQuery,
+): Promise<Messages> {
+  const { from, limit } = query
+  const topic = await topicOf(context, name)
+  const subject = `${name} ${topic.topicId} ${from}`
+  const cursors = context.state(newCursors)
+  let start: Pick<Cursor, 'remainders' | 'warnings'>
+  if (query.cursor === undefined) {
+    const offset = from === 'offset' ? query.offset : undefined
+    const time = from === 'time' ? query.time : undefined
+    const { ranges, warnings } = await rangesOf(context, topic, { ...query, offset, time })
+    start = { remainders: remaindersOf(ranges, limit), warnings }
+  } else {
+    const cursor = cursors.get(query.cursor)
+    if (cursor?.subject !== subject || cursor.untilMs < context.clock.monotonicMs()) {
+      throw new ApiError('NOT_FOUND', 'the cursor has expired: start the search again')
+    }
+    start = cursor
+  }
+  const { records, remainders, stoppedBy, scanned, ...found } = await search({
+    ...searchOf(context, name, query),
+    remainders: start.remainders,
+    isBackwards: from === 'newest',
+    limit,
+  })
+  const warnings = [...start.warnings, ...found.warnings].slice(0, maxWarnings)
+  const cursor = remainders.length === 0 ? null : randomBytes(12).toString('base64url')
+  if (cursor !== null) {
+    const untilMs = context.clock.monotonicMs() + cursorMs
+    const [oldest = ''] = cursors.set(cursor, { subject, remainders, warnings, untilMs }).keys()
+    if (cursors.size > maxCursors) cursors.delete(oldest)
+  }
+  const items = records.map(({ partition, record }) => messageOf(partition, record, query))
+  return { items, stoppedBy, cursor, scanned, warnings }
+}
+
+/** Also finds a record of an open or aborted transaction. Throws NOT_FOUND. */
+export async function readRecord(
+  context: RequestContext,
+  name: string,
+  partition: number,
+  offset: number,
+): Promise<StoredRecord> {
+  const query = {
+    partition,
+    offset,
+    uncommitted: true,
+    keyFormat: 'auto',
+    valueFormat: 'auto',
+  } as const
+  const { ranges, warnings } = await rangesOf(context, await topicOf(context, name), query)
+  const only = ranges.map(range => ({ ...range, end: Math.min(range.end, offset + 1) }))
+  const remainders = remaindersOf(only, 1)
+  const found = await search({
+    ...searchOf(context, name, query),
+    remainders,
+    isBackwards: false,
+    limit: 1,
+  })
+  const record = found.records[0]?.record
+  if (record !== undefined) return record
+  const [reason = 'it was deleted, compacted or never written'] = [...warnings, ...found.warnings]
+  throw new ApiError(
+    'NOT_FOUND',
+    `no record at offset ${offset} of ${name}-${partition}: ${reason}`,
+  )
+}
+
+export async function* readTail(
+  context: RequestContext,
+  name: string,
+  query: RangeQuery & View,
+): AsyncGenerator<TailEvent, void> {
+  const { clock, call } = context
+  const { partitions } = await topicOf(context, name)
+  const newest = (ranges: readonly Range[], limit: number): Promise<Found> => {
+    const remainders = remaindersOf(ranges, limit)
+    return search({
+      ...searchOf(context, name, query),
+      ...poll,
+      remainders,
+      isBackwards: true,
+      limit,
+    })
+  }
+  // Offsets need only Describe, so a user without Read would not be denied until a record arrives.
+  const probe = { topic: name, partition: query.partition ?? 0, offset: 0, maxBytes: 0 }
+  const isLed = (partitions[probe.partition]?.leaderId ?? -1) >= 0
+  for (const { error } of await fetcherOf(context, false)(isLed ? [probe] : [])) {
+    if (isDenied(error)) throw error
+  }
+  yield* tailEvents({
+    view: query,
+    clock,
+    signal: call.signal,
+    maxBytes: tailBytes,
+    partitions: partitions.length,
+    ranges: async () => (await rangesOf(context, await topicOf(context, name), query)).ranges,
+    newest,
+  })
+}
+
+function searchOf(
+  context: RequestContext,
+  topic: string,
+  query: RangeQuery & View,
+): Omit<Search, 'remainders' | 'isBackwards' | 'limit'> {
+  const { admin, call, clock } = context
+  return {
+    topic,
+    clock,
+    maxBytes: searchBytes,
+    maxMs: searchMs,
+    isMatch: record => matches(record, query),
+    fetchAll: fetcherOf(context, !query.uncommitted),
+    async startOf(partition) {
+      const earliest = [{ topic, partition, at: 'earliest' } as const]
+      return (await admin.listOffsets(earliest, call).catch(unlessKafkaError))?.[0]?.offset
+    },
+  }
+}
+
+/** Starts with small fetches, because most searches have no filter and need only a few records. */
+function remaindersOf(all: readonly Range[], limit: number): Remainder[] {
+  const ranges = all.filter(({ start, end }) => start < end)
+  const window = Math.ceil(limit / ranges.length)
+  const fetchBytes = Math.min(256 * 1024, Math.max(4_096, Math.floor(2 ** 21 / ranges.length)))
+  return ranges.map(range => ({ ...range, window, fetchBytes }))
+}

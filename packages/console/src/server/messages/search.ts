@@ -1,0 +1,129 @@
+// Reads one page of a search: merges the partitions by timestamp, within a budget.
+
+import type { Clock } from '@klamm/base/env'
+import type { KafkaError } from '@klamm/client'
+import type { StoredRecord } from '@klamm/protocol'
+import type { Messages, Scanned } from '../../api/messages.ts'
+import { isDenied, unlessKafkaError } from '../errors.ts'
+import type { FetchAll } from './fetch.ts'
+import { PartitionScan, type Remainder, type ScanOptions } from './partition-scan.ts'
+
+export interface Search extends Pick<ScanOptions, 'isBackwards' | 'limit' | 'isMatch'> {
+  readonly topic: string
+  readonly remainders: readonly Remainder[]
+  readonly maxBytes: number
+  readonly maxMs: number
+  readonly clock: Clock
+  readonly fetchAll: FetchAll
+  /** The current log start offset; undefined if it is not available. */
+  readonly startOf: (partition: number) => Promise<number | undefined>
+}
+
+export interface Found {
+  readonly records: readonly { readonly partition: number; readonly record: StoredRecord }[]
+  readonly stoppedBy: Messages['stoppedBy']
+  readonly remainders: readonly Remainder[]
+  readonly scanned: Scanned
+  readonly warnings: readonly string[]
+}
+
+export const maxWarnings = 10
+
+/** Decoding pauses this often, in ms, because brokers may share the event loop. */
+const sliceMs = 10
+
+export async function search(options: Search): Promise<Found> {
+  const { isBackwards, limit, isMatch, clock } = options
+  const scanned = { records: 0, bytes: 0 }
+  const warnings: string[] = []
+  const warn = (message: string): void => {
+    if (warnings.length < maxWarnings) warnings.push(message)
+  }
+  const scanOptions = { isBackwards, limit, isMatch, scanned, warn }
+  const scans = options.remainders.map(each => new PartitionScan(each, scanOptions))
+  const records: Found['records'][number][] = []
+  const endMs = clock.monotonicMs() + options.maxMs
+  let pauseAtMs = 0
+  let spent: 'bytes' | 'time' | undefined
+  let hasDecoded = false
+  while (records.length < limit) {
+    // Without any progress, the cursor would lead to the same page again.
+    if (hasDecoded && scanned.bytes >= options.maxBytes) spent ??= 'bytes'
+    if (clock.monotonicMs() >= endMs + (hasDecoded ? 0 : options.maxMs)) spent ??= 'time'
+    // When the budget is spent, the matches so far are returned, whatever other partitions hold.
+    const undecoded = spent === undefined ? scans.find(scan => scan.needs === 'decode') : undefined
+    const empty =
+      spent === undefined && undecoded === undefined
+        ? scans.filter(scan => scan.needs === 'fetch')
+        : []
+    if (undecoded !== undefined) {
+      do undecoded.decodeBatch()
+      while (
+        undecoded.needs === 'decode' &&
+        scanned.bytes < options.maxBytes &&
+        clock.monotonicMs() < pauseAtMs
+      )
+      hasDecoded = true
+      if (clock.monotonicMs() < pauseAtMs) continue
+      await clock.sleep(0)
+      pauseAtMs = clock.monotonicMs() + sliceMs
+    } else if (empty.length > 0) {
+      const before = scanned.bytes
+      await refill(empty, options, warn)
+      if (scanned.bytes === before && empty.some(scan => !scan.isDone)) await clock.sleep(100)
+    } else {
+      const scan = firstOf(scans, isBackwards)
+      const record = scan?.take()
+      if (scan === undefined || record === undefined) break
+      records.push({ partition: scan.partition, record })
+    }
+  }
+  const remainders = scans.filter(scan => !scan.isDone).map(scan => scan.remainder)
+  const stoppedBy =
+    remainders.length === 0 ? 'end' : records.length === limit ? 'limit' : (spent ?? 'time')
+  return { records, stoppedBy, remainders, scanned, warnings }
+}
+
+/** The scan whose next match is the oldest, or the newest when reading backwards. */
+function firstOf(scans: readonly PartitionScan[], isBackwards: boolean): PartitionScan | undefined {
+  let first: PartitionScan | undefined
+  let least = Number.POSITIVE_INFINITY
+  for (const scan of scans) {
+    const { next } = scan
+    if (next === undefined) continue
+    const rank = isBackwards ? -next.timestamp : next.timestamp
+    if (rank < least) [first, least] = [scan, rank]
+  }
+  return first
+}
+
+/** A partition that cannot be read is given up, with a warning. */
+async function refill(
+  scans: readonly PartitionScan[],
+  { topic, fetchAll, startOf }: Search,
+  warn: (message: string) => void,
+): Promise<void> {
+  const fetches = scans.map(scan => ({
+    topic,
+    partition: scan.partition,
+    ...scan.nextFetch(),
+    scan,
+  }))
+  const results = (await fetchAll(fetches)).map(async ({ key, value, error }) => {
+    const { scan, partition, offset } = key
+    if (error === undefined) return scan.receive(value)
+    rethrowUnlessOfPartition(error)
+    // Retention has deleted records since the search started.
+    const start = error.code === 'OFFSET_OUT_OF_RANGE' ? await startOf(partition) : undefined
+    if (start !== undefined && start > offset) return scan.skipTo(start)
+    warn(`partition ${partition} is left out: ${error.message}`)
+    scan.skipTo(Number.MAX_SAFE_INTEGER)
+  })
+  await Promise.all(results)
+}
+
+/** Throws an error that makes it pointless to read the other partitions. */
+export function rethrowUnlessOfPartition(error: KafkaError): void {
+  if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error
+  unlessKafkaError(error)
+}

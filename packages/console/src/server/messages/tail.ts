@@ -1,0 +1,68 @@
+// The live tail. It fetches only when the browser has taken the previous event, so a slow browser
+// holds one event in the console and nothing in the brokers. It skips what it cannot show in time.
+
+import type { Clock } from '@klamm/base/env'
+import type { Message, TailEvents } from '../../api/messages.ts'
+import type { Range } from './ranges.ts'
+import type { Found } from './search.ts'
+import { messageOf, type View } from './view.ts'
+
+export interface Tail {
+  readonly view: View
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  readonly maxBytes: number
+  /** The number of partitions when the tail starts. */
+  readonly partitions: number
+  /** The current offsets of the partitions that have a leader. */
+  readonly ranges: () => Promise<readonly Range[]>
+  /** Reads the newest matches in the ranges, newest first. */
+  readonly newest: (ranges: readonly Range[], limit: number) => Promise<Found>
+}
+
+export type TailEvent = {
+  [Name in keyof TailEvents]: { readonly name: Name; readonly data: TailEvents[Name] }
+}[keyof TailEvents]
+
+const pollMs = 250
+
+/** More than anyone can read in the time between two polls. */
+export const maxItemsPerEvent = 100
+
+/** Proxies close connections that stay silent. */
+const heartbeatMs = 5_000
+
+export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
+  const { view, clock, signal } = tail
+  const first = await tail.ranges()
+  const positions = new Map(first.map(({ partition, end }) => [partition, end]))
+  const scanned = { records: 0, bytes: 0 }
+  let skipped = 0
+  let items: Message[] = []
+  let sentAtMs = Number.NEGATIVE_INFINITY
+  let waitMs = pollMs
+  for (;;) {
+    if (items.length > 0 || clock.monotonicMs() - sentAtMs >= heartbeatMs) {
+      yield { name: 'messages', data: { items, scanned: { ...scanned }, skipped } }
+      sentAtMs = clock.monotonicMs()
+    }
+    if (scanned.bytes >= tail.maxBytes) break
+    await clock.sleep(waitMs, signal)
+    const startMs = clock.monotonicMs()
+    const ranges = (await tail.ranges()).flatMap(({ partition, start, end }) => {
+      // A partition that had no leader at first starts at its end, and a new one at its start.
+      const position = positions.get(partition) ?? (partition < tail.partitions ? end : start)
+      positions.set(partition, end)
+      if (position < end) skipped += Math.max(0, start - position)
+      return position < end ? [{ partition, start: Math.max(start, position), end }] : []
+    })
+    const found = await tail.newest(ranges, maxItemsPerEvent)
+    items = found.records.map(each => messageOf(each.partition, each.record, view)).reverse()
+    scanned.records += found.scanned.records
+    scanned.bytes += found.scanned.bytes
+    for (const { start, end } of found.remainders) skipped += end - start
+    // With very many partitions, polling takes at most half of the time.
+    waitMs = Math.max(pollMs, Math.min(heartbeatMs, clock.monotonicMs() - startMs))
+  }
+  yield { name: 'end', data: { stoppedBy: 'bytes' } }
+}

@@ -1,0 +1,134 @@
+// Which records a query matches, and how it shows them. Filters are data: their only operations
+// are comparisons and substring searches, whose cost is bounded by the sizes of their inputs.
+
+import type { StoredRecord } from '@klamm/protocol'
+import { z } from 'zod'
+import type { Filter, Format, Message } from '../../api/messages.ts'
+import { cut, Decoded } from './payload.ts'
+
+export const maxFilterChars = 256
+
+const text = z.string().max(maxFilterChars)
+
+export const filtersSchema = z
+  .array(
+    z
+      .strictObject({
+        field: z.enum(['key', 'value', 'header']),
+        path: text.optional(),
+        op: z.enum(['contains', 'equals', 'startsWith', 'lt', 'gt', 'exists']),
+        value: text.optional(),
+        not: z.boolean().optional(),
+      })
+      .refine(({ op, value }) => op === 'exists' || value !== undefined, {
+        error: 'must have a value',
+      })
+      .refine(
+        ({ op, value = '' }) => (op !== 'lt' && op !== 'gt') || !Number.isNaN(numberOf(value)),
+        {
+          error: 'must have a number as its value',
+        },
+      ),
+  )
+  .max(10)
+
+export interface View {
+  readonly keyFormat: Format | 'auto'
+  readonly valueFormat: Format | 'auto'
+  readonly search?: string | undefined
+  readonly filters?: z.output<typeof filtersSchema> | undefined
+}
+
+type Condition = NonNullable<View['filters']>[number]
+
+/** How much of a record is shown, in characters. */
+export const inList = { payloadChars: 4_096, headerChars: 256 }
+export const inFull = { payloadChars: 1024 * 1024, headerChars: 16_384 }
+
+const maxHeaders = 100
+
+export function matches(record: StoredRecord, view: View): boolean {
+  const { search = '', filters = [] } = view
+  if (search === '' && filters.length === 0) return true
+  const key = record.key && new Decoded(record.key, view.keyFormat)
+  const value = record.value && new Decoded(record.value, view.valueFormat)
+  const headerText = (bytes: Uint8Array | null): string =>
+    bytes === null ? '' : new Decoded(bytes, 'auto').searchText
+  const isMet = (filter: Condition): boolean => {
+    const { field, path = '' } = filter
+    if (field === 'header') {
+      const named = record.headers.filter(header => path === '' || header.key === path)
+      return named.some(header => holds(filter, headerText(header.value)))
+    }
+    const payload = field === 'key' ? key : value
+    if (payload === null) return false
+    if (path === '') return filter.op === 'exists' || holds(filter, payload.searchText)
+    const found = textAt(payload.data, path)
+    return found !== undefined && holds(filter, found)
+  }
+  if (!filters.every(filter => isMet(filter) !== (filter.not === true))) return false
+  if (search === '') return true
+  const has = (within = ''): boolean => holds({ op: 'contains', value: search }, within)
+  if (has(value?.searchText) || has(key?.searchText)) return true
+  return record.headers.some(header => has(header.key) || has(headerText(header.value)))
+}
+
+function holds(
+  { op, value = '' }: { op: Filter['op']; value?: string | undefined },
+  found: string,
+) {
+  switch (op) {
+    case 'contains':
+      return found.toLowerCase().includes(value.toLowerCase())
+    case 'equals':
+      return found === value
+    case 'startsWith':
+      return found.startsWith(value)
+    case 'lt':
+      return numberOf(found) < numberOf(value)
+    case 'gt':
+      return numberOf(found) > numberOf(value)
+    default:
+      return true
+  }
+}
+
+function numberOf(text: string): number {
+  return text.trim() === '' ? Number.NaN : Number(text)
+}
+
+/** A string as it is, and anything else as JSON. Undefined if the path does not exist. */
+function textAt(data: unknown, path: string): string | undefined {
+  let found = data
+  for (const name of path.split('.')) {
+    if (typeof found !== 'object' || found === null || !Object.hasOwn(found, name)) return undefined
+    found = (found as Record<string, unknown>)[name]
+  }
+  try {
+    return typeof found === 'string' ? found : JSON.stringify(found)
+  } catch {
+    // It is nested too deeply.
+    return ''
+  }
+}
+
+export function messageOf(
+  partition: number,
+  { offset, timestamp, key, value, headers }: StoredRecord,
+  view: View,
+  { payloadChars, headerChars } = inList,
+): Message {
+  const shown = (bytes: Uint8Array | null, format: Format | 'auto', maxChars: number) =>
+    bytes && new Decoded(bytes, format).payload(maxChars)
+  return {
+    partition,
+    offset: `${offset}`,
+    timestamp,
+    key: shown(key, view.keyFormat, payloadChars),
+    value: shown(value, view.valueFormat, payloadChars),
+    headers: headers.slice(0, maxHeaders).map(header => {
+      return { name: cut(header.key, headerChars), value: shown(header.value, 'auto', headerChars) }
+    }),
+    headerCount: headers.length,
+  }
+}

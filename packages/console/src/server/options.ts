@@ -1,0 +1,100 @@
+// The options of the console, with their validation.
+
+import { randomBytes } from 'node:crypto'
+import { ConfigError } from '@klamm/base/env'
+import type { ApplicationLogger } from '@klamm/base/node'
+import type { Kafka, KafkaOptions, PasswordSasl } from '@klamm/client'
+import type { Cluster } from '@klamm/cluster'
+
+/** Set either `cluster` or `kafka`. */
+export interface ConsoleOptions {
+  /** A cluster of `startCluster`. The charts show its metrics. */
+  readonly cluster?: Cluster | undefined
+  /** Any Kafka cluster: a client or, with `login`, the options of one. */
+  readonly kafka?: Kafka | KafkaOptions | undefined
+  /**
+   * With `kafka`, the SASL mechanism with which users log in under their own names. A `cluster`
+   * with users requires a login by default; `false` gives every visitor the owner's access instead.
+   */
+  readonly login?: PasswordSasl['mechanism'] | false | undefined
+  /**
+   * The secret that a visitor needs, at least 16 characters long. Default: a random one. Use
+   * `false` only with a login, or if your service authenticates the requests that it passes on.
+   */
+  readonly token?: string | false | undefined
+  /** Rejects every change. Default: false. */
+  readonly readOnly?: boolean | undefined
+  /** Lets visitors kill, pause and isolate the brokers of `cluster`. Default: false. */
+  readonly faults?: boolean | undefined
+  /** The path of the console, such as `/admin/kafka`. Default: Express's mount path, or `/`. */
+  readonly basePath?: string | undefined
+  /**
+   * The names under which browsers reach the console, besides `localhost` and IP addresses. Add
+   * the port if a proxy changes the Host header and the port is not the default.
+   */
+  readonly allowedHosts?: readonly string[] | undefined
+  /** With `kafka`, the `/metrics` URLs of a Klamm cluster, for the charts. */
+  readonly metricsUrls?: readonly string[] | undefined
+  /** The bearer token that `metricsUrls` require. */
+  readonly metricsToken?: string | undefined
+  /** A pino-compatible logger for unexpected errors. Default: lines of JSON on standard error. */
+  readonly logger?: ApplicationLogger | undefined
+}
+
+export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
+  readonly token: string | undefined
+  /** The mechanism; undefined if there is no login. */
+  readonly login: PasswordSasl['mechanism'] | undefined
+}
+
+const mechanisms: readonly unknown[] = ['plain', 'scram-sha-256', 'scram-sha-512']
+
+/** Throws ConfigError. */
+export function settingsOf(options: ConsoleOptions): Settings {
+  const { cluster, kafka, token = randomBytes(24).toString('base64url'), basePath } = options
+  if ((cluster === undefined) === (kafka === undefined)) {
+    throw new ConfigError('the console needs exactly one of the options cluster and kafka')
+  }
+  if (token !== false && !(typeof token === 'string' && /^[!-~]{16,256}$/.test(token))) {
+    throw new ConfigError('the console token must have 16 to 256 ASCII characters and no spaces')
+  }
+  if (basePath !== undefined && !/^\/(?:[\w.~-]+\/)*[\w.~-]*$/.test(basePath)) {
+    throw new ConfigError(`basePath must be a path such as /admin/kafka, got '${basePath}'`)
+  }
+  if (options.faults === true && cluster === undefined) {
+    throw new ConfigError('faults can only be injected with the option cluster')
+  }
+  for (const host of options.allowedHosts ?? []) {
+    if (/^[\w.-]+(?::\d+)?$/.test(host)) continue
+    throw new ConfigError(`an allowed host must be a name such as kafka.example.org, got '${host}'`)
+  }
+  for (const url of options.metricsUrls ?? []) {
+    if (/^https?:\/\//.test(url) && URL.canParse(url)) continue
+    throw new ConfigError(`a metrics URL must be like http://127.0.0.1:9404/metrics, got '${url}'`)
+  }
+  return {
+    ...options,
+    token: token === false ? undefined : token,
+    login: loginOf(options),
+    basePath: basePath?.replace(/\/$/, ''),
+    allowedHosts: options.allowedHosts?.map(host => host.toLowerCase()),
+  }
+}
+
+function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
+  if (login === false) return undefined
+  if (login !== undefined && !mechanisms.includes(login)) {
+    throw new ConfigError(`login must be false or one of ${mechanisms.join(', ')}, got '${login}'`)
+  }
+  if (cluster === undefined) {
+    if (login === undefined || (kafka !== undefined && 'brokers' in kafka)) return login
+    throw new ConfigError('with login, kafka must be the options of a client, such as { brokers }')
+  }
+  const access = cluster.localAccess()
+  if (access.login !== undefined) return login ?? access.login.mechanism
+  if (login === undefined && !access.isRestricted) return undefined
+  throw new ConfigError(
+    'the console cannot log users in, because no listener of the cluster accepts passwords: ' +
+      "pass a client's options as kafka, or set login: false to give visitors the owner's access",
+  )
+}

@@ -1,0 +1,81 @@
+// Samples a source at intervals, and keeps the last samples for the charts.
+
+import type { Clock, Logger } from '@klamm/base/env'
+import type { Chart, ChartEvent, Series } from '../../api/overview.ts'
+
+/** The value of each line of each chart at one time, by label. */
+export type Sample = Partial<Record<Chart['id'], ReadonlyMap<string, number | null>>>
+
+export interface Source {
+  readonly name: Series['source']
+  readonly charts: readonly Omit<Chart, 'lines'>[]
+  /** Rates refer to the time since the previous call. */
+  sample(): Promise<Sample>
+}
+
+/** 15 minutes at the shortest interval. */
+export const maxSamples = 450
+
+const minIntervalMs = 2_000
+const maxIntervalMs = 30_000
+
+/** On a large cluster the interval grows, so that sampling takes about this share of the time. */
+const busyShare = 0.05
+
+export class History {
+  readonly #source: Source
+  readonly #clock: Clock
+  readonly #samples: { readonly time: number; readonly sample: Sample }[] = []
+  /** Resolves after the first sample. */
+  readonly #started = Promise.withResolvers<void>()
+  #intervalMs = minIntervalMs
+
+  constructor(source: Source, clock: Clock) {
+    this.#source = source
+    this.#clock = clock
+  }
+
+  /** Samples until the signal aborts. Never rejects. */
+  async run(signal: AbortSignal, log: Logger): Promise<void> {
+    const clock = this.#clock
+    let previousMs = 0
+    while (!signal.aborted) {
+      const startMs = clock.monotonicMs()
+      const time = clock.wallMs()
+      const sample = await this.#source.sample().catch((error: unknown): Sample => {
+        if (!signal.aborted) log.debug('the console failed to sample its charts', { error })
+        return {}
+      })
+      this.#samples.push({ time, sample })
+      if (this.#samples.length > maxSamples) this.#samples.shift()
+      this.#started.resolve()
+      // One slow sample, or one that waited a whole interval for a broker, is not a large cluster.
+      const tookMs = clock.monotonicMs() - startMs
+      const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
+      previousMs = tookMs < minIntervalMs ? tookMs : previousMs
+      const wantedMs = Math.min(maxIntervalMs, Math.round(costMs / busyShare))
+      this.#intervalMs = Math.max(minIntervalMs, wantedMs)
+      await clock.sleep(this.#intervalMs, signal).catch(() => undefined)
+    }
+    this.#started.resolve()
+  }
+
+  async series(events: readonly ChartEvent[]): Promise<Series> {
+    await this.#started.promise
+    const samples = this.#samples
+    const charts = this.#source.charts.flatMap(chart => {
+      const labels = new Set(samples.flatMap(({ sample }) => [...(sample[chart.id]?.keys() ?? [])]))
+      const lines = [...labels].map(label => {
+        return { label, values: samples.map(({ sample }) => rounded(sample[chart.id]?.get(label))) }
+      })
+      return lines.length === 0 ? [] : [{ ...chart, lines }]
+    })
+    const times = samples.map(({ time }) => time)
+    const shown = events.filter(({ time }) => time >= (times[0] ?? 0))
+    return { source: this.#source.name, intervalMs: this.#intervalMs, times, charts, events: shown }
+  }
+}
+
+function rounded(value: number | null | undefined): number | null {
+  return typeof value === 'number' && Number.isFinite(value) ? Math.round(value * 100) / 100 : null
+}

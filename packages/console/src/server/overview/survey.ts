@@ -1,0 +1,199 @@
+// Collects the state of a cluster over the Kafka protocol. Every broker is asked, because one that
+// is cut off from the controller still responds, with outdated metadata.
+
+import { type BrokerDescription, KafkaError } from '@klamm/client'
+import { errorOf } from '@klamm/client/internal'
+import {
+  DescribeCluster,
+  DescribeQuorum,
+  errorCodes,
+  Metadata,
+  type MetadataResponse,
+} from '@klamm/protocol'
+import type { UserContext } from '../context.ts'
+import { unlessKafkaError } from '../errors.ts'
+import { callTimeoutMs, optionalTimeoutMs } from '../limits.ts'
+import { logDirsOf } from '../topics.ts'
+
+export interface Survey {
+  readonly clusterId: string | null
+  /** Why no broker responded; the brokers are then the last known ones. */
+  readonly failure: string | undefined
+  readonly brokers: readonly SurveyedBroker[]
+  /** `none`: no controller responds. `unknown`: the cluster does not report it to this user. */
+  readonly controller: number | 'none' | 'unknown'
+  readonly topics: readonly SurveyedTopic[]
+}
+
+export interface SurveyedBroker extends BrokerDescription {
+  /** Undefined if the broker did not respond. */
+  readonly roundTripMs: number | undefined
+  readonly disk: Disk | undefined
+}
+
+export interface Disk {
+  readonly totalBytes: number
+  readonly freeBytes: number
+  readonly isCordoned: boolean
+}
+
+export interface SurveyedTopic {
+  readonly name: string
+  readonly isInternal: boolean
+  readonly partitions: readonly {
+    readonly partitionIndex: number
+    readonly leaderId: number
+    readonly replicaNodes: readonly number[]
+    readonly isrNodes: readonly number[]
+  }[]
+  /** Known only for under-replicated topics whose configs the user may describe. */
+  readonly minInSync?: number | undefined
+}
+
+interface Probe {
+  readonly brokerId: number
+  readonly roundTripMs: number
+  readonly brokers: readonly BrokerDescription[]
+  readonly disk: Disk | undefined
+}
+
+const lastKnown = (): { brokers: readonly BrokerDescription[] } => ({ brokers: [] })
+
+/** Shared by the requests of one second. */
+export function surveyOf(user: UserContext): Promise<Survey> {
+  return user.cached('survey', 1_000, async () => {
+    const known = user.state(lastKnown)
+    try {
+      const found = await survey(user)
+      known.brokers = found.brokers
+      return found
+    } catch (error) {
+      unlessKafkaError(error)
+      const brokers = known.brokers.map(each => ({
+        ...each,
+        roundTripMs: undefined,
+        disk: undefined,
+      }))
+      const failure = (error as KafkaError).message
+      return { clusterId: null, failure, brokers, controller: 'unknown', topics: [] }
+    }
+  })
+}
+
+async function survey(user: UserContext): Promise<Survey> {
+  const { core } = user
+  // After two seconds the client knows that a broker hangs, and sends the retry to another one.
+  const anyBroker = () => requestMetadata(user, 'any', [], optionalTimeoutMs + 200)
+  const first = (await anyBroker().catch(unlessKafkaError)) ?? (await anyBroker())
+  core.brokers.learn(first.brokers.map(({ nodeId, ...rest }) => ({ id: nodeId, ...rest })))
+  const all = await Promise.all(first.brokers.map(({ nodeId }) => probe(user, nodeId)))
+  const probes = all.filter(each => each !== undefined)
+  const isServing = (brokerId: number, { brokers }: Probe): boolean =>
+    brokers.some(each => each.brokerId === brokerId && !each.isFenced)
+  const source =
+    probes.find(({ brokerId }) => probes.every(by => isServing(brokerId, by))) ?? probes[0]
+  if (source === undefined) {
+    const addresses = first.brokers.map(({ host, port }) => `${host}:${port}`).join(', ')
+    throw new KafkaError('ERR_CONNECTION', `no response at the advertised addresses ${addresses}`)
+  }
+  const [metadata, controller] = await Promise.all([
+    requestMetadata(user, source.brokerId, null, callTimeoutMs),
+    controllerOf(user, source.brokerId),
+  ])
+  const brokers = source.brokers.map((broker): SurveyedBroker => {
+    const found = probes.find(({ brokerId }) => brokerId === broker.brokerId)
+    // A broker that has just joined was not probed, and counts as fenced until the next survey.
+    const isFenced = broker.isFenced || first.brokers.every(each => each.nodeId !== broker.brokerId)
+    return { ...broker, isFenced, roundTripMs: found?.roundTripMs, disk: found?.disk }
+  })
+  const topics = await withMinInSync(user, metadata)
+  return { clusterId: metadata.clusterId, failure: undefined, brokers, controller, topics }
+}
+
+function requestMetadata(
+  { core }: UserContext,
+  target: number | 'any',
+  topics: [] | null,
+  timeoutMs: number,
+): Promise<MetadataResponse> {
+  const body = {
+    topics,
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  }
+  return core.brokers.request(target, Metadata, body, { timeoutMs })
+}
+
+/** Undefined if the broker does not respond. */
+async function probe(user: UserContext, brokerId: number): Promise<Probe | undefined> {
+  const { core, clock } = user
+  const options = { timeoutMs: optionalTimeoutMs }
+  try {
+    // Connects first, so that the round trip does not include the connection's setup.
+    await core.brokers.versionFor(brokerId, DescribeCluster, options)
+    const startMs = clock.monotonicMs()
+    const body = {
+      includeClusterAuthorizedOperations: false,
+      endpointType: 1,
+      includeFencedBrokers: true,
+    }
+    const response = await core.brokers.request(brokerId, DescribeCluster, body, options)
+    const roundTripMs = clock.monotonicMs() - startMs
+    const error = errorOf(response.errorCode, response.errorMessage, 'describing the cluster')
+    if (error !== undefined) throw error
+    const brokers = response.brokers.map(each => ({ ...each, rack: each.rack ?? undefined }))
+    return { brokerId, roundTripMs, brokers, disk: await diskOf(user, brokerId) }
+  } catch (error) {
+    if (KafkaError.is(error) && error.code === 'ERR_UNSUPPORTED_VERSION') throw error
+    return unlessKafkaError(error)
+  }
+}
+
+async function diskOf(user: UserContext, brokerId: number): Promise<Disk | undefined> {
+  const dirs = (await logDirsOf(user, brokerId, []))?.filter(dir => dir.totalBytes >= 0) ?? []
+  if (dirs.length === 0) return undefined
+  return {
+    totalBytes: dirs.reduce((sum, dir) => sum + dir.totalBytes, 0),
+    freeBytes: dirs.reduce((sum, dir) => sum + dir.usableBytes, 0),
+    isCordoned: dirs.every(dir => dir.isCordoned),
+  }
+}
+
+async function controllerOf({ core }: UserContext, via: number): Promise<Survey['controller']> {
+  const body = {
+    topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
+  }
+  // A broker waits for a controller before it responds, which must not delay other requests.
+  const options = { timeoutMs: optionalTimeoutMs, lane: 'coordinator' } as const
+  try {
+    const response = await core.brokers.request(via, DescribeQuorum, body, options)
+    if (response.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED) return 'unknown'
+    const quorum = response.topics[0]?.partitions[0]
+    return quorum?.errorCode === 0 && quorum.leaderId >= 0 ? quorum.leaderId : 'none'
+  } catch (error) {
+    unlessKafkaError(error)
+    return (error as KafkaError).code === 'ERR_REQUEST_TIMEOUT' ? 'none' : 'unknown'
+  }
+}
+
+async function withMinInSync(
+  { admin }: UserContext,
+  metadata: MetadataResponse,
+): Promise<SurveyedTopic[]> {
+  const topics = metadata.topics.map(topic => ({ ...topic, name: topic.name ?? '' }))
+  const configNames = ['min.insync.replicas']
+  const resources = topics
+    .filter(({ partitions }) => partitions.some(p => p.isrNodes.length < p.replicaNodes.length))
+    .map(({ name }) => ({ type: 'topic', name, configNames }) as const)
+  if (resources.length === 0) return topics
+  const options = { timeoutMs: optionalTimeoutMs, failures: 'return' } as const
+  const results = await admin.describeConfigs({ resources }, options).catch(unlessKafkaError)
+  const minimums = new Map(
+    results?.map(({ key, value }) => [key.name, value?.configs.get('min.insync.replicas')?.value]),
+  )
+  return topics.map(topic => ({
+    ...topic,
+    minInSync: Number(minimums.get(topic.name)) || undefined,
+  }))
+}

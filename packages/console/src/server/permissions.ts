@@ -1,0 +1,49 @@
+// What the user's ACLs allow on the cluster resource. Metrics and faults do not go through the
+// Kafka protocol, so the console has to check these itself.
+
+import { KafkaError } from '@klamm/client'
+import { errorOf } from '@klamm/client/internal'
+import { DescribeCluster } from '@klamm/protocol'
+import type { UserContext } from './context.ts'
+import { optionalTimeoutMs } from './limits.ts'
+
+export interface Permissions {
+  readonly canDescribe: boolean
+  readonly canAlter: boolean
+}
+
+/** The bits of Kafka's authorized operations. */
+const alterBit = 1 << 7
+const describeBit = 1 << 8
+
+const lastKnown = (): { permissions: Permissions } => ({
+  permissions: { canDescribe: false, canAlter: false },
+})
+
+/** While no broker responds, the last known ones apply: a user can restart what they killed. */
+export function permissionsOf(user: UserContext): Promise<Permissions> {
+  const known = user.state(lastKnown)
+  return user.cached('permissions', 2_000, async () => {
+    const body = {
+      includeClusterAuthorizedOperations: true,
+      endpointType: 1,
+      includeFencedBrokers: false,
+    }
+    try {
+      const options = { timeoutMs: optionalTimeoutMs }
+      const response = await user.core.brokers.request('any', DescribeCluster, body, options)
+      const error = errorOf(response.errorCode, response.errorMessage, 'describing the cluster')
+      if (error !== undefined) throw error
+      const bits = response.clusterAuthorizedOperations
+      known.permissions = {
+        canDescribe: (bits & describeBit) !== 0,
+        canAlter: (bits & alterBit) !== 0,
+      }
+    } catch (error) {
+      if (!KafkaError.is(error) || !(error.retriable || error.code === 'ERR_UNSUPPORTED_VERSION')) {
+        throw error
+      }
+    }
+    return known.permissions
+  })
+}

@@ -1,0 +1,133 @@
+// Fault injection on a development cluster.
+
+import { Deadline, type Logger } from '@klamm/base/env'
+import type { Cluster, Fault } from '@klamm/cluster'
+import { Hono } from 'hono'
+import { z } from 'zod'
+import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../api/faults.ts'
+import type { ChartEvent } from '../../api/overview.ts'
+import type { ConsoleEnv, UserContext } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { bodyOf } from '../input.ts'
+import { optionalTimeoutMs } from '../limits.ts'
+import type { Settings } from '../options.ts'
+import { permissionsOf } from '../permissions.ts'
+
+const maxEvents = 100
+
+const request: z.ZodType<FaultRequest> = z.strictObject({
+  action: z.enum(['kill', 'restart', 'pause', 'resume', 'isolate', 'heal']),
+  brokerId: z.int(),
+})
+
+/** A user who logged in needs Alter on the cluster, with which they could change any ACL. */
+export async function mayInjectFaults(settings: Settings, user: UserContext): Promise<boolean> {
+  if (settings.faults !== true || settings.readOnly === true) return false
+  return settings.login === undefined || (await permissionsOf(user)).canAlter
+}
+
+/** Appends each injected fault to `events`. */
+export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logger) {
+  const injector = settings.cluster && new Injector(settings.cluster)
+  const injectorFor = async (user: UserContext): Promise<Injector> => {
+    if (injector !== undefined && (await mayInjectFaults(settings, user))) return injector
+    const message = 'faults need a development cluster, and the permission Alter on the cluster'
+    throw new ApiError('FORBIDDEN', message)
+  }
+  return new Hono<ConsoleEnv>()
+    .get('/faults', async c => {
+      const { brokers } = await injectorFor(c.var.context)
+      return c.json({ brokers, events } satisfies Faults)
+    })
+    .post('/faults', async c => {
+      const { clock } = c.var.context
+      const allowed = await injectorFor(c.var.context)
+      const { action, brokerId } = await bodyOf(c, request)
+      allowed.check(action, brokerId)
+      const label = `${action} broker ${brokerId}`
+      events.push({ time: clock.wallMs(), label })
+      if (events.length > maxEvents) events.shift()
+      const done = allowed.inject(action, brokerId)
+      done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
+      // A restarted broker is not ready until there is a quorum, which may need further requests.
+      using deadline = new Deadline(clock, optionalTimeoutMs, label)
+      const late = new Promise(resolve => deadline.signal.addEventListener('abort', resolve))
+      await Promise.race([done, late])
+      return c.json({ brokers: allowed.brokers, events } satisfies Faults)
+    })
+}
+
+class Injector {
+  readonly #cluster: Cluster
+  readonly #paused = new Set<number>()
+  readonly #isolations = new Map<number, Promise<Fault>>()
+  /** Brokers that are being killed or started, and cannot be started again yet. */
+  readonly #busy = new Map<number, object>()
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  get brokers(): FaultyBroker[] {
+    const running = new Set(this.#cluster.brokers.map(({ brokerId }) => brokerId))
+    const canPause = !isInline(this.#cluster)
+    return this.#cluster.brokerIds.map(brokerId => {
+      if (!running.has(brokerId)) this.#paused.delete(brokerId)
+      const isPaused = this.#paused.has(brokerId)
+      const state = running.has(brokerId) ? (isPaused ? 'paused' : 'running') : 'down'
+      const isIsolated = this.#cluster.faults.of(brokerId).link.isCut
+      const possible: Record<FaultAction, boolean> = {
+        kill: state !== 'down',
+        restart: state === 'down' && !this.#busy.has(brokerId),
+        pause: state === 'running' && canPause,
+        resume: state === 'paused',
+        isolate: !isIsolated,
+        heal: isIsolated && this.#isolations.has(brokerId),
+      }
+      const actions = (Object.keys(possible) as FaultAction[]).filter(action => possible[action])
+      return { brokerId, state, isIsolated, actions }
+    })
+  }
+
+  check(action: FaultAction, brokerId: number): void {
+    const broker = this.brokers.find(each => each.brokerId === brokerId)
+    if (broker === undefined) throw new ApiError('NOT_FOUND', `there is no broker ${brokerId}`)
+    if (broker.actions.includes(action)) return
+    const message = `cannot ${action} broker ${brokerId}: the possible actions are ${broker.actions.join(', ')}`
+    throw new ApiError('CONFLICT', message)
+  }
+
+  async inject(action: FaultAction, brokerId: number): Promise<void> {
+    const cluster = this.#cluster
+    if (action === 'kill' || action === 'restart') {
+      const own = {}
+      this.#busy.set(brokerId, own)
+      await cluster[action](brokerId).finally(() => {
+        if (this.#busy.get(brokerId) === own) this.#busy.delete(brokerId)
+      })
+    } else if (action === 'pause') {
+      cluster.pause(brokerId)
+      this.#paused.add(brokerId)
+    } else if (action === 'resume') {
+      cluster.resume(brokerId)
+      this.#paused.delete(brokerId)
+    } else if (action === 'isolate') {
+      const fault = cluster.faults.isolate(brokerId)
+      this.#isolations.set(brokerId, fault)
+      await fault
+    } else {
+      const fault = this.#isolations.get(brokerId)
+      this.#isolations.delete(brokerId)
+      await (await fault)?.heal()
+    }
+  }
+}
+
+/** Only an inline cluster has a clock that can be advanced. */
+function isInline(cluster: Cluster): boolean {
+  try {
+    return cluster.clock !== undefined
+  } catch {
+    return false
+  }
+}

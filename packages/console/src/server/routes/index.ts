@@ -1,0 +1,26 @@
+// All routes that need a session.
+
+import type { Logger } from '@klamm/base/env'
+import { Hono } from 'hono'
+import type { ChartEvent } from '../../api/overview.ts'
+import type { ConsoleEnv } from '../context.ts'
+import type { Settings } from '../options.ts'
+import { faultRoutes } from './faults.ts'
+import { messageRoutes } from './messages.ts'
+import { overviewRoutes } from './overview.ts'
+import { securityRoutes } from './security.ts'
+import { topicRoutes } from './topics.ts'
+
+export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
+  const faultEvents: ChartEvent[] = []
+  const all: readonly Hono<ConsoleEnv>[] = [
+    overviewRoutes(settings, faultEvents, log),
+    topicRoutes,
+    messageRoutes(log),
+    securityRoutes,
+    faultRoutes(settings, faultEvents, log),
+  ]
+  const api = new Hono<ConsoleEnv>()
+  for (const routes of all) api.route('/', routes)
+  return api
+}

@@ -1,0 +1,148 @@
+// Reading, searching, tailing, downloading and producing records.
+
+import type { Logger } from '@klamm/base/env'
+import { type Context, Hono } from 'hono'
+import { z } from 'zod'
+import type { Produced } from '../../api/messages.ts'
+import type { ConsoleEnv } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { bodyOf, checked, flagParameter, integerParameter, parseJson, queryOf } from '../input.ts'
+import { maxSearches, maxTails, tailMs } from '../limits.ts'
+import { eventStream } from '../messages/event-stream.ts'
+import { encode } from '../messages/payload.ts'
+import { readPage, readRecord, readTail } from '../messages/read.ts'
+import { filtersSchema, inFull, maxFilterChars, messageOf } from '../messages/view.ts'
+import { topicOf } from '../topics.ts'
+
+const formats = ['json', 'text', 'msgpack', 'hex'] as const
+const format = z.enum(['auto', ...formats]).default('auto')
+const formatQuery = z.object({ keyFormat: format, valueFormat: format })
+const partition = integerParameter(0, 2 ** 31 - 1)
+
+const tailQuery = formatQuery.extend({
+  partition: partition.optional(),
+  search: z.string().max(maxFilterChars).optional(),
+  filters: z
+    .string()
+    .transform(text => parseJson(text, 'filters'))
+    .pipe(filtersSchema)
+    .optional(),
+  uncommitted: flagParameter,
+})
+
+const messagesQuery = tailQuery
+  .extend({
+    from: z.enum(['newest', 'oldest', 'offset', 'time']).default('newest'),
+    offset: integerParameter(0).optional(),
+    time: integerParameter(0).optional(),
+    limit: integerParameter(1, 500).default(50),
+    cursor: z.string().optional(),
+  })
+  .refine(
+    query => query.from === 'newest' || query.from === 'oldest' || query[query.from] !== undefined,
+    {
+      error: 'from=offset needs an offset, and from=time a time',
+    },
+  )
+
+const position = z.object({ topic: z.string(), partition, offset: integerParameter(0) })
+
+const payload = z.strictObject({ format: z.enum(formats), text: z.string() }).nullable()
+
+const produceRequest = z.strictObject({
+  partition: z.int().min(0).optional(),
+  key: payload.default(null),
+  value: payload,
+  headers: z
+    .array(z.strictObject({ name: z.string(), value: z.string() }))
+    .max(100)
+    .default([]),
+})
+
+const openTails = () => ({ count: 0 })
+
+export function messageRoutes(log: Logger) {
+  let searches = 0
+  const limited = async <T>(read: () => Promise<T>): Promise<T> => {
+    if (searches >= maxSearches) {
+      throw new ApiError('TOO_MANY_REQUESTS', `${maxSearches} searches are running: try again`)
+    }
+    searches += 1
+    return await read().finally(() => {
+      searches -= 1
+    })
+  }
+  const recordAt = async (c: Context<ConsoleEnv>) => {
+    const at = checked(position, c.req.param(), 'the path')
+    const read = () => readRecord(c.var.context, at.topic, at.partition, at.offset)
+    return { ...at, record: await limited(read) }
+  }
+  return new Hono<ConsoleEnv>()
+    .get('/topics/:topic/messages', async c => {
+      const query = queryOf(c, messagesQuery)
+      return c.json(await limited(() => readPage(c.var.context, c.req.param('topic'), query)))
+    })
+    .get('/topics/:topic/messages/:partition/:offset', async c => {
+      const view = queryOf(c, formatQuery)
+      const { partition, record } = await recordAt(c)
+      return c.json(messageOf(partition, record, view, inFull))
+    })
+    .get('/topics/:topic/messages/:partition/:offset/:part{(?:key|value)}', async c => {
+      const { topic, partition, offset, record } = await recordAt(c)
+      const part = c.req.param('part') === 'key' ? 'key' : 'value'
+      const bytes = record[part]
+      if (bytes === null) throw new ApiError('NOT_FOUND', `the record has no ${part}`)
+      // A browser must never render the bytes. The topic's name has only safe characters.
+      return c.body(new Uint8Array(bytes), 200, {
+        'content-type': 'application/octet-stream',
+        'content-disposition': `attachment; filename="${topic}-${partition}-${offset}-${part}.bin"`,
+      })
+    })
+    .get('/topics/:topic/tail', c => tail(c, c.req.param('topic'), log))
+    .post('/topics/:topic/messages', async c => c.json(await produce(c, c.req.param('topic')), 201))
+}
+
+function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
+  const headers = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' }
+  // The body of the response to HEAD is dropped without being cancelled.
+  if (c.req.method === 'HEAD') return c.body(null, 200, headers)
+  const { context } = c.var
+  const { clock, core, call } = context
+  const tails = context.state(openTails)
+  tails.count += 1
+  const isAllowed = tails.count <= maxTails
+  async function* events(signal: AbortSignal) {
+    if (!isAllowed) {
+      throw new ApiError('TOO_MANY_REQUESTS', `${maxTails} tails are open: stop one of them`)
+    }
+    yield* readTail({ ...context, call: { ...call, signal } }, topic, queryOf(c, tailQuery))
+  }
+  const onEnd = (): void => {
+    tails.count -= 1
+  }
+  const closed = core.scope.signal
+  return c.body(eventStream({ events, clock, maxMs: tailMs, closed, onEnd, log }), 200, headers)
+}
+
+async function produce(c: Context<ConsoleEnv>, name: string): Promise<Produced> {
+  const { kafka, call } = c.var.context
+  const { partition, key, value, headers } = await bodyOf(c, produceRequest)
+  const record = {
+    topic: name,
+    partition,
+    key: key && encode(key, 'key'),
+    value: value && encode(value, 'value'),
+    headers: headers.map(header => [header.name, header.value] as const),
+  }
+  const count = (await topicOf(c.var.context, name)).partitions.length
+  if (partition !== undefined && partition >= count) {
+    const message = `topic ${name} has the partitions 0 to ${count - 1}, got ${partition}`
+    throw new ApiError('INVALID_REQUEST', message)
+  }
+  await using producer = kafka.producer({
+    allowAutoTopicCreation: false,
+    deliveryTimeoutMs: call.timeoutMs,
+  })
+  const stored = await producer.enqueue(record)
+  return { partition: stored.partition, offset: `${stored.offset}` }
+}

@@ -1,0 +1,35 @@
+// The overview and its charts.
+
+import type { Logger } from '@klamm/base/env'
+import { Hono } from 'hono'
+import type { ChartEvent } from '../../api/overview.ts'
+import type { ConsoleEnv, UserContext } from '../context.ts'
+import type { Settings } from '../options.ts'
+import { History, type Source } from '../overview/history.ts'
+import { metricsSource } from '../overview/metrics-source.ts'
+import { overviewOf } from '../overview/overview.ts'
+import { protocolSource } from '../overview/protocol-source.ts'
+import { scraperOf } from '../overview/scrape.ts'
+import { surveyOf } from '../overview/survey.ts'
+import { permissionsOf } from '../permissions.ts'
+
+export function overviewRoutes(settings: Settings, events: readonly ChartEvent[], log: Logger) {
+  const historyOf =
+    (sourceOf: (user: UserContext) => Source) => (user: UserContext, closed: AbortSignal) => {
+      const history = new History(sourceOf(user), user.clock)
+      void history.run(closed, log)
+      return history
+    }
+  const scrape = scraperOf(settings, log)
+  const fromProtocol = historyOf(protocolSource)
+  const fromMetrics = scrape && historyOf(({ clock }) => metricsSource(() => scrape(clock), clock))
+  return new Hono<ConsoleEnv>()
+    .get('/overview', async c => c.json(overviewOf(await surveyOf(c.var.context))))
+    .get('/series', async c => {
+      const user = c.var.context
+      // Metrics cover all topics, so a user who logged in needs Describe on the cluster.
+      const isAllowed = settings.login === undefined || (await permissionsOf(user)).canDescribe
+      const history = user.state((isAllowed && fromMetrics) || fromProtocol)
+      return c.json(await history.series(isAllowed ? events : []))
+    })
+}

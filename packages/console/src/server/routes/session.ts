@@ -1,0 +1,49 @@
+// The session: the only routes that work without one, and in read-only mode with other methods.
+
+import { Hono } from 'hono'
+import { z } from 'zod'
+import type { Session, SessionRequest } from '../../api/session.ts'
+import { ApiError } from '../errors.ts'
+import { bodyOf } from '../input.ts'
+import { maxLoginBytes } from '../limits.ts'
+import type { Settings } from '../options.ts'
+import type { Mount, Sessions } from '../sessions.ts'
+import type { User } from '../user.ts'
+import { mayInjectFaults } from './faults.ts'
+
+const request: z.ZodType<SessionRequest> = z.union(
+  [
+    z.strictObject({ token: z.string() }),
+    z.strictObject({ username: z.string().min(1), password: z.string().min(1) }),
+  ],
+  { error: 'must have either a token, or a username and a password' },
+)
+
+export function sessionRoutes(settings: Settings, sessions: Sessions) {
+  const isReadOnly = settings.readOnly === true
+  const sessionOf = async (hasToken: boolean, user: User | undefined): Promise<Session> => {
+    if (!hasToken || user === undefined) {
+      return { needs: hasToken ? 'login' : 'token', user: null, isReadOnly, canInjectFaults: false }
+    }
+    const canInjectFaults = await mayInjectFaults(settings, user.open().context)
+    return { needs: null, user: user.name, isReadOnly, canInjectFaults }
+  }
+  return new Hono<{ Bindings: Mount }>()
+    .get('/session', async c => c.json(await sessionOf(sessions.hasToken(c), sessions.userOf(c))))
+    .post('/session', async c => {
+      const body = await bodyOf(c, request, maxLoginBytes)
+      if ('token' in body) {
+        if (sessions.acceptToken(c, body.token)) {
+          return c.json(await sessionOf(true, sessions.userOf(c)))
+        }
+        const message = 'the token is wrong: use the one that the console printed at its last start'
+        throw new ApiError('TOKEN_REQUIRED', message)
+      }
+      sessions.requireToken(c)
+      return c.json(await sessionOf(true, await sessions.logIn(c, body.username, body.password)))
+    })
+    .delete('/session', async c => {
+      await sessions.logOut(c)
+      return c.json(await sessionOf(sessions.hasToken(c), sessions.userOf(c)))
+    })
+}

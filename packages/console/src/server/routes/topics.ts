@@ -1,0 +1,183 @@
+// Topics, their partitions and their configs. Offsets and sizes are fetched for one page only.
+
+import type { TopicInfo } from '@klamm/client/internal'
+import { Hono } from 'hono'
+import { z } from 'zod'
+import type {
+  Config,
+  Partition,
+  PartitionsPage,
+  Topic,
+  TopicConfigs,
+  TopicDetail,
+  TopicsPage,
+} from '../../api/topics.ts'
+import type { ConsoleEnv, RequestContext } from '../context.ts'
+import { bodyOf, flagParameter, queryOf } from '../input.ts'
+import { pageOf } from '../paging.ts'
+import {
+  checkTopicName,
+  offsetsOf,
+  partitionsOf,
+  sizesOf,
+  type TopicPartition,
+  topicOf,
+} from '../topics.ts'
+
+const count = z
+  .int()
+  .min(1)
+  .max(2 ** 31 - 1)
+const configName = z.string().min(1).max(1_000)
+/** Kafka's strings have a 16-bit length in bytes. */
+const configValue = z.string().max(10_000)
+
+const createTopic = z.strictObject({
+  name: z.string(),
+  partitions: count.optional(),
+  replicationFactor: count.max(2 ** 15 - 1).optional(),
+  configs: z.record(configName, configValue).optional(),
+})
+
+const alterTopic = z.strictObject({
+  partitions: count.optional(),
+  configs: z.record(configName, configValue.nullable()).default({}),
+})
+
+export const topicRoutes = new Hono<ConsoleEnv>()
+  .get('/topics', async c => {
+    const { core, cached } = c.var.context
+    const { internal } = queryOf(c, z.object({ internal: flagParameter }))
+    const all = await cached('topics', 1_000, async call => {
+      return (await core.metadata.topics('all', call)).map(summaryOf)
+    })
+    const shown = all.filter(({ isInternal }) => internal || !isInternal)
+    const page = pageOf(c, shown, {
+      search: topic => topic.name,
+      sort: {
+        name: topic => topic.name,
+        partitions: topic => topic.partitions,
+        replicationFactor: topic => topic.replicationFactor,
+        underReplicated: topic => topic.underReplicated,
+      },
+    })
+    const items = await withTotals(c.var.context, page.items)
+    return c.json({ ...page, items } satisfies TopicsPage)
+  })
+  .post('/topics', async c => {
+    const { admin, call } = c.var.context
+    const { name, partitions, ...rest } = await bodyOf(c, createTopic)
+    checkTopicName(name)
+    const topics = [{ topic: name, numPartitions: partitions, ...rest }]
+    await admin.createTopics({ topics }, call)
+    return c.json({ name }, 201)
+  })
+  .get('/topics/:topic', async c => {
+    const info = await topicOf(c.var.context, c.req.param('topic'))
+    const [topic] = await withTotals(c.var.context, [summaryOf(info)])
+    return c.json({ ...(topic as Topic), topicId: info.topicId } satisfies TopicDetail)
+  })
+  .patch('/topics/:topic', async c => {
+    const { admin, call } = c.var.context
+    const { partitions: count, configs } = await bodyOf(c, alterTopic)
+    const { name, partitions } = await topicOf(c.var.context, c.req.param('topic'))
+    const resources =
+      Object.keys(configs).length > 0 ? [{ type: 'topic', name, configs } as const] : []
+    const topicPartitions =
+      count === undefined || count === partitions.length ? [] : [{ topic: name, count }]
+    for (const validateOnly of [true, false]) {
+      await admin.alterConfigs({ resources, validateOnly }, call)
+      await admin.createPartitions({ topicPartitions, validateOnly }, call)
+    }
+    return c.json({})
+  })
+  .delete('/topics/:topic', async c => {
+    const { admin, call } = c.var.context
+    const { name } = await topicOf(c.var.context, c.req.param('topic'))
+    await admin.deleteTopics({ topics: [name] }, call)
+    return c.json({})
+  })
+  .get('/topics/:topic/partitions', async c => {
+    const topic = await topicOf(c.var.context, c.req.param('topic'))
+    const page = pageOf(c, topic.partitions, {
+      search: each => `${each.partition}`,
+      sort: {
+        partition: each => each.partition,
+        leader: each => each.leaderId,
+        inSync: each => each.isr.length,
+      },
+    })
+    const shown = partitionsOf({ ...topic, partitions: page.items })
+    const [starts, ends, sizes] = await measure(c.var.context, shown)
+    const items = page.items.map(({ partition, leaderId, replicas, isr }, i): Partition => {
+      return {
+        partition,
+        leader: leaderId < 0 ? null : leaderId,
+        replicas,
+        isr,
+        startOffset: starts[i]?.toString() ?? null,
+        endOffset: ends[i]?.toString() ?? null,
+        sizeBytes: sizes[i] ?? null,
+      }
+    })
+    return c.json({ ...page, items } satisfies PartitionsPage)
+  })
+  .get('/topics/:topic/configs', async c => {
+    const { admin, call } = c.var.context
+    const { name } = await topicOf(c.var.context, c.req.param('topic'))
+    const query = { resources: [{ type: 'topic', name } as const], includeDocumentation: true }
+    const [found] = await admin.describeConfigs(query, call)
+    const configs = [...(found?.configs.values() ?? [])].map((entry): Config => {
+      const { name, value = null, source, isReadOnly, isSensitive, documentation = null } = entry
+      return { name, value, source, isReadOnly, isSensitive, documentation }
+    })
+    const rank = ({ source, name }: Config): string => `${source === 'topic' ? 0 : 1}${name}`
+    configs.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+    return c.json({ configs } satisfies TopicConfigs)
+  })
+
+interface Summary extends Omit<Topic, 'records' | 'sizeBytes'> {
+  readonly info: TopicInfo
+}
+
+function summaryOf(info: TopicInfo): Summary {
+  const { name, isInternal, partitions } = info
+  return {
+    info,
+    name,
+    isInternal,
+    partitions: partitions.length,
+    replicationFactor: partitions[0]?.replicas.length ?? 0,
+    underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
+    offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
+  }
+}
+
+function measure(context: RequestContext, partitions: readonly TopicPartition[]) {
+  return Promise.all([
+    offsetsOf(context, partitions, 'earliest'),
+    offsetsOf(context, partitions, 'latest'),
+    sizesOf(context, partitions),
+  ])
+}
+
+async function withTotals(context: RequestContext, topics: readonly Summary[]): Promise<Topic[]> {
+  const partitions = topics.flatMap(({ info }) => partitionsOf(info))
+  const [starts, ends, sizes] = await measure(context, partitions)
+  let next = 0
+  return topics.map(({ info: _info, ...topic }) => {
+    const first = next
+    next += topic.partitions
+    const [start, end, sizeBytes = null] = [starts, ends, sizes].map(all =>
+      sum(all.slice(first, next)),
+    )
+    const records = start === undefined || end === undefined ? null : Math.max(0, end - start)
+    return { ...topic, records, sizeBytes }
+  })
+}
+
+/** Undefined if any value is. */
+function sum(values: readonly (number | undefined)[]): number | undefined {
+  const total = values.reduce<number>((all, value) => all + (value ?? Number.NaN), 0)
+  return Number.isNaN(total) ? undefined : total
+}

@@ -1,0 +1,193 @@
+// Who a request comes from. Two cookies are independent of each other: one proves that the browser
+// had the token, and needs no memory here; the other names a login with its own Kafka clients.
+
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
+import type { Clock } from '@klamm/base/env'
+import { Kafka, KafkaError, type KafkaOptions } from '@klamm/client'
+import type { Context } from 'hono'
+import { getCookie, setCookie } from 'hono/cookie'
+import { ApiError } from './errors.ts'
+import { hostOf } from './guards.ts'
+import { callTimeoutMs, loginMs, maxLogins, maxLoginsPerUser, maxPendingLogins } from './limits.ts'
+import type { Settings } from './options.ts'
+import { User } from './user.ts'
+
+/** Where a request is in the embedding service. */
+export interface Mount {
+  /** Without a trailing slash; empty at the root. */
+  readonly basePath: string
+  readonly fullPath: string
+  /** Below `basePath`. */
+  readonly path: string
+}
+
+/** Hono's context type is invariant in the variables of the routes, so this is a part of it. */
+type MountedContext = Pick<Context, 'req' | 'header'> & { readonly env: Mount }
+
+interface Login {
+  readonly user: User
+  readonly untilMs: number
+}
+
+const clientId = 'klamm-console'
+
+export class Sessions {
+  readonly #settings: Settings
+  readonly #clock: Clock
+  /** The user of every request if there is no login. */
+  readonly #shared: User | undefined
+  /** By the hash of the cookie, least recently used first. */
+  readonly #logins = new Map<string, Login>()
+  readonly #pending = new Set<User>()
+
+  constructor(settings: Settings, clock: Clock) {
+    this.#settings = settings
+    this.#clock = clock
+    if (settings.login === undefined) this.#shared = new User(null, () => this.#kafka(), clock)
+  }
+
+  /** Whether the request has the token's cookie or the token, if one is required. */
+  hasToken(c: MountedContext): boolean {
+    const { token } = this.#settings
+    if (token === undefined) return true
+    const hasCookie = isSame(cookieOf(c, 'token'), proofOf(token))
+    return hasCookie || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
+  }
+
+  /** Sets the cookie if the token is right. */
+  acceptToken(c: MountedContext, given: string): boolean {
+    const { token } = this.#settings
+    if (token === undefined) return true
+    if (!isSame(given, token)) return false
+    setOwnCookie(c, 'token', proofOf(token))
+    return true
+  }
+
+  /** Undefined if a login is required and the request has none. Does not check the token. */
+  userOf(c: MountedContext): User | undefined {
+    if (this.#shared !== undefined) return this.#shared
+    const key = keyOf(cookieOf(c, 'login'))
+    const login = this.#logins.get(key)
+    if (login === undefined || login.untilMs <= this.#clock.monotonicMs()) return undefined
+    this.#logins.delete(key)
+    this.#logins.set(key, login)
+    return login.user
+  }
+
+  requireToken(c: MountedContext): void {
+    if (this.hasToken(c)) return
+    const message = 'open the URL that was printed when the console started: it has the token'
+    throw new ApiError('TOKEN_REQUIRED', message)
+  }
+
+  require(c: MountedContext): User {
+    this.requireToken(c)
+    const user = this.userOf(c)
+    if (user === undefined) throw new ApiError('LOGIN_REQUIRED', 'log in as a user of the cluster')
+    return user
+  }
+
+  /** A broker checks the password, on a new connection. */
+  async logIn(c: MountedContext, username: string, password: string): Promise<User> {
+    const { login: mechanism } = this.#settings
+    if (mechanism === undefined) throw new ApiError('INVALID_REQUEST', 'this console has no login')
+    if (this.#pending.size >= maxPendingLogins) {
+      throw new ApiError('TOO_MANY_REQUESTS', 'too many logins are in progress: try again')
+    }
+    const sasl = { mechanism, username, password }
+    const user = new User(username, () => this.#kafka({ sasl }), this.#clock)
+    this.#pending.add(user)
+    try {
+      await user.open().context.admin.connect({ timeoutMs: callTimeoutMs })
+    } catch (error) {
+      await user.close()
+      if (!KafkaError.is(error) || error.code !== 'SASL_AUTHENTICATION_FAILED') throw error
+      throw new ApiError('LOGIN_FAILED', 'the cluster rejected the user name or the password')
+    } finally {
+      this.#pending.delete(user)
+    }
+    const id = randomBytes(32).toString('base64url')
+    const ended = [keyOf(cookieOf(c, 'login')), ...this.#displacedBy(username)]
+    this.#logins.set(keyOf(id), { user, untilMs: this.#clock.monotonicMs() + loginMs })
+    setOwnCookie(c, 'login', id)
+    await Promise.all(ended.map(key => this.#end(key)))
+    return user
+  }
+
+  /** False if the request has no login. */
+  async logOut(c: MountedContext): Promise<boolean> {
+    const key = keyOf(cookieOf(c, 'login'))
+    if (!this.#logins.has(key)) return false
+    setOwnCookie(c, 'login', '')
+    await this.#end(key)
+    return true
+  }
+
+  async close(): Promise<void> {
+    const users = [...this.#logins.values()].map(({ user }) => user)
+    this.#logins.clear()
+    await Promise.all([this.#shared, ...users, ...this.#pending].map(user => user?.close()))
+  }
+
+  /** The logins that have expired, and the one that has to end to stay within the limits. */
+  #displacedBy(username: string): string[] {
+    const nowMs = this.#clock.monotonicMs()
+    const all = [...this.#logins]
+    const live = all.filter(([, { untilMs }]) => untilMs > nowMs)
+    const own = live.filter(([, { user }]) => user.name === username)
+    const crowded = own.length >= maxLoginsPerUser ? own : live.length >= maxLogins ? live : []
+    const expired = all.filter(([, { untilMs }]) => untilMs <= nowMs)
+    return [...expired, ...crowded.slice(0, 1)].map(([key]) => key)
+  }
+
+  async #end(key: string): Promise<void> {
+    const login = this.#logins.get(key)
+    this.#logins.delete(key)
+    await login?.user.close()
+  }
+
+  #kafka(login?: Pick<KafkaOptions, 'sasl'>): Kafka {
+    const { cluster, kafka } = this.#settings
+    const own = { clientId, requestTimeoutMs: callTimeoutMs }
+    if (kafka !== undefined) {
+      return 'brokers' in kafka ? new Kafka({ ...own, ...kafka, ...login }) : kafka
+    }
+    if (cluster !== undefined && login === undefined) return cluster.client(own)
+    const options = cluster?.localAccess().login?.options
+    if (options !== undefined) return new Kafka({ ...own, ...options, ...login })
+    throw new ApiError('CONFLICT', 'no listener of the cluster accepts passwords any more')
+  }
+}
+
+/** Browsers send a host's cookies to all of its ports, so each port has its own names. */
+function nameOf(c: MountedContext, kind: 'token' | 'login'): string {
+  return `klamm_${kind}_${/:(\d+)$/.exec(hostOf(c))?.[1] ?? 'default'}`
+}
+
+function cookieOf(c: MountedContext, kind: 'token' | 'login'): string {
+  return getCookie(c as Context, nameOf(c, kind)) ?? ''
+}
+
+/** An empty value deletes the cookie. */
+function setOwnCookie(c: MountedContext, kind: 'token' | 'login', value: string): void {
+  setCookie(c as Context, nameOf(c, kind), value, {
+    path: c.env.basePath || '/',
+    httpOnly: true,
+    sameSite: 'Strict',
+    secure: c.req.url.startsWith('https:') || c.req.header('x-forwarded-proto') === 'https',
+    ...(value === '' && { maxAge: 0 }),
+  })
+}
+
+function proofOf(token: string): string {
+  return keyOf(`klamm console cookie ${token}`)
+}
+
+function keyOf(secret: string): string {
+  return createHash('sha256').update(secret).digest('base64url')
+}
+
+/** Compares hashes in constant time, so that timing reveals nothing about the secret. */
+function isSame(given: string, secret: string): boolean {
+  return timingSafeEqual(Buffer.from(keyOf(given)), Buffer.from(keyOf(secret)))
+}

@@ -1,0 +1,108 @@
+// The Kafka clients, cache and state of one user. They are created by a request, and released when
+// the user has been idle.
+
+import type { Clock, Timer } from '@klamm/base/env'
+import type { Kafka } from '@klamm/client'
+import { Admin } from '@klamm/client/internal'
+import type { CallOptions, UserContext } from './context.ts'
+import { ApiError } from './errors.ts'
+import { callTimeoutMs, idleMs, maxCacheEntries } from './limits.ts'
+
+export class User {
+  /** Null if the console has no login. */
+  readonly name: string | null
+  readonly #connect: () => Kafka
+  readonly #clock: Clock
+  #clients: Clients | undefined
+  #idleTimer: Timer | undefined
+  #isClosed = false
+
+  constructor(name: string | null, connect: () => Kafka, clock: Clock) {
+    this.name = name
+    this.#connect = connect
+    this.#clock = clock
+  }
+
+  /** Call it for each request: it restarts the idle timer. */
+  open(): Clients {
+    if (this.#isClosed) throw new ApiError('CLOSED', 'the session has ended')
+    const clients = this.#clients ?? this.#newClients()
+    this.#idleTimer?.cancel()
+    this.#idleTimer = this.#clock.setTimer(idleMs, () => void clients.context.admin.close())
+    return clients
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#clients?.context.admin.close()
+  }
+
+  #newClients(): Clients {
+    const clients = new Clients(this.#connect(), this.#clock)
+    // An embedded cluster also closes its clients, and the timer must not outlive it.
+    clients.context.core.scope.signal.addEventListener('abort', () => {
+      this.#idleTimer?.cancel()
+      this.#clients = undefined
+    })
+    this.#clients = clients
+    return clients
+  }
+}
+
+interface Entry {
+  readonly result: Promise<unknown>
+  /** Infinite while it loads. */
+  loadedAtMs: number
+}
+
+class Clients {
+  readonly context: UserContext
+  /** Oldest first. */
+  readonly #cache = new Map<string, Entry>()
+  readonly #states = new Map<unknown, unknown>()
+
+  constructor(kafka: Kafka, clock: Clock) {
+    const core = kafka.core()
+    this.context = {
+      kafka,
+      core,
+      admin: new Admin(core),
+      clock,
+      cached: (key, maxAgeMs, load) => this.#cached(key, maxAgeMs, load),
+      state: <T>(create: (user: UserContext, closed: AbortSignal) => T): T => {
+        if (!this.#states.has(create)) {
+          this.#states.set(create, create(this.context, core.scope.signal))
+        }
+        return this.#states.get(create) as T
+      },
+    }
+  }
+
+  clearCache(): void {
+    this.#cache.clear()
+  }
+
+  #cached<T>(key: string, maxAgeMs: number, load: (call: CallOptions) => Promise<T>): Promise<T> {
+    const { clock } = this.context
+    const found = this.#cache.get(key)
+    if (found !== undefined && clock.monotonicMs() - found.loadedAtMs <= maxAgeMs) {
+      return found.result as Promise<T>
+    }
+    // Closing the clients ends the load, so its signal never has to abort.
+    const result = load({ signal: new AbortController().signal, timeoutMs: callTimeoutMs })
+    const entry: Entry = { result, loadedAtMs: Number.POSITIVE_INFINITY }
+    this.#cache.delete(key)
+    this.#cache.set(key, entry)
+    const [oldest = ''] = this.#cache.keys()
+    if (this.#cache.size > maxCacheEntries) this.#cache.delete(oldest)
+    result.then(
+      () => {
+        entry.loadedAtMs = clock.monotonicMs()
+      },
+      () => {
+        if (this.#cache.get(key) === entry) this.#cache.delete(key)
+      },
+    )
+    return result
+  }
+}
