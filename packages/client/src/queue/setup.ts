@@ -7,7 +7,7 @@
 
 import { queueTopicConfigs } from '@klamm/protocol'
 import { type AdminCallOptions, settleOne } from '../admin/call.ts'
-import { alterConfigs, type ConfigsToAlter } from '../admin/configs.ts'
+import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
 import { listTopics } from '../admin/describe-topics.ts'
 import { deleteGroups, describeGroups } from '../admin/groups.ts'
 import { describeShareGroups } from '../admin/share-groups.ts'
@@ -294,7 +294,10 @@ export async function listQueues(core: ClientCore, options?: AdminCallOptions): 
   return [...topics].filter(name => topics.has(`${name}${eventsSuffix}`))
 }
 
-/** Rejects with NON_EMPTY_GROUP, before anything is deleted, while workers are connected. */
+/**
+ * Rejects with NON_EMPTY_GROUP, before anything is deleted, while workers are connected. The
+ * settings are deleted before the topics, because from then on they may belong to a new queue.
+ */
 export async function deleteQueue(context: QueueContext): Promise<void> {
   const { core, name, isKlamm } = context
   const [group] = await deleteGroups(core, [name], { failures: 'return' })
@@ -303,12 +306,20 @@ export async function deleteQueue(context: QueueContext): Promise<void> {
     throw new KafkaError('NON_EMPTY_GROUP', message, { cause: group.error })
   }
   throwUnless(group === undefined ? [] : [group], 'GROUP_ID_NOT_FOUND')
+  const [stored = new Map()] = await readableConfigs(core, [{ type: 'group', name }])
+  const own = [...stored.values()].filter(({ source }) => source === 'group')
+  const setEach = (valueFor: (config: ConfigEntry) => string | null): Promise<void> => {
+    const configs = Object.fromEntries(own.map(config => [config.name, valueFor(config)]))
+    return alter(core, [{ type: 'group', name, configs }], undefined)
+  }
+  await setEach(() => null)
   const { high, low, later, ...common } = topicsOf(name)
   const topics = [...(isKlamm ? [later, high, low] : []), ...Object.values(common)]
   const deleted = await deleteTopics(core, { topics }, { failures: 'return' })
+  const { error } = deleted[topics.indexOf(name)] ?? {}
+  // A queue that stays needs its settings: without them, its next worker would skip its jobs.
+  if (isDenied(error) || hasCode(error, 'TOPIC_DELETION_DISABLED')) {
+    await setEach(({ value }) => value ?? null)
+  }
   throwUnless(deleted, 'UNKNOWN_TOPIC_OR_PARTITION')
-  const [stored = new Map()] = await readableConfigs(core, [{ type: 'group', name }])
-  const own = [...stored.values()].filter(({ source }) => source === 'group')
-  const configs = Object.fromEntries(own.map(config => [config.name, null]))
-  await alter(core, [{ type: 'group', name, configs }], undefined)
 }
