@@ -4,7 +4,7 @@
 import { KafkaError } from '../errors.ts'
 import type { Producer } from '../producer/producer.ts'
 import { countDueJobs } from './due-jobs.ts'
-import { eventMessage } from './events/job-event.ts'
+import { eventMessage, type NewEvent } from './events/job-event.ts'
 import { rememberedJobs } from './limits.ts'
 import { offsetAt } from './log-reader.ts'
 import type { QueueContext } from './stored-queue.ts'
@@ -15,9 +15,11 @@ export class JobCanceller {
   readonly #producer: Producer
   /** The cancellations below this offset are older than every waiting job. */
   #firstNeeded = 0
-  /** The offset after the last cancellation that this object wrote. */
-  #end = 0
-  /** Concurrent cancellations share one lookup of `#firstNeeded`, which is expensive. */
+  /** The offset after the last cancellation that this object knows of. */
+  #end: number | undefined
+  /** The cancellations that are being written. */
+  #unwritten = 0
+  /** Concurrent cancellations share one lookup. */
   #lookup: Promise<void> | undefined
 
   constructor(context: QueueContext, producer: Producer) {
@@ -35,37 +37,50 @@ export class JobCanceller {
     const { topics, isKlamm } = this.#context
     const event = { type: 'cancelled', id, addedAt: nowMs } as const
     const isRemoved = isKlamm && (await this.removeScheduled(id))
-    if (!isRemoved) {
-      await this.#checkLimit()
-      const message = eventMessage(event, controlPartitions.cancellations)
-      const { offset } = await this.#producer.enqueue({ topic: topics.control, ...message })
-      this.#end = Math.max(this.#end, offset + 1)
-    }
+    if (!isRemoved) await this.#request(event)
     await this.#producer.enqueue({ topic: topics.events, ...eventMessage(event) })
     return isRemoved ? 'removed' : 'requested'
   }
 
   /**
-   * Rejects if there are too many cancellations of waiting jobs: a worker would forget the oldest
-   * cancellations, and run those jobs.
+   * Rejects if there are more cancellations of waiting jobs than a worker remembers: it would have
+   * to read them all again for each of those jobs.
    */
-  async #checkLimit(): Promise<void> {
-    const { name } = this.#context
-    if (this.#end - this.#firstNeeded < rememberedJobs) return
-    this.#lookup ??= this.#findFirstNeeded().finally(() => {
-      this.#lookup = undefined
-    })
-    await this.#lookup
-    if (this.#end - this.#firstNeeded < rememberedJobs) return
-    const problem = `${rememberedJobs} jobs were cancelled since its oldest waiting job was added`
-    const message = `cannot cancel more jobs of queue ${name}: ${problem}; run a worker to drop them`
-    throw new KafkaError('ERR_BUFFER_FULL', message)
+  async #request(event: NewEvent): Promise<void> {
+    const { name, topics } = this.#context
+    if (this.#end === undefined || this.#isFull) {
+      this.#lookup ??= this.#lookUp().finally(() => {
+        this.#lookup = undefined
+      })
+      await this.#lookup
+    }
+    if (this.#isFull) {
+      const problem = `${rememberedJobs} jobs were cancelled since its oldest waiting job was added`
+      const message = `cannot cancel more jobs of queue ${name}: ${problem}; run a worker to drop them`
+      throw new KafkaError('ERR_BUFFER_FULL', message)
+    }
+    this.#unwritten += 1
+    try {
+      const message = eventMessage(event, controlPartitions.cancellations)
+      const { offset } = await this.#producer.enqueue({ topic: topics.control, ...message })
+      this.#end = Math.max(this.#end ?? 0, offset + 1)
+    } finally {
+      this.#unwritten -= 1
+    }
   }
 
-  async #findFirstNeeded(): Promise<void> {
+  get #isFull(): boolean {
+    return (this.#end ?? 0) + this.#unwritten - this.#firstNeeded >= rememberedJobs
+  }
+
+  async #lookUp(): Promise<void> {
     const { core, topics } = this.#context
-    const { oldestWaitingAt } = await countDueJobs(this.#context)
     const at = { topic: topics.control, partition: controlPartitions.cancellations }
+    const end = await offsetAt(core, at, 'latest')
+    this.#end = Math.max(this.#end ?? 0, end)
+    if (!this.#isFull) return
+    // Counting is expensive, and needs more permissions than cancelling does.
+    const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first
   }

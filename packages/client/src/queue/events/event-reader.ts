@@ -1,11 +1,11 @@
 // Reads the events of one partition, only as far back as a caller needs, and remembers the recent
-// ones by job id.
+// ones by job id. Events that were dropped from memory are read again when a caller needs them.
 
 import type { StoredRecord } from '@klamm/protocol'
 import type { TopicPartition } from '../../admin/leaders.ts'
 import { retrying } from '../../network/retry.ts'
 import { closedError } from '../errors.ts'
-import { clockSkewMs, rememberedBytes, rememberedJobs } from '../limits.ts'
+import { clockSkewMs, maxLabelLength, rememberedBytes, rememberedJobs } from '../limits.ts'
 import { offsetAt, offsetRange } from '../log-reader.ts'
 import type { QueueContext } from '../stored-queue.ts'
 import type { JobEvent, JobEvents } from './job-event.ts'
@@ -17,8 +17,6 @@ export interface EventReaderOptions {
   /** Called in offset order. After the reader rewinds, it is called again for the same events. */
   readonly onEvent: (event: JobEvent) => void
   readonly onFailure: (error: unknown) => void
-  /** Whether events that were dropped from memory are read again when they are needed later. */
-  readonly rereads: boolean
 }
 
 /** Events are dropped from memory a generation at a time. */
@@ -119,9 +117,9 @@ export class EventReader {
   }
 
   #remember(record: StoredRecord): void {
-    const { parse, onEvent, rereads } = this.#options
+    const { parse, onEvent } = this.#options
     if (this.#current.jobs.size >= rememberedJobs || this.#current.bytes >= rememberedBytes) {
-      if (rereads && this.#previous.jobs.size > 0) this.#from = this.#currentStart
+      if (this.#previous.jobs.size > 0) this.#from = this.#currentStart
       this.#previous = this.#current
       this.#current = new Generation()
       this.#currentStart = { offset: record.offset, timeMs: record.timestamp + 1 }
@@ -131,7 +129,9 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      generation.bytes += event.id.length + (event.value?.length ?? 0) + (event.error?.length ?? 0)
+      // The number of jobs limits the memory of ids with a valid length.
+      generation.bytes += Math.max(0, event.id.length - maxLabelLength)
+      generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)
     }
   }

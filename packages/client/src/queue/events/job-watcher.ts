@@ -194,7 +194,6 @@ export class JobWatcher<Result> {
     const common = {
       onEvent: (event: JobEvent) => this.#dispatch(event),
       onFailure: (error: unknown) => void this.#stop(error),
-      rereads: true,
     }
     const readerOf = (topic: string, parse: typeof eventsIn): EventReader =>
       new EventReader(this.#context, { ...common, at: { topic, partition: 0 }, parse })

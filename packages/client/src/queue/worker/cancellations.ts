@@ -30,15 +30,13 @@ export class Cancellations {
       parse: eventsIn,
       onEvent: event => listener.onCancel(event),
       onFailure: error => this.#fail(error),
-      // No rereads are needed: `cancel` rejects once there are more cancellations of waiting jobs
-      // than a reader remembers.
-      rereads: false,
     })
   }
 
   /**
    * Reads the cancellations since `sinceMs`. Returns undefined if they are already known, and
-   * otherwise a promise that never rejects.
+   * otherwise a promise that never rejects. The listener gets each cancellation that is read;
+   * afterwards `has` may have forgotten it again.
    */
   catchUp(sinceMs: number): Promise<void> | undefined {
     if (this.#state !== 'available' || this.#reader.covers(sinceMs)) return undefined

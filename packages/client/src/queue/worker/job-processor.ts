@@ -86,12 +86,17 @@ export class JobProcessor<Data, Result> {
       resolve()
     })
     this.#runs.set(message, run)
+    // From now on `#cancel` aborts the run, whether or not it has started.
+    if (this.#cancellations.has(job.id, addedAt)) {
+      run.abort('cancelled', cancelled(job))
+      return promise
+    }
     // After a long back-off the record is a copy with a later timestamp, and the job may have been
     // cancelled before the copy was written.
     const sinceMs = earlierAttempts === undefined ? timestamp : (addedAt ?? timeOfId(job.id) ?? 0)
     const catchingUp = this.#cancellations.catchUp(sinceMs)
-    if (catchingUp === undefined) this.#start(run)
-    else void catchingUp.then(() => this.#start(run))
+    if (catchingUp === undefined) run.start(this.#options.runner)
+    else void catchingUp.then(() => run.start(this.#options.runner))
     return promise
   }
 
@@ -142,11 +147,6 @@ export class JobProcessor<Data, Result> {
         await this.#writer.write({ type: 'progress', id, addedAt, value })
       },
     }
-  }
-
-  #start(run: JobRun<Data, Result>): void {
-    if (this.#cancellations.has(run.job.id, run.addedAt)) run.abort('cancelled', cancelled(run.job))
-    else run.start(this.#options.runner)
   }
 
   #cancel(event: JobEvent): void {
