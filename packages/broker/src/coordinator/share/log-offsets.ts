@@ -1,7 +1,7 @@
 // Looks up offsets on the leaders of partitions, for the start offsets and the lag of share groups.
 
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
-import { errorCodes, ListOffsets } from '@klamm/protocol'
+import { errorCodes, ListOffsets, Metadata } from '@klamm/protocol'
 import { type MetadataImage, noLeader } from '../../metadata/index.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { PartitionId, PartitionState } from './core/types.ts'
@@ -101,20 +101,22 @@ export class LogOffsets {
     isReadCommitted: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const { image, send } = this.#options
+    const { send } = this.#options
     const leader = queries[0] === undefined ? noLeader : this.#leaderOf(queries[0])
     if (leader === noLeader) return
-    const byTopic = [...grouped(queries, ({ topicId }) => topicId)]
-    const topics = byTopic.map(([topicId, some]) => ({
-      name: image().topics.byId(topicId)?.name ?? '',
-      partitions: some.map(({ partition, timestamp }) => ({
-        partitionIndex: partition,
-        currentLeaderEpoch: -1,
-        timestamp,
-      })),
-    }))
-    const request = { replicaId: -1, isolationLevel: isReadCommitted ? 1 : 0, topics, timeoutMs }
+    const all = grouped(queries, ({ topicId }) => topicId)
     try {
+      const names = await this.#namesOn(leader, [...all.keys()], signal)
+      const byTopic = [...all].filter(([topicId]) => names.has(topicId))
+      const topics = byTopic.map(([topicId, some]) => ({
+        name: names.get(topicId) ?? '',
+        partitions: some.map(({ partition, timestamp }) => ({
+          partitionIndex: partition,
+          currentLeaderEpoch: -1,
+          timestamp,
+        })),
+      }))
+      const request = { replicaId: -1, isolationLevel: isReadCommitted ? 1 : 0, topics, timeoutMs }
       const response = await send(leader, ListOffsets, 10, request, signal)
       for (const [t, [, some]] of byTopic.entries()) {
         for (const [p, query] of some.entries()) {
@@ -125,6 +127,26 @@ export class LogOffsets {
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
     }
+  }
+
+  /**
+   * The names of the topics that a broker knows. ListOffsets takes only names, so a leader whose
+   * metadata lags would return the offsets of a deleted topic that had the same name.
+   */
+  async #namesOn(
+    brokerId: number,
+    topicIds: readonly string[],
+    signal: AbortSignal,
+  ): Promise<Map<string, string | null>> {
+    const request = {
+      topics: topicIds.map(topicId => ({ topicId, name: null })),
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    }
+    const { topics } = await this.#options.send(brokerId, Metadata, 12, request, signal)
+    const known = topics.filter(({ errorCode }) => errorCode === errorCodes.NONE)
+    return new Map(known.map(({ topicId, name }) => [topicId, name]))
   }
 }
 
