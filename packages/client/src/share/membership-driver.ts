@@ -123,7 +123,9 @@ export class MembershipDriver {
     if (KafkaError.is(cause) && cause.code !== 'ERR_UNSUPPORTED_VERSION') return cause
     const why = this.#errorMessage ? `${error} (${this.#errorMessage})` : error
     const what = `membership in share group ${this.#options.groupId} failed: ${why}`
-    const message = advice[error] === undefined ? what : `${what}: ${advice[error]}`
+    // Klamm has several limits with this error code, and gives its own advice for each.
+    const isExplained = error === 'GROUP_MAX_SIZE_REACHED' && this.#member?.isKlamm === true
+    const message = isExplained || advice[error] === undefined ? what : `${what}: ${advice[error]}`
     const code =
       error === 'LOST'
         ? 'ERR_CONNECTION'

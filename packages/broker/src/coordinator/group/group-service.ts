@@ -140,7 +140,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
         request,
         newMemberId,
         replyTo,
-        ...this.#memory(),
+        ...this.memory(),
       }),
       signal,
     )
@@ -175,7 +175,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     const request = { ...call, runId: isInProcess ? this.#options.runId : undefined }
     return this.#run(
       request.groupId,
-      replyTo => ({ kind: 'consumerHeartbeat', request, replyTo, ...this.#memory() }),
+      replyTo => ({ kind: 'consumerHeartbeat', request, replyTo, ...this.memory() }),
       signal,
     )
   }
@@ -183,7 +183,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   commitOffsets(request: OffsetCommitRequest, signal: AbortSignal): Promise<OffsetCommitReply> {
     return this.#run(
       request.groupId,
-      replyTo => ({ kind: 'commitOffsets', request, replyTo, ...this.#memory() }),
+      replyTo => ({ kind: 'commitOffsets', request, replyTo, ...this.memory() }),
       signal,
     )
   }
@@ -267,7 +267,8 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return Math.max(0, maxGroupsBytes - heldBytes)
   }
 
-  #memory(): { readonly availableBytes: number; readonly isFull: boolean } {
+  /** What an operation that can create a group or an offset must know about the memory limits. */
+  memory(): { readonly availableBytes: number; readonly isFull: boolean } {
     let retainedBytes = 0
     for (const { retainedBytes: bytes } of this.runtime.machines()) retainedBytes += bytes
     return { availableBytes: this.availableBytes, isFull: retainedBytes >= maxRetainedGroupsBytes }

@@ -80,10 +80,9 @@ export class ShareGroups {
       heartbeatIntervalMs,
       maxSize: shareBrokerConfig(layers()).maxGroupSize,
     }
-    const { availableBytes } = groups
     const reply = await groups.runtime.run<ShareHeartbeatReply>(
       groupId,
-      replyTo => ({ kind: 'shareHeartbeat', request, settings, availableBytes, replyTo }),
+      replyTo => ({ kind: 'shareHeartbeat', request, settings, ...groups.memory(), replyTo }),
       signal,
     )
     if (!reply.assignedTopics?.length) return reply
@@ -247,10 +246,10 @@ export class ShareGroups {
   }
 
   #whenEmpty(request: EmptyShareGroupRequest, signal: AbortSignal): Promise<Failure | undefined> {
-    const { runtime, availableBytes } = this.#options.groups
-    return runtime.run(
+    const { groups } = this.#options
+    return groups.runtime.run(
       request.groupId,
-      replyTo => ({ kind: 'emptyShareGroup', request, availableBytes, replyTo }),
+      replyTo => ({ kind: 'emptyShareGroup', request, ...groups.memory(), replyTo }),
       signal,
     )
   }

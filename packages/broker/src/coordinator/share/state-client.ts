@@ -71,7 +71,11 @@ export class StateClient {
       const error = errorNameOf(response.errorCode)
       if (error === 'NONE') return response
       if (retriable.has(error)) return undefined
-      throw new KafkaError(error, `the share coordinator rejected the ${request.action} request`)
+      const problem =
+        error === 'GROUP_MAX_SIZE_REACHED'
+          ? 'has no memory for these partitions; subscribe to fewer, or delete unused share groups'
+          : `rejected the ${request.action} request`
+      throw new KafkaError(error, `the share coordinator ${problem}`)
     } catch (error) {
       if (error instanceof NetworkError) return undefined
       throw error

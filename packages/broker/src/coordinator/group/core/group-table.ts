@@ -66,7 +66,7 @@ export class GroupTable {
     return this.#bytes
   }
 
-  /** Approximate memory that the classic and consumer groups would use without members. */
+  /** Approximate memory that the groups would use without members. */
   get retainedBytes(): number {
     return this.#retainedBytes
   }
@@ -144,9 +144,7 @@ export class GroupTable {
       this.#replayOn(this.#share, this.#share.get(groupId) ?? new ShareGroup(groupId), record)
     } else {
       const group = this.#consumer.get(groupId) ?? new ConsumerGroup(groupId)
-      const countBefore = this.#consumer.size
       this.#replayOn(this.#consumer, group, record)
-      this.#retainedBytes += (this.#consumer.size - countBefore) * retainedGroupBytes(groupId)
     }
   }
 
@@ -195,7 +193,9 @@ export class GroupTable {
     }
     assert(this.#bytes === bytes, 'the byte count must match the groups')
     let retainedBytes = 0
-    for (const groupId of this.#consumer.keys()) retainedBytes += retainedGroupBytes(groupId)
+    for (const groupId of [...this.#consumer.keys(), ...this.#share.keys()]) {
+      retainedBytes += retainedGroupBytes(groupId)
+    }
     for (const [groupId, group] of this.#classic) {
       retainedBytes += retainedGroupBytes(groupId, group.protocolType)
       assert(this.#logged.has(groupId) || !isUnused(group), 'an unused group must be removed')
@@ -219,11 +219,13 @@ export class GroupTable {
     group: Group,
     record: Entry,
   ): void {
+    const countBefore = groups.size
     this.#bytes -= group.bytes
     group.replay(record)
     this.#bytes += group.bytes
     if (group.isDeleted) groups.delete(group.groupId)
     else groups.set(group.groupId, group)
+    this.#retainedBytes += (groups.size - countBefore) * retainedGroupBytes(group.groupId)
   }
 
   #classicHandle(groupId: string): ClassicGroupHandle {

@@ -146,7 +146,7 @@ test('without memory, state can shrink but not grow', () => {
 test('new subscriptions cannot take the memory that existing ones need for acknowledgements', () => {
   const c = initialized()
   c.availableBytes = 1024 * 1024
-  expect(c.ask('initialize', {}, 0, 'new group').error).toBe('COORDINATOR_NOT_AVAILABLE')
+  expect(c.ask('initialize', {}, 0, 'new group').error).toBe('GROUP_MAX_SIZE_REACHED')
   expect(c.ask('initialize').error).toBe('NONE')
   const { stateEpoch } = c.ask('load')
   expect(c.ask('write', { stateEpoch, sequence: 1, ranges: new Uint8Array(10) }).error).toBe('NONE')

@@ -128,7 +128,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
       added.length * bytesOf(groupId, initialState) >
       Math.max(0, availableBytes - reservedBytes)
     ) {
-      return 'COORDINATOR_NOT_AVAILABLE'
+      // A new group gets a final error. The members of another one keep their topics, and retry.
+      const isNew = this.table.partitionCountOf(groupId) === 0
+      return isNew ? 'GROUP_MAX_SIZE_REACHED' : 'COORDINATOR_NOT_AVAILABLE'
     }
     const records = added.map(asked => {
       const { startOffset, startWallMs } = asked

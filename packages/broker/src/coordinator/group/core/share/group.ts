@@ -8,7 +8,7 @@ import { memberTimersBytes } from '../group-bytes.ts'
 import { sharedPartitions } from './assignor.ts'
 import type { ShareGroupEpoch, ShareGroupRecord, ShareMember } from './types.ts'
 
-/** Approximate memory of a group or a member, without its names. */
+/** Approximate memory of a member, without its names. */
 const overheadBytes = 512
 
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
@@ -43,11 +43,9 @@ export class ShareGroup {
     return this.#epoch === noEpoch && this.#members.size === 0
   }
 
-  /** Approximate memory used. */
+  /** Approximate memory used by the members. */
   get bytes(): number {
-    if (this.isDeleted) return 0
-    const timersBytes = memberTimersBytes(this.groupId, this.#members.size)
-    return emptyGroupBytes(this.groupId) + this.#membersBytes + timersBytes
+    return this.#membersBytes + memberTimersBytes(this.groupId, this.#members.size)
   }
 
   replay(record: ShareGroupRecord): void {
@@ -105,10 +103,6 @@ export class ShareGroup {
     const isComplete = names.length === topics.size && names.every(name => topics.has(name))
     assert(isComplete, 'the group epoch must list exactly the subscribed topics')
   }
-}
-
-export function emptyGroupBytes(groupId: string): number {
-  return overheadBytes + groupId.length
 }
 
 /** Counts each topic name twice, because the group epoch's record also lists the name. */

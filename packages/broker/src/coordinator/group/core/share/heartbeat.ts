@@ -122,7 +122,7 @@ function validateMember(
   if (!members.has(memberId)) {
     if (memberEpoch !== joinEpoch) return unknownMember(memberId)
     if (members.size < maxSize) return undefined
-    const message = `The group has reached group.share.max.size (${maxSize} members).`
+    const message = `The group has reached group.share.max.size (${maxSize} members). Run fewer consumers, or raise that broker config.`
     return { error: 'GROUP_MAX_SIZE_REACHED', message }
   }
   if (memberEpoch <= epoch) return undefined

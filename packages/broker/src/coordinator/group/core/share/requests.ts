@@ -2,17 +2,23 @@
 // change of its start offsets.
 
 import { unreachable } from '@klamm/base'
-import { unknownMember, validateGrowth } from '../consumer/members.ts'
+import { unknownMember } from '../consumer/members.ts'
 import { type Failure, failedHeartbeat, joinEpoch } from '../consumer/types.ts'
 import type { Effects } from '../effects.ts'
 import type { ShareHeartbeatOperation, ShareOperation } from '../operation.ts'
-import { emptyGroupBytes, ShareGroup } from './group.ts'
+import { ShareGroup } from './group.ts'
 import { ShareGroupHandle } from './handle.ts'
 import { nextEpoch, shareHeartbeat, validateShareHeartbeat } from './heartbeat.ts'
 import type { DescribedShareGroup, ShareHeartbeatReply } from './types.ts'
 
 /** `other`: the id belongs to a group of another type, or has committed offsets. */
 type Found = ShareGroup | 'other' | undefined
+
+/** Not a retriable error: share groups do not expire, so waiting may never help. */
+const tooManyGroups: Failure = {
+  error: 'GROUP_MAX_SIZE_REACHED',
+  message: 'The coordinator has no memory for another group. Delete unused groups.',
+}
 
 export function decideShareRequest(
   found: Found,
@@ -52,6 +58,7 @@ function heartbeat(
   // Clients rejoin after UNKNOWN_MEMBER_ID, but stop after GROUP_ID_NOT_FOUND.
   if (found === undefined && memberEpoch !== joinEpoch)
     return failedHeartbeat(unknownMember(memberId))
+  if (found === undefined && operation.isFull) return failedHeartbeat(tooManyGroups)
   return shareHeartbeat(found ?? new ShareGroup(groupId), operation, effects)
 }
 
@@ -66,17 +73,13 @@ function described(group: Found, groupId: string): DescribedShareGroup {
 
 function whenEmpty(
   found: Found,
-  {
-    request: { groupId, action },
-    availableBytes,
-  }: Extract<ShareOperation, { kind: 'emptyShareGroup' }>,
+  { request: { groupId, action }, isFull }: Extract<ShareOperation, { kind: 'emptyShareGroup' }>,
   effects: Effects,
 ): Failure | undefined {
   if (found === undefined && action === 'create') {
-    const group = new ShareGroup(groupId)
-    const failure = validateGrowth(group, emptyGroupBytes(groupId), availableBytes, effects)
-    if (failure === undefined) effects.append(nextEpoch(group, effects))
-    return failure
+    if (isFull) return tooManyGroups
+    effects.append(nextEpoch(new ShareGroup(groupId), effects))
+    return undefined
   }
   if (!(found instanceof ShareGroup)) return notFound(found, groupId)
   const { size } = found.members

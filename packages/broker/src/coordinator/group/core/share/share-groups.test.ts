@@ -3,16 +3,13 @@ import { TestShard } from '../../../testing/test-shard.ts'
 import { groupCodec } from '../../group-codec.ts'
 import { decodeShareGroupRecord } from '../../share-group-codec.ts'
 import type { Failure } from '../consumer/types.ts'
+import { retainedGroupBytes } from '../group-bytes.ts'
 import { maxPairsPerTopic, sharedPartitions } from './assignor.ts'
 import type { EmptyShareGroupRequest, ShareHeartbeatReply, ShareHeartbeatRequest } from './types.ts'
 
 const settings = { sessionTimeoutMs: 10_000, heartbeatIntervalMs: 1_000, maxSize: 3 }
 
-function heartbeat(
-  shard: TestShard,
-  fields: Partial<ShareHeartbeatRequest>,
-  availableBytes = Infinity,
-) {
+function heartbeat(shard: TestShard, fields: Partial<ShareHeartbeatRequest>, memory = {}) {
   const request = {
     groupId: 'g',
     memberId: 'a',
@@ -28,7 +25,8 @@ function heartbeat(
     kind: 'shareHeartbeat',
     request,
     settings,
-    availableBytes,
+    availableBytes: Infinity,
+    ...memory,
     replyTo,
   }))
 }
@@ -36,12 +34,13 @@ function heartbeat(
 const join = (shard: TestShard, memberId = 'a', topics = ['t']) =>
   heartbeat(shard, { memberId, topics }).reply
 
-function whenEmpty(shard: TestShard, action: EmptyShareGroupRequest['action']) {
+function whenEmpty(shard: TestShard, action: EmptyShareGroupRequest['action'], isFull = false) {
   const request = { groupId: 'g', action }
   return shard.ask<Failure | undefined>(replyTo => ({
     kind: 'emptyShareGroup',
     request,
     availableBytes: Infinity,
+    isFull,
     replyTo,
   })).reply?.error
 }
@@ -133,7 +132,7 @@ test('invalid heartbeats and those beyond a limit store nothing', () => {
     heartbeat(shard, { topics: ['t'.repeat(250)] }),
     heartbeat(shard, { memberEpoch: 4 }),
     heartbeat(shard, { memberId: 'd', topics: ['t'] }),
-    heartbeat(shard, { groupId: 'h', topics: ['t'] }, 100),
+    heartbeat(shard, { groupId: 'h', topics: ['t'] }, { availableBytes: 100 }),
   ].map(({ reply }) => reply.error)
   expect(errors).toEqual([
     ...Array(5).fill('INVALID_REQUEST'),
@@ -142,6 +141,24 @@ test('invalid heartbeats and those beyond a limit store nothing', () => {
     'COORDINATOR_NOT_AVAILABLE',
   ])
   expect(shard.log.endOffset).toBe(endOffset)
+})
+
+test('empty groups count toward the limit of groups, and take no memory from members', () => {
+  const shard = shardWithTopic()
+  expect(whenEmpty(shard, 'create', true)).toBe('GROUP_MAX_SIZE_REACHED')
+  join(shard)
+  heartbeat(shard, { memberEpoch: -1 })
+  expect(shard.groups).toMatchObject({ heldBytes: 0, retainedBytes: retainedGroupBytes('g') })
+  const joinFull = (groupId: string) =>
+    heartbeat(shard, { groupId, topics: ['t'] }, { isFull: true }).reply
+  expect(joinFull('new')).toMatchObject({
+    error: 'GROUP_MAX_SIZE_REACHED',
+    message: expect.stringContaining('Delete unused groups'),
+  })
+  expect(joinFull('g').error).toBe('NONE')
+  heartbeat(shard, { memberEpoch: -1 })
+  expect(whenEmpty(shard, 'delete', true)).toBeUndefined()
+  expect(shard.groups.retainedBytes).toBe(0)
 })
 
 test('a group id has one type', () => {
