@@ -245,7 +245,9 @@ export class ClassicMembership {
    * The caller must have revoked all partitions. A static member stays until its session times out.
    */
   leave(): void {
-    if (isFinal(this.#state) || this.#state === 'leaving') return
+    if (this.#state === 'left' || this.#state === 'leaving') return
+    // A dynamic member leaves also after a failure, or the group would wait for its session to end.
+    if (this.#state === 'failed' && this.#options.groupInstanceId !== undefined) return
     this.#joinAtMs = undefined
     this.#token += 1
     this.#partitions.lose()

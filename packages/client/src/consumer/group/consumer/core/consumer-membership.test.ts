@@ -258,6 +258,23 @@ test.each([
   expect(bench.membership.state).toBe('left')
 })
 
+test('a member that has failed leaves, unless it never joined or was replaced', () => {
+  const joining = new Bench()
+  joining.start({ t: 'T' })
+  const cases = [
+    [Bench.stable(), 'TOPIC_AUTHORIZATION_FAILED', ['leave -1']],
+    [Bench.stable('i'), 'TOPIC_AUTHORIZATION_FAILED', ['leave -2']],
+    [Bench.stable('i'), 'FENCED_INSTANCE_ID', []],
+    [joining, 'UNSUPPORTED_ASSIGNOR', []],
+  ] as const
+  for (const [bench, error, effects] of cases) {
+    if (bench !== joining) bench.next()
+    expect(bench.fail(error)).toContain(`failed ${error}`)
+    bench.membership.leave()
+    expect(bench.take()).toEqual(effects)
+  }
+})
+
 test('the assignment is complete when it is the current target and no topic is missing', () => {
   const isComplete = (assignmentEpoch: number, target: Record<string, number[]>, u?: string) => {
     const bench = Bench.stable()

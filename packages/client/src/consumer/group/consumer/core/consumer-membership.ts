@@ -16,7 +16,7 @@ import type {
 } from './effects.ts'
 import { Reconciliation } from './reconciliation.ts'
 
-/** `left` and `failed` are final. */
+/** `left` is final, and a member that has `failed` can only leave. */
 export type ConsumerMemberState =
   | 'idle'
   | 'joining'
@@ -71,6 +71,8 @@ export class ConsumerMembership {
   #revoking: Partitions | undefined
   #revokeToken = 0
   #instanceIdDeadlineMs: number | undefined
+  /** Whether the coordinator has accepted this member, which may therefore hold partitions. */
+  #hasJoined = false
   #lostLeaves = 0
   #unknownErrors = 0
   #effects: ConsumerEffect[] = []
@@ -153,6 +155,7 @@ export class ConsumerMembership {
     // partitions.
     this.#setTimings(Math.max(intervalMs, this.#isMember ? this.#timings.heartbeatIntervalMs : 0))
     this.#backoff.succeeded()
+    this.#hasJoined = true
     this.#unknownErrors = 0
     this.#instanceIdDeadlineMs = undefined
     this.#state = 'reconciling'
@@ -217,7 +220,8 @@ export class ConsumerMembership {
   /** The caller must have revoked all partitions. */
   leave(): void {
     if (this.#state === 'idle') this.#state = 'left'
-    if (!this.#sendsHeartbeats) return
+    // After a failure, the group would otherwise wait for this member's session to expire.
+    if (!this.#sendsHeartbeats && !(this.#state === 'failed' && this.#hasJoined)) return
     this.#partitions.lose()
     this.#revoking = undefined
     this.#state = 'leaving'
@@ -311,6 +315,7 @@ export class ConsumerMembership {
     if (action === 'fail' || isExhausted) {
       const during = this.#isMember ? 'heartbeat' : 'join'
       this.#loseMembership()
+      if (error === 'FENCED_INSTANCE_ID') this.#hasJoined = false
       this.#state = 'failed'
       this.#effects.push({ kind: 'failed', error, during })
     } else if (action === 'resetGeneration' && this.#isMember) {
