@@ -3,7 +3,7 @@
 import { silentLogger } from '@klamm/base/env'
 import { readRecords, splitBatches } from '@klamm/protocol'
 import { malformedRecords } from '@klamm/protocol/testing'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ReplicaLog } from '../log/replica-log.ts'
 import { describeEpochs } from '../partition/core/describe.ts'
 import {
@@ -20,6 +20,7 @@ import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
 import { type Cleaner, inlineCleaner } from './cleaner.ts'
 import { CompactionTask } from './compaction-task.ts'
+import { KeyOffsets } from './key-offsets.ts'
 
 const backoffMs = 15_000
 
@@ -44,7 +45,7 @@ async function compacting(
     clock,
     log: silentLogger,
     partitions: {
-      get: () => (current.has(partition) ? partition : undefined),
+      get: (_topicId, index) => [...current].find(each => each.partitionIndex === index),
       [Symbol.iterator]: () => current.values(),
     },
     cleaner,
@@ -94,6 +95,20 @@ test('older records of a key go, offsets and the end stay, and it is not done tw
   expect(await round()).toEqual(['6 k0=6', '7 k1=7', '8 k2=8', '9 k1=9'])
   await task[Symbol.asyncDispose]()
   expect([clock.pendingTimers, failures]).toEqual([0, []])
+})
+
+test('a round looks at an idle log once, however many passes another log needs', async () => {
+  const { partition, current, settings, task, produce, round } = await compacting()
+  const idle = (await openReplica(eager)).partition
+  current.add(Object.defineProperty(idle, 'partitionIndex', { value: 1 }))
+  const [scans, passes] = [vi.spyOn(idle.log, 'batches'), vi.spyOn(partition.log, 'compactedTo')]
+  settings.keyBytes = KeyOffsets.bytesFor(2)
+  for (let i = 0; i < 9; i++) produce('k', `${i}`)
+  await settled()
+  expect(await round()).toEqual(['7 k=7', '8 k=8'])
+  expect(passes.mock.calls.length).toBeGreaterThan(1)
+  expect(scans).toHaveBeenCalledOnce()
+  await task[Symbol.asyncDispose]()
 })
 
 test('a log that is not to be compacted stays as it is', async () => {

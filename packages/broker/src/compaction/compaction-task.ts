@@ -79,36 +79,47 @@ export class CompactionTask implements AsyncDisposable {
     const { clock, settings } = this.#options
     for (;;) {
       await pause(clock, () => settings().backoffMs, signal)
-      /** Partitions that changed during compaction wait for the next round. */
-      const leftAlone = new Set<Partition>()
-      for (;;) {
-        const next = await this.#dirtiest(leftAlone, signal)
-        if (next === undefined) break
-        if (!(await this.#compact(next, signal))) leftAlone.add(next.partition)
-      }
+      await this.#round(signal)
     }
   }
 
-  async #dirtiest(leftAlone: ReadonlySet<Partition>, signal: AbortSignal) {
+  /**
+   * Ranks all logs once, and then only those that it has compacted, which may need further passes.
+   * A long round ranks all logs again after each backoff, so that a busy log starves no other.
+   */
+  async #round(signal: AbortSignal): Promise<void> {
     const { clock, partitions, settings } = this.#options
-    if (!settings().isEnabled) return undefined
-    const maxRecords = KeyOffsets.countIn(settings().keyBytes)
-    let dirtiest: Planned | undefined
-    const candidates = [...partitions].filter(p => p.config.isCompacted && !leftAlone.has(p))
+    let rankedAllMs = Number.NEGATIVE_INFINITY
+    let compacted: Partition[] = []
+    do {
+      const ranksAll = clock.monotonicMs() - rankedAllMs >= settings().backoffMs
+      if (ranksAll) rankedAllMs = clock.monotonicMs()
+      const due = await this.#ranked(ranksAll ? partitions : compacted, signal)
+      compacted = []
+      for (const partition of due) {
+        // Plan again, because the log may have changed while others were compacted.
+        const plan = await this.#plan(partition, signal)
+        if (plan !== undefined && (await this.#compact(plan, signal))) compacted.push(partition)
+      }
+    } while (compacted.length > 0)
+  }
+
+  /** The partitions whose compaction is due, highest dirty ratio first. */
+  async #ranked(partitions: Iterable<Partition>, signal: AbortSignal): Promise<Partition[]> {
+    const { clock, settings } = this.#options
+    if (!settings().isEnabled) return []
+    const plans: Planned[] = []
+    const candidates = [...partitions].filter(({ config }) => config.isCompacted)
     for (const [i, partition] of candidates.entries()) {
       if ((i + 1) % stepPartitions === 0) await clock.sleep(1, signal)
-      const plan = await this.#plan(partition, maxRecords, signal)
-      if (plan !== undefined && plan.dirtyRatio > (dirtiest?.dirtyRatio ?? -1)) dirtiest = plan
+      const plan = await this.#plan(partition, signal)
+      if (plan !== undefined) plans.push(plan)
     }
-    return dirtiest
+    return plans.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ partition }) => partition)
   }
 
-  async #plan(
-    partition: Partition,
-    maxRecords: number,
-    signal: AbortSignal,
-  ): Promise<Planned | undefined> {
-    const { clock, partitions } = this.#options
+  async #plan(partition: Partition, signal: AbortSignal): Promise<Planned | undefined> {
+    const { clock, partitions, settings } = this.#options
     const { topicId, partitionIndex, log, schedule } = partition
     const { logStartOffset, truncationCount } = log
     const endOffset = schedule?.compactableEndOffset ?? Number.POSITIVE_INFINITY
@@ -124,9 +135,10 @@ export class CompactionTask implements AsyncDisposable {
       },
       partition.config,
       clock.wallMs(),
-      maxRecords,
+      KeyOffsets.countIn(settings().keyBytes),
     )
     const isSame = (): boolean =>
+      settings().isEnabled &&
       partition.config.isCompacted &&
       log.logStartOffset === logStartOffset &&
       log.truncationCount === truncationCount &&
