@@ -36,6 +36,31 @@ test('room is made step by step, with pauses, as long as there is something to d
   expect([clock.pendingTimers, failures]).toEqual([0, []])
 })
 
+test('a long round notices that appends have resumed, and does not count its own', async () => {
+  const clock = new TestClock()
+  const verdicts: boolean[] = []
+  const store = {
+    appendedBytes: 0,
+    setQuiet: (isQuiet: boolean) => void verdicts.push(isQuiet),
+    async reclaim() {
+      store.appendedBytes += mebibyte
+      return true
+    },
+  }
+  const options = { clock, random: seededRandom(1), store, onFailure() {} }
+  await using _task = ReclaimTask.start({ ...options, availableBytes: () => undefined })
+  clock.advance(10_000)
+  for (const bytesPerStep of [0, 2_000]) {
+    for (let step = 0; step < 100; step++) {
+      await settled()
+      store.appendedBytes += bytesPerStep
+      clock.advance(10)
+    }
+  }
+  await settled()
+  expect(verdicts).toEqual([true, true, false])
+})
+
 test('the dead part of the active segment is freed once appends have stopped', async () => {
   const engine = new CrashEngine()
   const store = await open(engine, { segmentBytes: 256 * mebibyte, commitBytes: mebibyte })

@@ -19,6 +19,8 @@ const roundPauseMs = 10_000
 const urgentPauseMs = 1_000
 /** The store is quiet if less than this was appended per ms since the last check: 100 kB/s. */
 const quietBytesPerMs = 100
+/** The shortest time, in ms, over which that rate is measured. */
+const minSampleMs = 1_000
 /** Pause between steps, in ms. At 1 MiB per step it leaves disk bandwidth for other writes. */
 const stepPauseMs = 10
 
@@ -33,6 +35,8 @@ const usableShare = { least: 0.25, most: 0.45 }
 export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
   readonly #scope: TaskScope
+  /** The pauses since the last `setQuiet`, and the bytes that were appended during them. */
+  #sample = { ms: 0, bytes: 0 }
 
   private constructor(options: ReclaimOptions) {
     this.#options = options
@@ -50,16 +54,25 @@ export class ReclaimTask implements AsyncDisposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, random, store, availableBytes } = this.#options
+    const { random, store, availableBytes } = this.#options
     const { least, most } = usableShare
     for (;;) {
-      const { appendedBytes } = store
-      const pauseMs = availableBytes() === undefined ? roundPauseMs : urgentPauseMs
-      await clock.sleep(pauseMs, signal)
-      store.setQuiet(store.appendedBytes - appendedBytes < quietBytesPerMs * pauseMs)
+      await this.#pause(availableBytes() === undefined ? roundPauseMs : urgentPauseMs, signal)
       const share = least + random.float() * (most - least)
       const usable = (room = availableBytes()) => (room === undefined ? undefined : room * share)
-      while (await store.reclaim(usable())) await clock.sleep(stepPauseMs, signal)
+      while (await store.reclaim(usable())) await this.#pause(stepPauseMs, signal)
     }
+  }
+
+  /** Only pauses show whether the store is quiet, because a step appends the batches it moves. */
+  async #pause(ms: number, signal: AbortSignal): Promise<void> {
+    const { clock, store } = this.#options
+    const { appendedBytes } = store
+    await clock.sleep(ms, signal)
+    this.#sample.ms += ms
+    this.#sample.bytes += store.appendedBytes - appendedBytes
+    if (this.#sample.ms < minSampleMs) return
+    store.setQuiet(this.#sample.bytes < quietBytesPerMs * this.#sample.ms)
+    this.#sample = { ms: 0, bytes: 0 }
   }
 }
