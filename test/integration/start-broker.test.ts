@@ -245,6 +245,15 @@ test('problems that the operator can fix reject the start', async () => {
   await expect(start(0, { cluster: 'A'.repeat(22) })).rejects.toThrow('4kq2Jt0hQ3GmDq0mVvY0dw')
 })
 
+test('a voter of a new cluster does not start if its client port is in use', async () => {
+  const { start, addressOf, firstPort } = await service(3)
+  const server = await listen(firstPort + 3)
+  onTestFinished(() => void server.close())
+  await expect(start(0, { clients: { listen: addressOf(3) } })).rejects.toThrow(
+    `port ${firstPort + 3} on 127.0.0.1 is in use`,
+  )
+})
+
 test('with mutual TLS the client uses the certificate of its broker', async () => {
   const { start, directory } = await service(1)
   const ca = await authority()

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto'
 import { access, constants, mkdir } from 'node:fs/promises'
 import type { Uuid } from '@klamm/base'
 import { type Address, ConfigError, type Listener, type Logger, type Timer } from '@klamm/base/env'
-import { nodeClock, systemSecrets } from '@klamm/base/node'
+import { nodeClock, SocketNetwork, systemSecrets } from '@klamm/base/node'
 import { type Broker, newUsers, peerListener } from '@klamm/broker'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isFirstStart, isUnused, markFirstStart } from '../directory/first-start.ts'
@@ -124,6 +124,7 @@ export class HostBroker {
     }
     if (own === 'started') await this.#open()
     else {
+      await checkPortsAreFree(this.#settings)
       this.#network.standing = own
       // The broker is not running yet, so connections are closed after the greeting.
       const listener = await this.#network
@@ -223,6 +224,16 @@ async function checkWritable(directory: string): Promise<void> {
     throw new ConfigError(`the data directory ${directory} cannot be used: ${message}`, {
       cause: error,
     })
+  }
+}
+
+/** Checked first, because a new broker opens its client ports only after the bootstrap handshake. */
+async function checkPortsAreFree({ listeners }: BrokerSettings): Promise<void> {
+  for (const { host, port } of listeners) {
+    const listener = await new SocketNetwork()
+      .listen({ kind: 'tcp', host, port }, stream => stream.end())
+      .catch((error: unknown) => Promise.reject(listenError(error)))
+    await listener.close()
   }
 }
 

@@ -46,3 +46,16 @@ test('that a broker has failed is told although its disk hangs, and it can be ki
   expect([brokerId, error.message]).toEqual([1, 'a test says so'])
   await node.kill()
 })
+
+test('a graceful stop on a hung disk ends after its limit, and logs an error', async () => {
+  const { open } = MemoryEngine.prototype
+  vi.spyOn(MemoryEngine.prototype, 'open').mockImplementation(function (this: MemoryEngine, name) {
+    return Object.assign(open.call(this, name), { close: () => new Promise<void>(() => {}) })
+  })
+  const lines: string[] = []
+  const events = { onFailure() {}, onLog: (line: string) => void lines.push(line) }
+  const launcher = new InlineLauncher({ endLimitMs: 1 })
+  const node = await launcher.launch({ ...options, logLevel: 'error' }, events)
+  await node.stop('all')
+  expect(lines).toEqual([expect.stringContaining('the broker has not stopped in time')])
+})

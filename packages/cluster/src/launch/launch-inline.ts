@@ -9,15 +9,14 @@ import { nodeReport } from '../metrics/node-report.ts'
 import type { NodeOptions } from '../node/node-options.ts'
 import { handOverMs, nodeLogger, openNode, portsOf } from '../node/open-node.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
+import { flushLimitMs } from './remote-node.ts'
+import { waitForEnd } from './wait-for-end.ts'
 
-/**
- * How long a killed or failed broker may take to release its resources, in ms. A hung write never
- * completes, but the caller must still learn that the broker is down.
- */
-const defaultEndLimitMs = 10_000
+/** How long a killed or failed broker may take to release its resources, in ms. */
+const killLimitMs = 10_000
 
 export class InlineLauncher implements Launcher {
-  readonly #endLimitMs: number
+  readonly #endLimitMs: number | undefined
   /** The brokers' clock. Clients use real time. */
   readonly clock = new MovableClock(nodeClock)
   readonly #peers = new LocalNetwork(this.clock)
@@ -27,46 +26,48 @@ export class InlineLauncher implements Launcher {
    */
   readonly #memories = new Map<number, MemoryEngine>()
 
+  /** `endLimitMs` replaces the time limits for killing and for flushing. */
   constructor(options: { readonly endLimitMs?: number } = {}) {
-    this.#endLimitMs = options.endLimitMs ?? defaultEndLimitMs
+    this.#endLimitMs = options.endLimitMs
   }
 
   async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const { brokerId } = options
     const failure = Promise.withResolvers<never>()
     failure.promise.catch(() => undefined)
+    const log = nodeLogger(options, events.onLog)
+    const end = (running: Broker): Promise<void> =>
+      waitForEnd(running[Symbol.asyncDispose](), this.#endLimitMs ?? killLimitMs, log)
     // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
       failure.reject(error)
       // Errors while closing result from the original failure, so only that failure is reported.
-      if (broker !== undefined) await Promise.allSettled([this.#end(broker)])
+      if (broker !== undefined) await Promise.allSettled([end(broker)])
       events.onFailure(brokerId, asError(error))
     }
     let broker: Broker | undefined
     const faults = new NodeFaults(this.#peers, this.clock)
     const { peers, intercept, disk } = faults
-    const log = nodeLogger(options, events.onLog)
     const surroundings = { log, peers, intercept, disk, clients: this.clients, clock: this.clock }
     const storage = options.dataDirectory === undefined ? this.#memory(brokerId) : undefined
     const opened = await openNode(options, surroundings, error => void failed(error), storage)
     broker = opened
     return {
-      ...handleOf(opened, () => this.#end(opened)),
+      brokerId,
+      ports: portsOf(opened),
+      stop: how => {
+        const limitMs = handOverMs(how) + (this.#endLimitMs ?? flushLimitMs)
+        return waitForEnd(opened.stop(handOverMs(how)), limitMs, log)
+      },
+      kill: () => end(opened),
+      report: async () => nodeReport(opened),
+      pause: rejectPause,
+      resume() {},
       ready: () => Promise.race([opened.ready(), failure.promise]),
       async setFaults(list) {
         faults.set(list)
         opened.checkDiskSpace()
       },
-    }
-  }
-
-  async #end(broker: Broker): Promise<void> {
-    const { promise: limit, resolve } = Promise.withResolvers<void>()
-    const timer = nodeClock.setTimer(this.#endLimitMs, resolve)
-    try {
-      await Promise.race([broker[Symbol.asyncDispose](), limit])
-    } finally {
-      timer.cancel()
     }
   }
 
@@ -102,22 +103,6 @@ function outliving(engine: MemoryEngine): StorageEngine {
     async close() {
       for (const environment of opened) await environment.close()
     },
-  }
-}
-
-function handleOf(
-  broker: Broker,
-  end: () => Promise<void>,
-): Omit<NodeHandle, 'ready' | 'setFaults'> {
-  const { brokerId } = broker
-  return {
-    brokerId,
-    ports: portsOf(broker),
-    stop: how => broker.stop(handOverMs(how)),
-    kill: end,
-    report: async () => nodeReport(broker),
-    pause: rejectPause,
-    resume() {},
   }
 }
 

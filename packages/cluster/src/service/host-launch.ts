@@ -4,8 +4,9 @@ import { Worker } from 'node:worker_threads'
 import { createLogger, launchOptions, nodeClock } from '@klamm/base/node'
 import type { BrokerSettings } from '../hosts/broker-settings.ts'
 import { threadEntry } from '../launch/launch-worker.ts'
-import { RemoteNode } from '../launch/remote-node.ts'
+import { flushLimitMs, RemoteNode } from '../launch/remote-node.ts'
 import { ThreadBody } from '../launch/thread-body.ts'
+import { waitForEnd } from '../launch/wait-for-end.ts'
 import type { NodeState } from '../metrics/health.ts'
 
 export type BrokerMode = 'worker' | 'inline'
@@ -98,14 +99,15 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
     destination: { write: events.onLog },
   })
   const broker = await HostBroker.start(settings, { log })
+  const stop = (ms: number): Promise<void> => waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
   void broker.failure.then(async error => {
     // Errors while closing result from the original failure, so only that failure is reported.
-    await broker.stop(0).catch(() => undefined)
+    await stop(0).catch(() => undefined)
     events.onFailure(error)
   })
   return {
     ready: () => broker.ready(),
     state: async () => broker.state(),
-    stop: () => broker.stop(handOverMs),
+    stop: () => stop(handOverMs),
   }
 }

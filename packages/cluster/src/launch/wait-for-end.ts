@@ -1,0 +1,25 @@
+// Limits the wait for a broker in this event loop to end. Unlike a thread or a process it cannot be
+// terminated, and a write to a hung disk never completes.
+
+import type { Logger } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+
+/** Settles as `ending` does, or logs an error and resolves after `limitMs`. */
+export async function waitForEnd(
+  ending: Promise<void>,
+  limitMs: number,
+  log: Logger,
+): Promise<void> {
+  const { promise: limit, resolve } = Promise.withResolvers<void>()
+  const timer = nodeClock.setTimer(limitMs, () => {
+    const message =
+      'the broker has not stopped in time and may keep its files and ports; check its disk'
+    log.error(message, { limitMs })
+    resolve()
+  })
+  try {
+    await Promise.race([ending, limit])
+  } finally {
+    timer.cancel()
+  }
+}
