@@ -1,5 +1,6 @@
 // npm run upgrade-test: a rolling upgrade from an earlier commit to this checkout, under the load
-// of three clients. Afterwards it uses the new features, and checks the history of all clients.
+// of three clients. Afterwards it uses the new features, and checks the history of all clients. It
+// also tests a rollback.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -23,6 +24,7 @@ import { openKafkaJs } from '../../integration/interop/kafkajs.ts'
 import { queueScenarios } from '../../integration/interop/queue-scenarios.ts'
 import { Site } from '../../integration/interop/site.ts'
 import { checkOut } from './checkout.ts'
+import { rollBackAndUpgrade } from './rollback.ts'
 
 const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
 const topics = { topic: 'upgrade', transactional: 'transactions', copies: 'copies' }
@@ -38,7 +40,10 @@ const { from } = new Command('upgrade-test')
 
 const directory = mkdtempSync(join(tmpdir(), 'klamm-upgrade-'))
 try {
-  await run(checkOut(from))
+  const checkout = checkOut(from)
+  await rollBackAndUpgrade(join(directory, 'rollback'), checkout)
+  console.log('one broker was rolled back and upgraded again, with all its records')
+  await run(checkout)
   rmSync(directory, { recursive: true })
 } catch (error) {
   console.error(error)
