@@ -115,3 +115,7 @@ export function abortedError(signal: AbortSignal, message = 'aborted by the call
 function isErrorName(code: KafkaErrorCode): code is ErrorName {
   return Object.hasOwn(errorCodes, code)
 }
+
+export function invalid(message: string): KafkaError {
+  return new KafkaError('ERR_INVALID_ARGUMENT', message)
+}

@@ -4,7 +4,7 @@ import type { BackoffOptions } from '@klamm/base'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
 import type { ApplicationLogger, LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
-import { KafkaError } from './errors.ts'
+import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
 
@@ -135,8 +135,4 @@ export function positive(name: string, value: number | undefined, otherwise: num
   if (value === undefined) return otherwise
   if (typeof value === 'number' && value > 0 && value <= Number.MAX_SAFE_INTEGER) return value
   throw invalid(`${name} must be a positive number of ms, got ${value}`)
-}
-
-function invalid(message: string): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', message)
 }

@@ -3,10 +3,10 @@
 //
 // v2 lock renewal (KIP-1222).
 
-import { errorCodes, ShareAcknowledge, type ShareAcknowledgeResponse } from '@klamm/protocol'
+import { errorCodes, ShareAcknowledge } from '@klamm/protocol'
 import { type Handler, handler } from '../request/handler.ts'
 import { leaderHint } from './leader-hints.ts'
-import { byTopic, endpointsOf, type ShareNeeds, shareRequestOf } from './share-requests.ts'
+import { byTopic, endpointsOf, refusal, type ShareNeeds, shareRequestOf } from './share-requests.ts'
 
 export const shareAcknowledge: Handler<ShareNeeds, typeof ShareAcknowledge> = handler({
   schema: ShareAcknowledge,
@@ -29,14 +29,3 @@ export const shareAcknowledge: Handler<ShareNeeds, typeof ShareAcknowledge> = ha
   },
   refuse: (_request, errorCode) => refusal(errorCode),
 })
-
-function refusal(errorCode: number, errorMessage: string | null = null): ShareAcknowledgeResponse {
-  return {
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage,
-    acquisitionLockTimeoutMs: 0,
-    responses: [],
-    nodeEndpoints: [],
-  }
-}

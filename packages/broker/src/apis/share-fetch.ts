@@ -3,13 +3,7 @@
 //
 // v2 exact record limits (KIP-1206) and lock renewal (KIP-1222).
 
-import {
-  errorCodes,
-  ShareFetch,
-  type ShareFetchRequest,
-  type ShareFetchResponse,
-  shareAcquireModes,
-} from '@klamm/protocol'
+import { errorCodes, ShareFetch, type ShareFetchRequest, shareAcquireModes } from '@klamm/protocol'
 import { freeRequestBytesPerConnection } from '../limits.ts'
 import { type Handler, handler } from '../request/handler.ts'
 import { partitionKey, type TopicPartition } from '../share/core/share-sessions.ts'
@@ -18,7 +12,7 @@ import type { DeliveredRecords } from '../share/share-partition.ts'
 import type { ShareResult } from '../share/share-service.ts'
 import { leaderHint } from './leader-hints.ts'
 import type { BrokerServices } from './services.ts'
-import { byTopic, endpointsOf, type ShareNeeds, shareRequestOf } from './share-requests.ts'
+import { byTopic, endpointsOf, refusal, type ShareNeeds, shareRequestOf } from './share-requests.ts'
 
 type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'responseMemory'>
 
@@ -111,16 +105,5 @@ function responseOf({ partition, acknowledged, fetched }: PartitionResults) {
     currentLeader: leaderHint(failure?.leader ?? acknowledged?.leader),
     records: records?.chunks ?? [],
     acquiredRecords: records?.acquired ?? [],
-  }
-}
-
-function refusal(errorCode: number, errorMessage: string | null = null): ShareFetchResponse {
-  return {
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage,
-    acquisitionLockTimeoutMs: 0,
-    responses: [],
-    nodeEndpoints: [],
   }
 }

@@ -51,3 +51,15 @@ export function endpointsOf(
   const leaders = new Set(errors.flatMap(({ leader }) => leader?.leader ?? []))
   return leaderEndpoints(metadata.image, listenerName, leaders)
 }
+
+/** A response without partitions. */
+export function refusal(errorCode: number, errorMessage: string | null = null) {
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage,
+    acquisitionLockTimeoutMs: 0,
+    responses: [],
+    nodeEndpoints: [],
+  }
+}

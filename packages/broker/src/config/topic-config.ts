@@ -3,7 +3,7 @@
 import { present } from '@klamm/base'
 import { listOf } from './definition.ts'
 import type { TopicConfigName } from './definitions.ts'
-import { type BrokerLayers, topicValue } from './effective.ts'
+import { type BrokerLayers, brokerValue, topicValue } from './effective.ts'
 
 const compressionTypes = ['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -94,6 +94,11 @@ export function topicConfig(
 export function numberOf(value: string): number {
   const number = Number(value.trim())
   return Math.max(Math.min(number, Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER)
+}
+
+/** Returns a function that reads numeric broker configs by name. */
+export function numbersOf(layers: BrokerLayers): (name: string) => number {
+  return name => numberOf(brokerValue(name, layers) ?? '')
 }
 
 /** Parses a config value that is a name, or empty for none. */

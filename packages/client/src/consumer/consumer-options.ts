@@ -1,7 +1,7 @@
 // The consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
-import { KafkaError } from '../errors.ts'
+import { invalid } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import {
@@ -261,8 +261,4 @@ function resolveAssignors(
     if (assignor === undefined) throw invalid(`unknown assignor '${String(each)}'`)
     return assignor
   })
-}
-
-export function invalid(message: string): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', message)
 }

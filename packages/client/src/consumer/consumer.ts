@@ -3,7 +3,7 @@
 import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
+import { invalid, KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import { consumerCommitter } from '../transaction/consumer-committer.ts'
 import { type Committer, committerFor } from '../transaction/transaction-offsets.ts'
@@ -11,7 +11,6 @@ import { caughtUp } from './caught-up.ts'
 import type { OffsetToCommit } from './commit/commit-request.ts'
 import {
   type ConsumerOptions,
-  invalid,
   type ResolvedConsumerOptions,
   resolveConsumerOptions,
 } from './consumer-options.ts'

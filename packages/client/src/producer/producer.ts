@@ -4,7 +4,7 @@
 import { Deadline, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
-import { abortedError, KafkaError } from '../errors.ts'
+import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import type {
   Transaction,
@@ -12,7 +12,6 @@ import type {
   TransactionScope,
 } from '../transaction/transaction.ts'
 import { TransactionDriver } from '../transaction/transaction-driver.ts'
-import { invalid } from '../transaction/transaction-options.ts'
 import { Transactions } from '../transaction/transactions.ts'
 import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'

@@ -2,7 +2,7 @@
 
 import type { Random } from '@klamm/base'
 import { type CompressionName, compressionNames } from '@klamm/protocol'
-import { KafkaError } from '../errors.ts'
+import { invalid } from '../errors.ts'
 import {
   type TransactionSettings,
   transactionSettingsOf,
@@ -125,8 +125,4 @@ function milliseconds(name: string, value: number, least: number): number {
   throw invalid(
     `${name} must be a number of milliseconds of at least ${least}, got ${String(value)}`,
   )
-}
-
-function invalid(problem: string): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', problem)
 }

@@ -12,10 +12,6 @@ export function isUnrecoverable(error: unknown): boolean {
   return error instanceof Error && error.name === 'UnrecoverableError'
 }
 
-export function invalid(message: string): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', message)
-}
-
 export function needsKlamm(feature: string): KafkaError {
   const message = `${feature} needs a Klamm cluster, but the brokers are Apache Kafka`
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message)

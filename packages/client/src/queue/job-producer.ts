@@ -3,9 +3,10 @@
 // job to the topic that workers read.
 
 import { jobHeaders } from '@klamm/protocol'
+import { invalid } from '../errors.ts'
 import { isSerialized, type ProducerMessage, type RecordMetadata } from '../producer/messages.ts'
 import type { Producer } from '../producer/producer.ts'
-import { invalid, needsKlamm, shown } from './errors.ts'
+import { needsKlamm, shown } from './errors.ts'
 import { defaultDedupMs } from './limits.ts'
 import { checkJobOptions, checkLabel } from './options.ts'
 import { addedHeader, identityKey, JobIds, type Payloads, routeHeaders } from './records.ts'

@@ -3,7 +3,8 @@
 
 import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
-import { invalid, shown } from './errors.ts'
+import { invalid } from '../errors.ts'
+import { shown } from './errors.ts'
 import { maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
 import type { JobOptions, ListOptions, QueueOptions, SettingOptions } from './types.ts'
 

@@ -5,7 +5,8 @@
 import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
 import type { ConfigValue } from '../admin/config-value.ts'
 import type { ConfigEntry } from '../admin/configs.ts'
-import { invalid, needsKlamm } from './errors.ts'
+import { invalid } from '../errors.ts'
+import { needsKlamm } from './errors.ts'
 import {
   controlRetentionMs,
   defaultDeadLetterRetentionMs,

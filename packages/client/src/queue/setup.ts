@@ -14,8 +14,8 @@ import { describeShareGroups } from '../admin/share-groups.ts'
 import { fetchTopicOffsets } from '../admin/topic-offsets.ts'
 import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../admin/topics.ts'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
-import { hasCode, invalid, isDenied } from './errors.ts'
+import { invalid, KafkaError } from '../errors.ts'
+import { hasCode, isDenied } from './errors.ts'
 import {
   baseGroupConfigs,
   type Configs,

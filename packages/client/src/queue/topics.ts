@@ -1,7 +1,8 @@
 // The names of a queue's topics. The queue's share group has the name of the queue.
 
 import { deadLetterTopicOf, priorityTopicOf, scheduleTopicOf } from '@klamm/protocol'
-import { invalid, shown } from './errors.ts'
+import { invalid } from '../errors.ts'
+import { shown } from './errors.ts'
 import type { JobPriority } from './types.ts'
 
 export interface QueueTopics {

@@ -3,7 +3,7 @@
 import { uuidFrom } from '@klamm/base'
 import { Notifier } from '@klamm/base/env'
 import { ApiVersions, errorNameOf, ShareGroupHeartbeat } from '@klamm/protocol'
-import { CoordinatorClient, leaveTimeoutMs } from '../consumer/group/coordinator-client.ts'
+import { CoordinatorClient, codeOf, leaveTimeoutMs } from '../consumer/group/coordinator-client.ts'
 import type { GroupFailure } from '../consumer/group/core/error-actions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
@@ -126,12 +126,6 @@ export class MembershipDriver {
     // Klamm has several limits with this error code, and gives its own advice for each.
     const isExplained = error === 'GROUP_MAX_SIZE_REACHED' && this.#member?.isKlamm === true
     const message = isExplained || advice[error] === undefined ? what : `${what}: ${advice[error]}`
-    const code =
-      error === 'LOST'
-        ? 'ERR_CONNECTION'
-        : error === 'UNSUPPORTED_VERSION'
-          ? 'ERR_UNSUPPORTED_VERSION'
-          : error
-    return new KafkaError(code, message, { fatal: true, retriable: false, cause })
+    return new KafkaError(codeOf(error), message, { fatal: true, retriable: false, cause })
   }
 }

@@ -2,9 +2,8 @@
 
 import { Buffer } from 'node:buffer'
 import { maxAcknowledgementErrorBytes } from '@klamm/protocol'
-import { invalid } from '../consumer/consumer-options.ts'
 import type { Headers } from '../consumer/message.ts'
-import { KafkaError, type KafkaErrorCode } from '../errors.ts'
+import { invalid, KafkaError, type KafkaErrorCode } from '../errors.ts'
 import type { Acknowledgement, Acquisition, Loss } from './core/acquisition.ts'
 
 export interface RejectOptions {

@@ -1,7 +1,7 @@
 // The share consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
-import { invalid } from '../consumer/consumer-options.ts'
+import { invalid } from '../errors.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import type { ShareMessage } from './share-message.ts'
 

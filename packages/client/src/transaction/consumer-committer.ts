@@ -5,8 +5,8 @@
 import type { Consumer } from '../consumer/consumer.ts'
 import { type Engine, notAssignedError } from '../consumer/engine.ts'
 import type { TopicPartition } from '../consumer/group/assignors/partitions.ts'
+import { invalid } from '../errors.ts'
 import type { Committer } from './transaction-offsets.ts'
-import { invalid } from './transaction-options.ts'
 
 /** Throws KafkaError if the consumer may not commit offsets of these partitions. */
 export function consumerCommitter<K, V>(

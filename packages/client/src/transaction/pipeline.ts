@@ -7,13 +7,12 @@ import type { ConsumerOptions } from '../consumer/consumer-options.ts'
 import type { BatchContext } from '../consumer/delivery/run-loop.ts'
 import type { Batch, Message } from '../consumer/message.ts'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
+import { invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import type { RawData } from '../producer/messages.ts'
 import type { CloseOptions, Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { TransactionScope } from './transaction.ts'
-import { invalid } from './transaction-options.ts'
 
 /** Consumer options that would break exactly-once processing, with the only value allowed. */
 const fixed = {

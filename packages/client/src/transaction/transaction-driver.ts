@@ -4,7 +4,7 @@
 import { Backoff, type BackoffOptions, present } from '@klamm/base'
 import { Notifier } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
-import { abortedError, KafkaError } from '../errors.ts'
+import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import type { ProducerIdentity } from '../producer/accumulator/batch.ts'
@@ -21,7 +21,7 @@ import {
   type Partition,
   TransactionMachine,
 } from './core/transaction-machine.ts'
-import { invalid, type TransactionSettings } from './transaction-options.ts'
+import type { TransactionSettings } from './transaction-options.ts'
 
 export type OutcomeListener = (outcome: Outcome<KafkaError>) => void
 

@@ -7,12 +7,11 @@ import { TxnOffsetCommit, type TxnOffsetCommitRequest } from '@klamm/protocol'
 import { groupedBy } from '../admin/results.ts'
 import type { OffsetToCommit } from '../consumer/commit/commit-request.ts'
 import type { ConsumerGroupMetadata } from '../consumer/consumer.ts'
-import { KafkaError } from '../errors.ts'
+import { invalid, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { retrying } from '../network/retry.ts'
 import { mayHaveMoved, rejection, requestVersions } from './coordinator-requests.ts'
 import type { TransactionDriver } from './transaction-driver.ts'
-import { invalid } from './transaction-options.ts'
 
 /** The key of the consumer's method that returns its `Committer`; internal to this package. */
 export const committerFor = Symbol('committerFor')

@@ -1,7 +1,7 @@
 // Validates the producer options that concern transactions.
 
 import { maxStringBytes } from '@klamm/protocol'
-import { KafkaError } from '../errors.ts'
+import { invalid } from '../errors.ts'
 import type { TransactionVersion } from './core/transaction-machine.ts'
 
 /**
@@ -38,8 +38,4 @@ export function transactionSettingsOf(given: Given): TransactionSettings | undef
     throw invalid(`transactionTimeoutMs ${rule}, got ${String(timeoutMs)}`)
   }
   return { transactionalId, timeoutMs, maxVersion: given[maxTransactionVersion] ?? 2 }
-}
-
-export function invalid(problem: string): KafkaError {
-  return new KafkaError('ERR_INVALID_ARGUMENT', problem)
 }

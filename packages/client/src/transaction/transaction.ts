@@ -3,7 +3,7 @@
 
 import type { Timer } from '@klamm/base/env'
 import type { OffsetToCommit } from '../consumer/commit/commit-request.ts'
-import { abortedError, KafkaError } from '../errors.ts'
+import { abortedError, invalid, KafkaError } from '../errors.ts'
 import type {
   ProducerBatch,
   ProducerRecord,
@@ -14,7 +14,6 @@ import type {
 import type { Outcome } from './core/transaction-machine.ts'
 import type { TransactionDriver } from './transaction-driver.ts'
 import { commitOffsets, committerOf, type OffsetsOwner } from './transaction-offsets.ts'
-import { invalid } from './transaction-options.ts'
 
 export interface TransactionOptions {
   /**

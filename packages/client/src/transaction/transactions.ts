@@ -2,7 +2,7 @@
 // the last one when the producer closes.
 
 import { present } from '@klamm/base'
-import type { KafkaError } from '../errors.ts'
+import { invalid, type KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import {
   OpenTransaction,
@@ -10,7 +10,6 @@ import {
   type TransactionOptions,
   type TransactionScope,
 } from './transaction.ts'
-import { invalid } from './transaction-options.ts'
 
 export class Transactions<K, V> {
   readonly #host: TransactionHost<K, V>

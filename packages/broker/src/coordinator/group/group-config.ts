@@ -2,7 +2,7 @@
 
 import { listOf } from '../../config/definition.ts'
 import { type BrokerLayers, brokerValue, staticLayers } from '../../config/effective.ts'
-import { numberOf } from '../../config/topic-config.ts'
+import { numbersOf } from '../../config/topic-config.ts'
 import { maxBytesPerGroup } from '../../limits.ts'
 import { auditTopic } from '../../metadata/index.ts'
 import type { TopicSpec } from '../topic-creator.ts'
@@ -96,8 +96,4 @@ export function internalTopicSpecs(
     [offsetsTopic, offsets],
     [auditTopic, audit],
   ])
-}
-
-function numbersOf(layers: BrokerLayers): (name: string) => number {
-  return name => numberOf(brokerValue(name, layers) ?? '')
 }

@@ -1,12 +1,12 @@
 // Derives the transaction coordinator's settings and its topic's spec from the broker configs.
 
-import { brokerValue, staticLayers } from '../../config/effective.ts'
-import { numberOf } from '../../config/topic-config.ts'
+import { staticLayers } from '../../config/effective.ts'
+import { numbersOf } from '../../config/topic-config.ts'
 import type { TopicSpec } from '../topic-creator.ts'
 import type { TransactionConfig } from './core/types.ts'
 
 export function transactionConfig(config: ReadonlyMap<string, string>): TransactionConfig {
-  const number = numbersOf(config)
+  const number = numbersOf(staticLayers(config))
   return {
     maxTimeoutMs: number('transaction.max.timeout.ms'),
     idExpirationMs: number('transactional.id.expiration.ms'),
@@ -16,7 +16,7 @@ export function transactionConfig(config: ReadonlyMap<string, string>): Transact
 }
 
 export function transactionsTopicSpec(config: ReadonlyMap<string, string>): TopicSpec {
-  const number = numbersOf(config)
+  const number = numbersOf(staticLayers(config))
   return {
     partitionCount: number('transaction.state.log.num.partitions'),
     replicationFactor: number('transaction.state.log.replication.factor'),
@@ -29,9 +29,4 @@ export function transactionsTopicSpec(config: ReadonlyMap<string, string>): Topi
       ['unclean.leader.election.enable', 'false'],
     ]),
   }
-}
-
-function numbersOf(config: ReadonlyMap<string, string>): (name: string) => number {
-  const layers = staticLayers(config)
-  return name => numberOf(brokerValue(name, layers) ?? '')
 }

@@ -2,10 +2,9 @@
 // seek, the committed offset, the log start if the partition is new, and the reset policy.
 
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
+import { invalid, KafkaError } from '../../errors.ts'
 import { isOtherTopic } from '../../metadata/topic-info.ts'
 import type { PartitionProgress } from '../commit/auto-commit.ts'
-import { invalid } from '../consumer-options.ts'
 import { actionFor, type GroupError } from '../group/core/error-actions.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
 import type { PendingSeek } from '../partition-overrides.ts'

@@ -2,14 +2,20 @@
 // turns failures into a `GroupError` that a membership state machine can handle.
 
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
-import type { GroupFailure } from './core/error-actions.ts'
+import { KafkaError, type KafkaErrorCode } from '../../errors.ts'
+import type { GroupError, GroupFailure } from './core/error-actions.ts'
 
 /**
  * Timeout for finding the coordinator when leaving the group, in ms. It can be short: if leaving
  * fails, the member's session expires anyway.
  */
 export const leaveTimeoutMs = 1_000
+
+/** The code of the error with which a member stops. */
+export function codeOf(error: GroupError): KafkaErrorCode {
+  if (error === 'LOST') return 'ERR_CONNECTION'
+  return error === 'UNSUPPORTED_VERSION' ? 'ERR_UNSUPPORTED_VERSION' : error
+}
 
 export class CoordinatorClient {
   readonly #core: ClientCore

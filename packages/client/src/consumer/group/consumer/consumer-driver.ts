@@ -8,7 +8,7 @@ import { KafkaError } from '../../../errors.ts'
 import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
 import type { NewPartitions } from '../../fetch/new-partitions.ts'
 import { PartitionHistory } from '../../fetch/partition-history.ts'
-import { CoordinatorClient, leaveTimeoutMs } from '../coordinator-client.ts'
+import { CoordinatorClient, codeOf, leaveTimeoutMs } from '../coordinator-client.ts'
 import { type Failure, GroupDriver, type GroupListener } from '../group-driver.ts'
 import { ConsumerMembership, instanceIdWaitMs } from './core/consumer-membership.ts'
 import type { ConsumerEffect, Heartbeat, HeartbeatResult } from './core/effects.ts'
@@ -223,9 +223,4 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
     const result = await this.#coordinator.send(signal, request, findTimeoutMs)
     return typeof result === 'string' ? { error: result } : result
   }
-}
-
-function codeOf(error: Failure['error']) {
-  if (error === 'LOST') return 'ERR_CONNECTION'
-  return error === 'UNSUPPORTED_VERSION' ? 'ERR_UNSUPPORTED_VERSION' : error
 }
