@@ -227,7 +227,7 @@ async function checkWritable(directory: string): Promise<void> {
   }
 }
 
-/** Checked first, because a new broker opens its client ports only after the bootstrap handshake. */
+/** Checked first, because a new broker opens its client ports only after the bootstrap. */
 async function checkPortsAreFree({ listeners }: BrokerSettings): Promise<void> {
   for (const { host, port } of listeners) {
     const listener = await new SocketNetwork()
