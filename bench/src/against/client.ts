@@ -2,25 +2,25 @@
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka } from '@klamm/client'
 import type { Measurement } from './metrics.ts'
+import { untilQuiet } from './quiet.ts'
+import type { Session } from './session.ts'
 import type { RunningCluster } from './systems/running.ts'
 
 const partitions = 12
 
-/** Creating or deleting thousands of partitions is slow beside a producer at full speed. */
-export const patiently = { timeoutMs: 180_000 }
-
-/** Resolves when every partition has a leader. */
+/** Creates the topic unless it exists. Resolves when every partition has a leader. */
 export async function createTopic(
   { bootstrapServers }: RunningCluster,
   topic: string,
-  numPartitions: number,
-  kafka = new Kafka({ brokers: bootstrapServers }),
+  configs: Readonly<Record<string, number>> = {},
 ): Promise<void> {
-  await using admin = kafka.admin()
+  await using admin = new Kafka({ brokers: bootstrapServers }).admin()
   const replicationFactor = bootstrapServers.length
-  await admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] }, patiently)
+  const topics = [{ topic, numPartitions: partitions, replicationFactor, configs }]
+  await admin.createTopics({ topics, ifNotExists: true })
 }
 
 /** Resolves with the seconds from the start until the first record is acknowledged. */
@@ -29,19 +29,21 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
   // Short backoffs, so that the brokers are measured and not the client.
   const retry = { initialMs: 10, maxMs: 20 }
   const kafka = new Kafka({ brokers: bootstrapServers, clientId: 'start', retry })
+  await using admin = kafka.admin()
   await using producer = kafka.producer()
+  const topics = [{ topic: 'start', numPartitions: 1, replicationFactor: bootstrapServers.length }]
   for (;;) {
     try {
       if (tool === undefined) {
         for (const address of bootstrapServers) await knock(address)
-        await createTopic(cluster, 'start', 1, kafka)
+        await admin.createTopics({ topics, ifNotExists: true })
         await producer.send({ topic: 'start', messages: [{ value: 'first' }] })
       } else await tool.firstRecord(bootstrapServers)
       return (performance.now() - cluster.startedMs) / 1_000
     } catch (error) {
       cluster.check()
       if (performance.now() - cluster.startedMs > 120_000) throw error
-      await pause(10)
+      await sleep(10)
     }
   }
 }
@@ -55,13 +57,18 @@ async function knock(address: string): Promise<void> {
 }
 
 /** Latency from `send` to a consumer's handler, at a low rate. */
-export async function latency(cluster: RunningCluster): Promise<Measurement> {
-  const [perSecond, seconds, warmUpSeconds] = [200, 20, 5]
+export async function latency({ cluster, timing }: Session): Promise<Measurement> {
+  const [perSecond, seconds, warmUpSeconds] = [
+    200,
+    (3 * timing.stepMs) / 1_000,
+    timing.stepMs / 1_000,
+  ]
   const topic = 'latency'
-  await createTopic(cluster, topic, partitions)
+  await createTopic(cluster, topic)
+  await untilQuiet(timing)
   const kafka = new Kafka({ brokers: cluster.bootstrapServers, clientId: topic })
   const timesMs: number[] = []
-  const consumer = kafka.consumer({ groupId: topic, topics: [topic], fromBeginning: true })
+  const consumer = kafka.consumer({ topics: [topic], partitions: 'all', fromBeginning: true })
   const running = consumer.run({
     eachMessage: ({ value }) => {
       timesMs.push(performance.now() - Number(value?.subarray(0, 20)))
@@ -78,46 +85,48 @@ export async function latency(cluster: RunningCluster): Promise<Measurement> {
       const value = `${performance.now()}`.padEnd(20) + filler
       sends.push(producer.send({ topic, messages: [{ value, partition: sent % partitions }] }))
     }
-    await pause(1)
+    await sleep(1)
   }
   await Promise.all(sends)
-  while (timesMs.length < sends.length) await pause(10)
+  while (timesMs.length < sends.length) await sleep(10)
   await consumer.close()
   await running
   const sorted = timesMs.slice(perSecond * warmUpSeconds).sort((a, b) => a - b)
   const at = (share: number): number => sorted[Math.floor(share * sorted.length)] ?? Number.NaN
-  return { 'p50 ms': at(0.5), 'p99 ms': at(0.99), 'p99.9 ms': at(0.999) }
+  return { 'p50 ms': at(0.5), 'p99 ms': at(0.99) }
 }
 
 /** The longest time that any partition has no acknowledgement after a broker stops. */
 export async function failOver(
-  cluster: RunningCluster,
+  { cluster, timing }: Session,
   signal: 'SIGKILL' | 'SIGTERM',
 ): Promise<Measurement> {
   const topic = 'fail-over'
-  await createTopic(cluster, topic, partitions)
+  await createTopic(cluster, topic)
   await using producer = new Kafka({ brokers: cluster.bootstrapServers }).producer()
-  const ackedMs = new Array<number>(partitions).fill(performance.now())
-  let gapMs = 0
-  let endMs = Number.POSITIVE_INFINITY
-  const loops = ackedMs.map(async (_, partition) => {
-    while (performance.now() < endMs) {
-      await producer.send({ topic, messages: [{ value: 'x', partition }] })
-      const nowMs = performance.now()
-      gapMs = Math.max(gapMs, nowMs - (ackedMs[partition] ?? nowMs))
-      ackedMs[partition] = nowMs
-      await pause(5)
+  const send = (partition: number) =>
+    producer.send({ topic, messages: [{ value: 'x', partition }] })
+  const all = Array.from({ length: partitions }, (_, partition) => partition)
+  await Promise.all(all.map(send))
+  let [gapMs, isDone] = [0, false]
+  const sending = all.map(async partition => {
+    for (let ackedMs = performance.now(); !isDone; await sleep(5)) {
+      await send(partition)
+      gapMs = Math.max(gapMs, performance.now() - ackedMs)
+      ackedMs = performance.now()
     }
   })
-  await pause(3_000)
-  gapMs = 0
-  cluster.end(cluster.bootstrapServers.at(-1) ?? '', signal)
-  // Longer than any system's failure detection. Each loop ends with an acknowledgement.
-  endMs = performance.now() + 15_000
-  await Promise.all(loops)
+  const stopping = async (): Promise<void> => {
+    await sleep(timing.stepMs / 2)
+    gapMs = 0
+    await cluster.endLast(signal)
+    // Continue until every partition has recovered, and a little longer.
+    await Promise.all(all.map(send))
+    await sleep(timing.stepMs / 4)
+  }
+  const stopped = stopping().finally(() => {
+    isDone = true
+  })
+  await Promise.all([stopped, ...sending])
   return { 'gap ms': gapMs }
-}
-
-export function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms))
 }

@@ -1,92 +1,137 @@
-// `npm run bench:cluster`: runs the same load on Klamm and on another system, alternately. The
+// `npm run bench:cluster`: runs the same loads on Klamm and on another system, alternately. The
 // options are listed in bench/README.md.
 
-import { writeFile } from 'node:fs/promises'
-import { dirname, relative } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { awaitedSend, awaitedSendRow } from './awaited-send.ts'
+import type { Run } from './metrics.ts'
 import { summariesOf, summaryTable } from './report.ts'
-import { resultsPage, thisMachine } from './results-page.ts'
+import { saveRun, writePages } from './results-files.ts'
+import { thisMachine } from './results-page.ts'
+import { attempt, runRounds } from './rounds.ts'
 import { refusal, rows } from './rows.ts'
+import { quick, type Timing, thorough } from './steady-state.ts'
 import { kafka } from './systems/kafka.ts'
 import { klamm, klammIn } from './systems/klamm.ts'
 import { nats } from './systems/nats.ts'
 import { redis } from './systems/redis.ts'
 import type { System } from './systems/system.ts'
-import { takeTurns } from './turns.ts'
 
 const others: Readonly<Record<string, System>> = { kafka, nats, redis }
+const unpublished = fileURLToPath(new URL('../../node_modules/.cache/results', import.meta.url))
 
 const { values } = parseArgs({
   options: {
     against: { type: 'string', default: 'kafka' },
     checkout: { type: 'string' },
     rows: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
-    minutes: { type: 'string', default: 'Infinity' },
-    json: { type: 'string' },
-    chart: { type: 'string' },
-    costs: { type: 'string' },
-    page: { type: 'string' },
+    rounds: { type: 'string' },
+    minutes: { type: 'string' },
+    'warm-up': { type: 'string' },
+    quick: { type: 'boolean', default: false },
+    port: { type: 'string' },
+    out: { type: 'string', default: unpublished },
+    'pages-only': { type: 'boolean', default: false },
   },
 })
 
-const other =
-  values.checkout === undefined ? others[values.against] : klammIn(values.checkout, 'checkout')
-if (other === undefined) fail(`--against: one of ${Object.keys(others).join(', ')}`)
-const names = values.rows?.split(',') ?? rows.map(({ name }) => name)
-const chosen = rows.filter(({ name }) => names.includes(name))
-if (chosen.length < names.length) fail(`--rows: ${rows.map(({ name }) => name).join(', ')}`)
+if (!values['pages-only']) await measure()
+console.log(`\nwrote ${(await writePages(values.out)).join(', ')}`)
+// A row that hung may have left a client that still retries.
+process.exit()
 
-const comparable = chosen.filter(row => {
-  const reason = refusal(other, row)
-  if (reason !== undefined) console.error(`${row.name} is not measured on ${other.name}: ${reason}`)
-  return reason === undefined
-})
-
-const versions = [await install(klamm), await install(other)]
-// Klamm is loaded with Kafka's tools, whatever it is compared with.
-if (other !== kafka) await install(kafka)
-// An interrupt must not leave brokers running.
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
-const found = await takeTurns([klamm, other], comparable, {
-  rounds: Number(values.rounds),
-  maxMs: Number(values.minutes) * 60_000,
-})
-const summaries = summariesOf(found)
-console.log(`\n${versions.join(', ')}\n\n${summaryTable(summaries, other.name)}`)
-if (values.json !== undefined) {
-  await writeFile(values.json, JSON.stringify({ versions, summaries }, undefined, 2))
-}
-// Loaded late: the more memory this process has, the slower it spawns another.
-const { chartOf } = await import('./chart.ts')
-const { costsChart } = await import('./costs-chart.ts')
-if (values.chart !== undefined) await writeFile(values.chart, chartOf(summaries, other.name))
-const costs = values.costs === undefined ? undefined : costsChart(summaries, other.name)
-if (values.costs !== undefined && costs !== undefined) await writeFile(values.costs, costs)
-if (values.page !== undefined) {
-  const { page: path, chart } = values
-  const beside = (file: string): string => relative(dirname(path), file)
-  const page = resultsPage({
-    name: other.name,
-    versions,
+async function measure(): Promise<void> {
+  const { against, checkout } = values
+  const other = checkout === undefined ? others[against] : klammIn(checkout, 'checkout')
+  if (other === undefined) {
+    fail(`--against must be one of ${Object.keys(others).join(', ')}; got '${against}'`)
+  }
+  const names = chosenRows(other)
+  const rounds = positive('rounds') ?? (values.quick ? 1 : 2)
+  const endMs = (positive('minutes') ?? 9 * rounds) * 60_000
+  const settings = { rounds, endMs, timing: timing(), minPort: positive('port') ?? 21_000 }
+  const run: Run = {
+    other: other.name,
+    versions: await installAll(other),
     date: new Date().toISOString().slice(0, 10),
-    command: `npm run bench:cluster -- ${process.argv.slice(2).join(' ')}`,
+    command: `npm run bench:cluster -- ${shownArguments().join(' ')}`,
     machine: thisMachine(),
-    rows: comparable.map(({ name }) => name),
-    summaries,
-    chart: chart && beside(chart),
-    costs: costs && values.costs && beside(values.costs),
-  })
-  await writeFile(path, page)
+    isQuick: values.quick,
+    rows: names,
+    results: [],
+    warmUps: [],
+  }
+  // An interrupt must not leave brokers running.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+  const save = (): void => saveRun(values.out, run)
+  const chosen = rows.filter(({ name }) => names.includes(name))
+  await runRounds({ systems: [other, klamm], rows: chosen, run, save, ...settings })
+  if (names.includes(awaitedSendRow)) {
+    await attempt(awaitedSendRow, async () => {
+      run.results.push(...(await awaitedSend(values.quick)))
+    })
+  }
+  save()
+  const table = summaryTable(summariesOf(run.results, other.name), other.name)
+  console.log(`\n${run.versions.join(', ')}\n\n${table}`)
 }
 
-/** Resolves with the system's version. */
+function chosenRows(other: System): string[] {
+  const known = [...rows.map(({ name }) => name), awaitedSendRow]
+  const optional = rows.filter(({ isOptional }) => isOptional).map(({ name }) => name)
+  const names = values.rows?.split(',') ?? known.filter(name => !optional.includes(name))
+  const unknown = names.find(name => !known.includes(name))
+  if (unknown !== undefined) fail(`--rows must name ${known.join(', ')}; got '${unknown}'`)
+  return names.filter(name => {
+    const row = rows.find(each => each.name === name)
+    const reason = row && refusal(other, row)
+    if (reason !== undefined) console.error(`${name} is not measured on ${other.name}: ${reason}`)
+    return reason === undefined
+  })
+}
+
+function timing(): Timing {
+  const usual = values.quick ? quick : thorough
+  const seconds = positive('warm-up')
+  if (seconds === undefined) return usual
+  const minWarmUpSteps = Math.ceil((seconds * 1_000) / usual.stepMs)
+  const maxWarmUpSteps = minWarmUpSteps + usual.maxWarmUpSteps - usual.minWarmUpSteps
+  return { ...usual, minWarmUpSteps, maxWarmUpSteps }
+}
+
+/** Resolves with the versions. The load generators are needed whatever Klamm is compared with. */
+async function installAll(other: System): Promise<string[]> {
+  const versions = [await install(klamm), await install(other), `Node ${process.version}`]
+  if (other !== kafka) await install(kafka)
+  try {
+    const printed = execFileSync('kcat', ['-V'], { encoding: 'utf8' })
+    return [...versions, ...(/librdkafka [\d.]+/.exec(printed) ?? [])]
+  } catch (error) {
+    fail(`kcat is missing here; install it with \`apt-get install kcat\`: ${error}`)
+  }
+}
+
 async function install(system: System): Promise<string> {
   try {
     return await system.install()
   } catch (error) {
     fail(`${system.name} is missing here: ${error instanceof Error ? error.message : error}`)
   }
+}
+
+/** A published command does not contain this machine's paths. */
+function shownArguments(): string[] {
+  const { checkout } = values
+  const all = process.argv.slice(2)
+  return checkout === undefined ? all : all.map(each => each.replace(checkout, 'DIRECTORY'))
+}
+
+function positive(option: 'rounds' | 'minutes' | 'warm-up' | 'port'): number | undefined {
+  const text = values[option]
+  if (text === undefined) return undefined
+  if (!/^[1-9]\d*$/.test(text)) fail(`--${option} must be a positive integer; got '${text}'`)
+  return Number(text)
 }
 
 function fail(message: string): never {

@@ -1,17 +1,16 @@
-// The metrics, and whether a higher value is better.
+// The metrics, and the results of a run as they are saved in JSON.
 
+/** Whether a higher or a lower value is better. */
 export const metrics = {
   'MB/s': 'more',
   'records/s': 'more',
+  'requests/s': 'more',
   'transactions/s': 'more',
-  '% of speed': 'more',
   'CPU s/GB': 'less',
-  '% of CPU per GB': 'less',
+  'CPU µs/request': 'less',
   'MB under load': 'less',
-  'mean ms': 'less',
   'p50 ms': 'less',
   'p99 ms': 'less',
-  'p99.9 ms': 'less',
   'gap ms': 'less',
   'start s': 'less',
   'MB idle': 'less',
@@ -19,5 +18,38 @@ export const metrics = {
 
 export type MetricName = keyof typeof metrics
 
-/** The results of one row, on one system, in one round. */
 export type Measurement = Readonly<Partial<Record<MetricName, number>>>
+
+/** One row, on one system, in one round. */
+export interface Result {
+  readonly system: string
+  readonly row: string
+  readonly round: number
+  readonly measurement: Measurement
+}
+
+export interface WarmUp {
+  /** The time under load before the measured interval. */
+  readonly seconds: number
+  /** False if the warm-up ended at its time limit. */
+  readonly isFlat: boolean
+  readonly coldMbPerSecond: number
+  readonly warmMbPerSecond: number
+  /** The size of all brokers' data at the end. */
+  readonly diskMb: number
+  readonly curve: readonly { readonly seconds: number; readonly mbPerSecond: number }[]
+}
+
+export interface Run {
+  /** The system that Klamm is compared with. */
+  readonly other: string
+  readonly versions: readonly string[]
+  readonly date: string
+  readonly command: string
+  readonly machine: string
+  readonly isQuick: boolean
+  /** All requested rows. */
+  readonly rows: readonly string[]
+  readonly results: Result[]
+  readonly warmUps: (WarmUp & Omit<Result, 'measurement'>)[]
+}

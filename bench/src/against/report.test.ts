@@ -1,22 +1,25 @@
 // Ratios are computed within a round, and name the better system for either direction of a metric.
 
 import { expect, test } from 'vitest'
+import type { Measurement, Result } from './metrics.ts'
 import { summariesOf, wins } from './report.ts'
-import type { Turn } from './turns.ts'
 
-function turn(system: string, round: number, measurement: Turn['measurement']): Turn {
+function result(system: string, round: number, measurement: Measurement): Result {
   return { system, row: 'produce', round, measurement }
 }
 
 test('a ratio compares two runs of one round, not the medians', () => {
-  const [summary, ...others] = summariesOf([
-    turn('klamm', 0, { 'MB/s': 10 }),
-    turn('kafka', 0, { 'MB/s': 5 }),
-    turn('kafka', 1, { 'MB/s': 50 }),
-    turn('klamm', 1, { 'MB/s': 150 }),
-    turn('klamm', 2, { 'MB/s': 40 }),
-    turn('kafka', 2, { 'MB/s': 10 }),
-  ])
+  const [summary, ...others] = summariesOf(
+    [
+      result('klamm', 0, { 'MB/s': 10 }),
+      result('kafka', 0, { 'MB/s': 5 }),
+      result('kafka', 1, { 'MB/s': 50 }),
+      result('klamm', 1, { 'MB/s': 150 }),
+      result('klamm', 2, { 'MB/s': 40 }),
+      result('kafka', 2, { 'MB/s': 10 }),
+    ],
+    'kafka',
+  )
   expect(others).toEqual([])
   expect(summary).toMatchObject({ row: 'produce', metric: 'MB/s', rounds: 3 })
   expect(summary?.klamm.median).toBe(40)
@@ -25,8 +28,8 @@ test('a ratio compares two runs of one round, not the medians', () => {
 })
 
 test('a round without a result for one system is ignored', () => {
-  const turns = [turn('klamm', 0, { 'gap ms': 5 }), turn('kafka', 1, { 'gap ms': 5 })]
-  expect(summariesOf(turns)).toEqual([])
+  const results = [result('klamm', 0, { 'gap ms': 5 }), result('kafka', 1, { 'gap ms': 5 })]
+  expect(summariesOf(results, 'kafka')).toEqual([])
 })
 
 test('for some metrics a lower value is better', () => {

@@ -1,9 +1,8 @@
-// Formats the results of both systems and their ratio.
+// Pairs the results of two systems by round, and formats them with their ratio.
 
 import { textTable } from '@klamm/base'
 import { numberText, type Spread, spreadOf, spreadText } from '../numbers.ts'
-import { type MetricName, metrics } from './metrics.ts'
-import type { Turn } from './turns.ts'
+import { type MetricName, metrics, type Result } from './metrics.ts'
 
 export interface Summary {
   readonly row: string
@@ -15,28 +14,37 @@ export interface Summary {
   readonly rounds: number
 }
 
-export function summariesOf(turns: readonly Turn[]): Summary[] {
+export function summariesOf(results: readonly Result[], system: string): Summary[] {
   const names = Object.keys(metrics) as MetricName[]
-  const summaries: Summary[] = []
-  for (const [row, ofRow] of Map.groupBy(turns, turn => turn.row)) {
-    for (const metric of names) {
-      const pairs = [...Map.groupBy(ofRow, ({ round }) => round).values()].flatMap(ofRound => {
-        const own = ofRound.find(({ system }) => system === 'klamm')?.measurement[metric]
-        const others = ofRound.find(({ system }) => system !== 'klamm')?.measurement[metric]
-        return own === undefined || others === undefined ? [] : [{ own, others }]
-      })
-      if (pairs.length === 0) continue
-      summaries.push({
-        row,
-        metric,
-        klamm: spreadOf(pairs.map(({ own }) => own)),
-        other: spreadOf(pairs.map(({ others }) => others)),
-        ratio: spreadOf(pairs.map(({ own, others }) => own / others)),
-        rounds: pairs.length,
-      })
-    }
+  return [...new Set(results.map(({ row }) => row))].flatMap(row =>
+    names.flatMap(metric => summaryOf(results, row, metric, { system, row }) ?? []),
+  )
+}
+
+/** Compares Klamm's row with `other`. Undefined if no round has both. */
+export function summaryOf(
+  results: readonly Result[],
+  row: string,
+  metric: MetricName,
+  other: Pick<Result, 'system' | 'row'>,
+): Summary | undefined {
+  const others = results.filter(each => each.system === other.system && each.row === other.row)
+  const pairs = results
+    .filter(each => each.system === 'klamm' && each.row === row)
+    .flatMap(({ round, measurement }) => {
+      const own = measurement[metric]
+      const theirs = others.find(each => each.round === round)?.measurement[metric]
+      return own === undefined || theirs === undefined ? [] : [{ own, theirs }]
+    })
+  if (pairs.length === 0) return undefined
+  return {
+    row,
+    metric,
+    klamm: spreadOf(pairs.map(({ own }) => own)),
+    other: spreadOf(pairs.map(({ theirs }) => theirs)),
+    ratio: spreadOf(pairs.map(({ own, theirs }) => own / theirs)),
+    rounds: pairs.length,
   }
-  return summaries
 }
 
 export function summaryTable(summaries: readonly Summary[], other: string): string {
@@ -46,9 +54,9 @@ export function summaryTable(summaries: readonly Summary[], other: string): stri
     numberText(klamm.median),
     numberText(others.median),
     spreadText(ratio),
-    wins(metric, ratio.median) ? 'Klamm' : other,
+    wins(metric, ratio.median) ? 'klamm' : other,
   ])
-  return textTable(lines, ['row', 'of', 'klamm', other, 'ratio', 'better'])
+  return textTable(lines, ['row', 'metric', 'klamm', other, 'ratio', 'better'])
 }
 
 /** Whether this ratio of Klamm to the other system favours Klamm. */

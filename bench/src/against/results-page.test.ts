@@ -1,36 +1,58 @@
-// The page names the rows that Klamm lost before the table.
+// The page names losses, missing rows and missed targets.
 
 import { expect, test } from 'vitest'
-import { summariesOf } from './report.ts'
+import type { Measurement, Result, Run } from './metrics.ts'
 import { resultsPage } from './results-page.ts'
-import type { Turn } from './turns.ts'
 
-function page(klammMs: number, otherMs: number): string {
-  const turn = (system: string, ms: number): Turn => {
-    return { system, row: 'kill', round: 0, measurement: { 'gap ms': ms } }
-  }
-  return resultsPage({
-    name: 'other',
-    versions: ['Other 1.0'],
-    date: '2026-12-17',
-    command: 'npm run it',
-    machine: 'a machine',
-    rows: ['kill', 'stop'],
-    summaries: summariesOf([turn('klamm', klammMs), turn('other', otherMs)]),
-    chart: undefined,
-    costs: undefined,
-  })
+function pair(row: string, system: string, own: Measurement, theirs: Measurement): Result[] {
+  return [
+    { system: 'klamm', row, round: 0, measurement: own },
+    { system, row, round: 0, measurement: theirs },
+  ]
+}
+
+function runOf(results: Result[], more: Partial<Run> = {}): Run {
+  const about = { versions: [], date: '2026-12-17', command: 'npm run it', machine: 'a machine' }
+  const rows = ['kill', 'stop-cold']
+  return { other: 'kafka', isQuick: false, warmUps: [], rows, results, ...about, ...more }
+}
+
+function kill(klammMs: number, otherMs: number): string {
+  return resultsPage(runOf(pair('kill', 'kafka', { 'gap ms': klammMs }, { 'gap ms': otherMs })))
 }
 
 test('a page names the rows in which Klamm was worse', () => {
-  expect(page(300, 100)).toContain('Klamm was worse in: kill (gap ms).')
-  expect(page(100, 200)).toContain('Klamm was better in all that was measured.')
+  expect(kill(300, 100)).toContain('Klamm was worse in: kill (gap ms).')
+  expect(kill(100, 200)).toContain('Klamm was better in every row.')
 })
 
 test('a page names the rows that have no result', () => {
-  expect(page(100, 200)).toContain('No round completed on both systems: stop.')
+  expect(kill(100, 200)).toContain('No round completed on both systems: stop-cold.')
 })
 
 test('a page has a line of medians and their ratio per row and metric', () => {
-  expect(page(100, 200)).toContain('| kill | gap ms | 100 | 200 | 0.50 (0.50 to 0.50) | 1 |')
+  expect(kill(100, 200)).toContain('| kill | gap ms | 100 | 200 | 0.50 (0.50 to 0.50) | 1 |')
+})
+
+test('each target is met, missed or not measured', () => {
+  const own = { 'MB/s': 200, 'CPU s/GB': 9, 'MB under load': 200 }
+  const page = resultsPage(
+    runOf([
+      ...pair('produce-1k', 'kafka', own, { 'MB/s': 100, 'MB under load': 1_000 }),
+      { system: 'floor', row: 'floor', round: 0, measurement: { 'CPU s/GB': 3 } },
+    ]),
+  )
+  expect(page).toContain('at least 2.2 × Kafka | 200 | 100 | 2.0 (2.0 to 2.0) | no |')
+  expect(page).toContain('at most 2 × the floor | 9.0 | 3.0 | 3.0 (3.0 to 3.0) | no |')
+  expect(page).toContain('at most 0.3 × Kafka | 200 | 1000 | 0.20 (0.20 to 0.20) | yes |')
+  expect(page).toMatch(/produce-100 .* not measured/)
+})
+
+test('only a run against the release counts for the target of small requests', () => {
+  const cost = (micros: number): Measurement => ({ 'CPU µs/request': micros })
+  const results = pair('produce-small', 'checkout', cost(100), cost(200))
+  const against = (version: string): string =>
+    resultsPage(runOf([]), runOf(results, { other: 'checkout', versions: ['Klamm', version] }))
+  expect(against('Klamm b940a8d, built package')).toMatch(/produce-small .* yes/)
+  expect(against('Klamm 1234567, built package')).toMatch(/produce-small .* not measured/)
 })

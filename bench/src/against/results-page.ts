@@ -1,55 +1,70 @@
-// Formats a run as `bench/RESULTS.md`, with the details needed to repeat it.
+// Formats a run as Markdown, with the details needed to repeat it.
 
 import { cpus, release, totalmem } from 'node:os'
 import { numberText, spreadText } from '../numbers.ts'
-import { type Summary, wins } from './report.ts'
+import type { Run } from './metrics.ts'
+import { summariesOf, wins } from './report.ts'
+import { targetColumns, targetRows } from './targets.ts'
 
-export interface Run {
-  /** The version of the other system. */
-  readonly name: string
-  readonly versions: readonly string[]
-  readonly date: string
-  /** The command that repeats the run. */
-  readonly command: string
-  readonly machine: string
-  /** All requested rows. */
-  readonly rows: readonly string[]
-  readonly summaries: readonly Summary[]
-  /** The chart's path relative to the page, if there is one. */
-  readonly chart: string | undefined
-  readonly costs: string | undefined
+/** Only the comparison with Kafka has targets and charts; `checkout` has one of the targets. */
+export function resultsPage(run: Run, checkout?: Run): string {
+  const isMain = run.other === 'kafka'
+  const paragraphs = [
+    '# Results',
+    run.isQuick && '**A smoke test with `--quick`: these figures say nothing about performance.**',
+    `${run.versions.join(', ')}; ${run.date}; ${run.machine}. To repeat the run:`,
+    `    ${run.command}`,
+    `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a round; the brackets
+contain at least the middle half of the rounds. [Method and rows](README.md#against-other-systems).`,
+    ...(isMain ? ['## Targets', table(targetColumns, targetRows(run, checkout))] : []),
+    isMain &&
+      checkout &&
+      'The comparison with the release is [a separate run](RESULTS-checkout.md).',
+    '## All rows',
+    ...allRows(run),
+    isMain && '![The ratios as bars](results.svg)',
+    ...(run.warmUps.length === 0 ? [] : ['## Warm-up', warmUps(run)]),
+    isMain && run.warmUps.length > 0 && '![Throughput during the warm-up](warm-up.svg)',
+  ]
+  return `${paragraphs.filter(Boolean).join('\n\n')}\n`
 }
 
-export function resultsPage(run: Run): string {
-  const { name, versions, date, command, machine, summaries, chart, costs } = run
+function allRows({ results, rows, other }: Run): string[] {
+  const summaries = summariesOf(results, other)
   const lost = summaries.filter(({ metric, ratio }) => !wins(metric, ratio.median))
   const losses = lost.map(({ row, metric }) => `${row} (${metric})`).join(', ')
-  const failed = run.rows.filter(name => !summaries.some(({ row }) => row === name))
-  const gaps =
-    failed.length === 0 ? '' : ` No round completed on both systems: ${failed.join(', ')}.`
-  const lines = summaries.map(({ row, metric, klamm, other, ratio, rounds }) => {
-    const cells = [numberText(klamm.median), numberText(other.median), spreadText(ratio)]
-    return `| ${[row, metric, ...cells, rounds].join(' | ')} |`
+  const hasResult = (name: string): boolean =>
+    summaries.some(({ row }) => row === name) ||
+    results.some(({ row, system }) => row === name && system !== 'klamm' && system !== other)
+  const failed = rows.filter(name => !hasResult(name))
+  const lines = summaries.map(({ row, metric, klamm, other: theirs, ratio, rounds }) => {
+    const medians = [klamm, theirs].map(({ median }) => numberText(median))
+    return [row, metric, ...medians, spreadText(ratio), `${rounds}`]
   })
-  return `# Results
-
-${versions.join(', ')}; ${date}; ${machine}. Again with
-
-    ${command}
-
-Medians over the rounds; the ratio is Klamm's number by that of ${name} within a round, with the
-middle half of the rounds in brackets. The rows are explained in [the README](README.md).
-
-${lost.length === 0 ? 'Klamm was better in all that was measured.' : `Klamm was worse in: ${losses}.`}${gaps}
-
-| row | of | Klamm | ${name} | ratio | rounds |
-| --- | --- | --- | --- | --- | --- |
-${lines.join('\n')}
-${picture('The ratios as bars', chart)}${picture('Costs as lines', costs)}`
+  return [
+    'Rows named `-cold`, `start` and `idle` are measured on a new cluster, all others after the warm-up.',
+    lost.length === 0 ? 'Klamm was better in every row.' : `Klamm was worse in: ${losses}.`,
+    failed.length === 0 ? '' : `No round completed on both systems: ${failed.join(', ')}.`,
+    table(['row', 'metric', 'Klamm', other, 'ratio', 'rounds'], lines),
+  ]
 }
 
-function picture(words: string, file: string | undefined): string {
-  return file === undefined ? '' : `\n![${words}](${file})\n`
+function warmUps(run: Run): string {
+  const columns = ['system', 'round', 'row', 'warm-up, s', 'flat', 'cold MB/s', 'warm MB/s']
+  const lines = run.warmUps.map(each => [
+    each.system,
+    `${each.round + 1}`,
+    each.row,
+    each.seconds.toFixed(0),
+    each.isFlat ? 'yes' : 'no',
+    ...[each.coldMbPerSecond, each.warmMbPerSecond, each.diskMb].map(numberText),
+  ])
+  return table([...columns, 'MB on disk'], lines)
+}
+
+function table(columns: readonly string[], lines: readonly (readonly string[])[]): string {
+  const all = [columns, columns.map(() => '---'), ...lines]
+  return all.map(cells => `| ${cells.join(' | ')} |`).join('\n')
 }
 
 export function thisMachine(): string {

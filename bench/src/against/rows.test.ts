@@ -16,7 +16,13 @@ test('all rows are measured on systems that speak the Kafka protocol', () => {
 })
 
 test('Redis is measured only in rows that do not wait for replicas', () => {
-  expect(measuredOn(redis)).toEqual(['start', 'idle', 'produce-1k-acks1', 'produce-1k-brokers1'])
+  expect(measuredOn(redis)).toEqual([
+    'floor',
+    'produce-1k-acks1',
+    'start',
+    'idle',
+    'produce-1k-brokers1',
+  ])
 })
 
 test('NATS is not measured with acks=1, because it always waits for a majority', () => {

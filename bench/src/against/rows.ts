@@ -1,99 +1,122 @@
-// The benchmark rows: one per kind of load.
+// The benchmark rows, and the clusters that they share.
 
-import { failOver, latency, pause } from './client.ts'
-import { connections, partitions, speedBeside } from './idle.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { failOver, latency } from './client.ts'
+import { javaConsumer, javaProducer, kcatProducer } from './loads.ts'
 import type { Measurement } from './metrics.ts'
-import type { RunningCluster } from './systems/running.ts'
-import type { Shape, System } from './systems/system.ts'
-import {
-  catchUp,
-  latencyAlone,
-  type ProduceOptions,
-  produce,
-  produceLater,
-  tail,
-} from './throughput.ts'
+import { perByte, perRequest, type Session } from './session.ts'
+import { floor } from './systems/floor.ts'
+import type { ProduceSettings, Shape, System } from './systems/system.ts'
 import { transactions } from './transactions.ts'
 
 export interface Row {
   readonly name: string
+  /** Rows with the same object run in order on one cluster per system and round. */
   readonly shape: Shape
-  /**
-   * Rows with the same value share one cluster and run in order; other rows get their own. Smaller
-   * sets leave the machine less time to change its speed before the other system runs them.
-   */
-  readonly shares?: string
-  /** Short and noisy, so it runs several times per round. */
-  readonly isShort?: boolean
-  /** Undefined for rows that need a Kafka client, because they do more than produce. */
-  readonly load?: ProduceOptions
-  /** `startSeconds`: from spawning the brokers to the first acknowledged record. */
-  measure(cluster: RunningCluster, startSeconds: number): Promise<Measurement>
+  /** Runs only if `--rows` names it. */
+  readonly isOptional?: boolean
+  /** Runs on this system instead of the two that are compared. */
+  readonly reference?: System
+  /** What a system without Kafka's protocol needs for the row; undefined if it cannot run it. */
+  readonly needs?: ProduceSettings | 'nothing'
+  measure(session: Session): Promise<Measurement>
 }
 
-const three: Shape = { brokers: 3, durability: 'os' }
-const one: Shape = { brokers: 1, durability: 'os' }
-const flushed: Shape = { brokers: 3, durability: 'fsync' }
+const warm: Shape = { brokers: 3, durability: 'os' }
+const cold: Shape = { brokers: 3, durability: 'fsync' }
+const single: Shape = { brokers: 1, durability: 'os' }
+const transactional: Shape = { brokers: 3, durability: 'os' }
 
-const usual: ProduceOptions = { recordBytes: 1_024, partitions: 12, acks: 'all', megabytes: 200 }
+const usual: ProduceSettings = { recordBytes: 1_024, acks: 'all' }
+const usualLoad = javaProducer(usual)
+const largeBatches = kcatProducer(1_024, [
+  ...['batch.size=131072', 'linger.ms=5', 'queue.buffering.max.kbytes=65536'],
+])
+/** librdkafka sends one batch per request. */
+const smallRequests = kcatProducer(100, [
+  ...['batch.num.messages=1', 'linger.ms=0', 'sticky.partitioning.linger.ms=0'],
+  'queue.buffering.max.messages=1000',
+])
 
 export const rows: readonly Row[] = [
+  produceRow('produce-1k', warm, usual),
+  {
+    name: 'floor',
+    shape: warm,
+    reference: floor,
+    measure: async session => perByte(await session.fixed(usualLoad, 1), usualLoad),
+  },
+  {
+    name: 'produce-1k-librdkafka',
+    shape: warm,
+    measure: async session => perByte(await session.steady(largeBatches, 1), largeBatches),
+  },
+  { name: 'consume-1k', shape: warm, measure: onWarmCluster(consume) },
+  produceRow('produce-100', warm, { ...usual, recordBytes: 100 }),
+  ...optional(
+    produceRow('produce-10k', warm, { ...usual, recordBytes: 10_240 }),
+    produceRow('produce-1k-acks1', warm, { ...usual, acks: '1' }),
+  ),
+  {
+    name: 'produce-small',
+    shape: warm,
+    measure: async session => perRequest(await session.steady(smallRequests, 2)),
+  },
+  { name: 'latency', shape: warm, measure: onWarmCluster(latency) },
+  { name: 'kill', shape: warm, measure: onWarmCluster(each => failOver(each, 'SIGKILL')) },
   {
     name: 'start',
-    shape: three,
-    isShort: true,
-    measure: async (_, seconds) => ({ 'start s': seconds }),
+    shape: cold,
+    needs: 'nothing',
+    measure: async ({ startSeconds }) => ({ 'start s': startSeconds }),
   },
-  ...allWith({ shares: 'a new cluster', isShort: true }, [
-    produceRow('produce-100', three, { recordBytes: 100, megabytes: 100 }),
-    produceRow('produce-1k', three, {}),
-    produceRow('produce-10k', three, { recordBytes: 10_240 }),
-    produceRow('produce-1k-prepared', three, { isPrepared: true }),
-  ]),
-  ...allWith({ shares: 'a warm cluster' }, [
-    { name: 'idle', shape: three, measure: idle },
-    { name: 'produce-1k-later', shape: three, measure: cluster => produceLater(cluster, usual) },
-    produceRow('produce-1k-acks1', three, { acks: '1' }),
-    produceRow('produce-1k-partitions1', three, { partitions: 1 }),
-    produceRow('produce-1k-partitions12', three, {}),
-    produceRow('produce-1k-partitions200', three, { partitions: 200 }),
-    { name: 'consume-1k', shape: three, measure: cluster => catchUp(cluster, usual) },
-    { name: 'tail-1k', shape: three, measure: cluster => tail(cluster, usual) },
-    { name: 'latency', shape: three, measure: latency },
-    { name: 'latency-alone', shape: three, measure: latencyAlone },
-  ]),
-  ...allWith({ shares: 'a cluster warmed by transactions' }, [
-    { name: 'transactions-16', shape: three, measure: cluster => transactions(cluster, 16) },
-    { name: 'transactions-1', shape: three, measure: cluster => transactions(cluster, 1) },
-  ]),
-  produceRow('produce-1k-brokers1', one, {}),
-  produceRow('produce-1k-fsync', flushed, { megabytes: 100 }),
-  { name: 'idle-connections', shape: three, measure: its => speedBeside(connections, its, usual) },
-  { name: 'idle-partitions', shape: three, measure: its => speedBeside(partitions, its, usual) },
-  { name: 'kill', shape: three, measure: cluster => failOver(cluster, 'SIGKILL') },
-  { name: 'stop', shape: three, measure: cluster => failOver(cluster, 'SIGTERM') },
+  { name: 'idle', shape: cold, needs: 'nothing', measure: idle },
+  {
+    name: 'produce-1k-fsync-cold',
+    shape: cold,
+    needs: usual,
+    measure: async session => perByte(await session.fixed(usualLoad, 2), usualLoad),
+  },
+  { name: 'stop-cold', shape: cold, measure: session => failOver(session, 'SIGTERM') },
+  ...optional(
+    produceRow('produce-1k-brokers1', single, usual),
+    { name: 'transactions-16', shape: transactional, measure: each => transactions(each, 16) },
+    { name: 'transactions-1', shape: transactional, measure: each => transactions(each, 1) },
+  ),
 ]
 
-function allWith(common: Pick<Row, 'shares' | 'isShort'>, together: readonly Row[]): Row[] {
-  return together.map(row => ({ ...row, ...common }))
+function optional(...some: readonly Row[]): Row[] {
+  return some.map(row => ({ ...row, isOptional: true }))
 }
 
-function produceRow(name: string, shape: Shape, options: Partial<ProduceOptions>): Row {
-  const load = { ...usual, ...options }
-  return { name, shape, load, measure: cluster => produce(cluster, load) }
+function produceRow(name: string, shape: Shape, needs: ProduceSettings): Row {
+  const load = javaProducer(needs)
+  const measure = async (session: Session) => perByte(await session.steady(load, 3), load)
+  return { name, shape, needs, measure }
+}
+
+/** For a row whose own load does not warm up the cluster. */
+function onWarmCluster(measure: Row['measure']): Row['measure'] {
+  return async session => {
+    if (session.warmUp === undefined) await session.steady(usualLoad, 0)
+    return measure(session)
+  }
 }
 
 /** The reason for skipping the row on this system, or undefined. */
-export function refusal({ tool }: System, { name, shape, load }: Row): string | undefined {
-  if (tool === undefined || name === 'start' || name === 'idle') return undefined
-  if (load === undefined) return "it does not speak Kafka's protocol"
-  if (load.isPrepared === true) return "that is an option of Kafka's tool"
-  return tool.refusal(shape, load)
+export function refusal({ tool }: System, { shape, needs, reference }: Row): string | undefined {
+  if (tool === undefined || needs === 'nothing' || reference !== undefined) return undefined
+  return needs === undefined ? "it does not speak Kafka's protocol" : tool.refusal(shape, needs)
 }
 
-/** Runs before any other load on the cluster. */
-async function idle(cluster: RunningCluster, startSeconds: number): Promise<Measurement> {
+/** The rows before it leave only records of 1 KiB. */
+async function consume(session: Session): Promise<Measurement> {
+  const load = javaConsumer(usual.recordBytes)
+  return perByte(await session.fixed(load, 2), load)
+}
+
+async function idle({ cluster, timing }: Session): Promise<Measurement> {
   // Runtimes take ten seconds or more to release the memory used during start-up.
-  await pause(Math.max(0, cluster.startedMs + 1_000 * startSeconds + 30_000 - performance.now()))
+  await sleep(4 * timing.stepMs)
   return { 'MB idle': cluster.memoryMb }
 }

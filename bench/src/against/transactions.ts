@@ -3,27 +3,24 @@
 import { fileURLToPath } from 'node:url'
 import { createTopic } from './client.ts'
 import type { Measurement } from './metrics.ts'
+import type { Session } from './session.ts'
 import { kafkaTool } from './systems/kafka.ts'
-import type { RunningCluster } from './systems/running.ts'
 
 const program = fileURLToPath(new URL('../../peers/TransactionLoad.java', import.meta.url))
 
 /** The first phase warms up the client and the brokers, and is not reported. */
 const phases = [
-  { producers: 16, seconds: 60 },
-  { producers: 16, seconds: 10 },
-  { producers: 1, seconds: 10 },
+  { producers: 16, steps: 15 },
+  { producers: 16, steps: 3 },
+  { producers: 1, steps: 3 },
 ] as const
 
 /** One client process runs all phases, so that the rows of a cluster share the warm-up. */
-const runs = new WeakMap<RunningCluster, Promise<string>>()
+const runs = new WeakMap<Session, Promise<string>>()
 
-export async function transactions(
-  cluster: RunningCluster,
-  producers: 1 | 16,
-): Promise<Measurement> {
-  const run = runs.get(cluster) ?? runPhases(cluster)
-  runs.set(cluster, run)
+export async function transactions(session: Session, producers: 1 | 16): Promise<Measurement> {
+  const run = runs.get(session) ?? runPhases(session)
+  runs.set(session, run)
   const lines = (await run).trim().split('\n')
   const line = lines[phases.findLastIndex(phase => phase.producers === producers)] ?? ''
   const [perSecond, p50, p99] = line.split(' ').map(Number)
@@ -33,9 +30,11 @@ export async function transactions(
   return { 'transactions/s': perSecond, 'p50 ms': p50, 'p99 ms': p99 }
 }
 
-async function runPhases(cluster: RunningCluster): Promise<string> {
+async function runPhases({ cluster, timing }: Session): Promise<string> {
   const topic = 'transactions'
-  await createTopic(cluster, topic, 12)
-  const specs = phases.map(({ producers, seconds }) => `${producers}:${seconds}`)
-  return kafkaTool(program, [cluster.bootstrapServers.join(','), topic, ...specs])
+  await createTopic(cluster, topic)
+  const specs = phases.map(
+    ({ producers, steps }) => `${producers}:${Math.ceil((steps * timing.stepMs) / 1_000)}`,
+  )
+  return kafkaTool(program, [cluster.bootstrapServers.join(','), topic, ...specs], cluster.signal)
 }

@@ -33,7 +33,7 @@ const durabilities = choose('durability', [{ name: 'fsync' }, { name: 'os' }] as
 /** Leaves time to stop the servers within a minute, or four. */
 const endMs = values.quick ? 50_000 : 225_000
 
-const versions: string[] = []
+const versions = [`Node ${process.version}`]
 for (const server of new Set(chosen.map(each => each.server))) {
   const missing = (error: Error) => fail(`${server.name} is missing here: ${error.message}`)
   versions.push(await server.install().catch(missing))

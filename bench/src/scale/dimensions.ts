@@ -12,7 +12,9 @@ import {
   FrameReader,
   Produce,
 } from '@klamm/protocol'
-import { patiently } from '../against/client.ts'
+
+/** For requests that create thousands of partitions or offsets. */
+const patiently = { timeoutMs: 180_000 }
 
 export interface Clients {
   readonly admin: Admin

@@ -1,9 +1,9 @@
 // Measures whether the cost of a small request, and of doing nothing, grows with the size of a
 // cluster. One cluster per size runs at the same time, and they take turns.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { textTable } from '@klamm/base'
 import { Kafka } from '@klamm/client'
-import { pause } from '../against/client.ts'
 import { numberText, spreadOf } from '../numbers.ts'
 import { type Clients, type Dimension, dimensions } from './dimensions.ts'
 import { MeasuredCluster } from './measured-cluster.ts'
@@ -53,7 +53,7 @@ async function measure(name: string, dimension: Dimension, options: ScaleOptions
   for (let round = 0; round < warmUpRounds + rounds; round++) {
     for (const subject of subjects) await runRound(dimension, subject, round, round >= warmUpRounds)
   }
-  await pause(settleMs)
+  await sleep(settleMs)
   const rows = await Promise.all(subjects.map(subject => rowOf(dimension, subject, idleMs)))
   const memory = [`KB per ${dimension.unit}`, 'live MB', 'RSS MB']
   return textTable(rows, [name, 'p50 ms', 'p99 ms', 'CPU ms', 'idle % of a core', ...memory])
@@ -93,7 +93,7 @@ async function runRound(
 async function rowOf(dimension: Dimension, subject: Subject, idleMs: number): Promise<string[]> {
   const { size, cluster, emptyBytes, latenciesMs, cpuMsPerRequest } = subject
   const [startMs, before] = [performance.now(), await cluster.usage()]
-  await pause(idleMs)
+  await sleep(idleMs)
   const idleShare = ((await cluster.usage()).cpuMs - before.cpuMs) / (performance.now() - startMs)
   const { liveBytes, rss } = await cluster.usage('collect')
   const sorted = latenciesMs.toSorted((a, b) => a - b)

@@ -6,7 +6,13 @@ import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { type ClusterPlan, portsPerBroker, type Shape, type System } from './system.ts'
+import {
+  type ClusterPlan,
+  portsPerBroker,
+  retentionCheck,
+  type Shape,
+  type System,
+} from './system.ts'
 
 const run = promisify(execFile)
 const pom = fileURLToPath(new URL('../../../peers/kafka.pom.xml', import.meta.url))
@@ -44,6 +50,7 @@ export const kafka: System = {
       `127.0.0.1:${firstPort + portsPerBroker * (id - 1) + which}`
     const voters = ids.map(id => `${id}@${address(id, 1)}`).join(',')
     const commands: ClusterPlan['commands'][number][] = []
+    const formatted: Promise<string>[] = []
     for (const id of ids) {
       const file = join(directory, `broker-${id}.properties`)
       const properties = {
@@ -57,18 +64,20 @@ export const kafka: System = {
         'broker.rack': `zone-${id}`,
         'log.dirs': join(directory, `broker-${id}`),
         ...replication(shape),
+        ...retentionCheck,
       }
       const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`)
       await writeFile(file, lines.join(''))
       const format = ['format', '-t', '4kq2Jt0hQ3GmDq0mVvY0dw', '-c', file]
-      await kafkaTool('kafka.tools.StorageTool', format)
+      formatted.push(kafkaTool('kafka.tools.StorageTool', format))
       commands.push({ file: 'java', args: [...jvmOptions, ...classPath(), 'kafka.Kafka', file] })
     }
+    await Promise.all(formatted)
     return { bootstrapServers: ids.map(id => address(id, 0)), commands }
   },
 }
 
-function replication({ brokers, durability }: Shape): Readonly<Record<string, number>> {
+function replication({ brokers }: Shape): Readonly<Record<string, number>> {
   return {
     'min.insync.replicas': brokers === 1 ? 1 : 2,
     'offsets.topic.replication.factor': brokers,
@@ -76,37 +85,21 @@ function replication({ brokers, durability }: Shape): Readonly<Record<string, nu
     'transaction.state.log.replication.factor': brokers,
     'share.coordinator.state.topic.replication.factor': brokers,
     'group.initial.rebalance.delay.ms': 0,
-    ...(durability === 'fsync' ? { 'log.flush.interval.messages': 1 } : {}),
   }
 }
 
-export interface ToolOptions {
-  /** 0 means no timeout. */
-  readonly timeoutMs?: number
-  /** Receives the tool's output as it arrives. */
-  readonly onText?: (text: string) => void
-  /** Kills the tool, which counts as a failure. */
-  readonly signal?: AbortSignal
-}
-
-/** Runs one of Kafka's tools; resolves with its output. */
+/** Runs one of Kafka's tools until it exits or `signal` kills it; resolves with its output. */
 export async function kafkaTool(
   name: string,
   args: readonly string[],
-  { timeoutMs = 180_000, onText, signal }: ToolOptions = {},
+  signal = AbortSignal.timeout(180_000),
 ): Promise<string> {
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 2 ** 24 } as const
-  const options = signal === undefined ? limits : { ...limits, signal }
-  const running = run('java', ['-Xmx512m', ...classPath(), name, ...args], options)
-  if (onText !== undefined) running.child.stdout?.on('data', onText)
-  // A tool left running would connect to the next cluster on these ports.
-  const end = (): boolean => running.child.kill('SIGKILL')
-  process.once('exit', end)
-  try {
-    return (await running).stdout
-  } finally {
-    process.off('exit', end)
-  }
+  return (await run('java', toolArguments(name, args), { signal, killSignal: 'SIGKILL' })).stdout
+}
+
+/** The arguments of `java` for a class or a source file that uses Kafka's jars. */
+export function toolArguments(name: string, args: readonly string[]): string[] {
+  return ['-Xmx512m', ...classPath(), name, ...args]
 }
 
 function classPath(): string[] {

@@ -1,10 +1,16 @@
 // Runs Klamm as on several hosts: one `klamm broker` process per broker, from the built package.
 
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type ClusterPlan, portsPerBroker, type Shape, type System } from './system.ts'
+import {
+  type ClusterPlan,
+  portsPerBroker,
+  retentionCheck,
+  type Shape,
+  type System,
+} from './system.ts'
 
 export const klamm = klammIn(fileURLToPath(new URL('../../../..', import.meta.url)), 'klamm')
 
@@ -15,12 +21,14 @@ export function klammIn(checkout: string, name: string): System {
     name,
     async install() {
       const release = resolve(checkout, 'scripts/release.ts')
-      const cache = resolve(checkout, 'bench/node_modules/.cache/klamm')
+      const cache = fileURLToPath(new URL(`../../../node_modules/.cache/${name}`, import.meta.url))
       // In a child process: the bundler retains hundreds of MB, which would slow down spawning
       // brokers.
       const options = { cwd: checkout, encoding: 'utf8' } as const
       command = execFileSync(process.execPath, [release, cache], options).trim()
-      return `Node ${process.version}`
+      const describe = ['describe', '--always', '--dirty', '--abbrev=7', '--exclude=*']
+      const commit = spawnSync('git', describe, options).stdout?.trim() || 'of an unknown commit'
+      return `Klamm ${commit} (built package)`
     },
     plan: (shape, directory, firstPort) => plan(command, shape, directory, firstPort),
   }
@@ -52,6 +60,7 @@ async function plan(
       config: {
         'min.insync.replicas': brokers === 1 ? 1 : 2,
         'group.initial.rebalance.delay.ms': 0,
+        ...retentionCheck,
       },
     }
     // JSON is valid YAML.

@@ -89,6 +89,8 @@ async function publish(
     ...['--server', servers.map(server => `nats://${server}`).join(',')],
     ...['bench', 'js', 'pub', 'async', 'records', '--create', `--replicas=${servers.length}`],
     ...[`--msgs=${messages}`, `--size=${messageBytes}`, '--batch=500', '--no-progress'],
+    // In place of retention: the tool's stream is limited to 1 GB.
+    '--purge',
   ]
   const { stdout } = await run(join(programs, 'nats'), args, { timeout: timeoutMs })
   const perSecond = /([\d,]+) msgs\/sec/.exec(stdout)?.[1]?.replaceAll(',', '')

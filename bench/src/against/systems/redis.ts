@@ -57,7 +57,7 @@ export const redis: System = {
       const { stdout } = await run('redis-benchmark', [
         ...['-p', portOf(servers), '-n', `${records}`, '-q'],
         ...['-c', `${connections}`, '-P', `${pipelined}`],
-        ...['XADD', 'records', '*', 'value', 'x'.repeat(recordBytes)],
+        ...['XADD', 'records', 'MAXLEN', '~', `${records}`, '*', 'value', 'x'.repeat(recordBytes)],
       ])
       const perSecond = /([\d.]+) requests per second/.exec(stdout)?.[1]
       if (perSecond === undefined) throw new Error(`redis-benchmark: ${stdout.slice(-500)}`)

@@ -1,8 +1,8 @@
 // The processes of a running cluster: their resource use and their shutdown.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { openSync, readFileSync } from 'node:fs'
+import { openSync, readFileSync, rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -20,19 +20,23 @@ const ticksPerSecond = 100
 
 export class RunningCluster implements AsyncDisposable {
   readonly bootstrapServers: readonly string[]
+  readonly shape: Shape
   readonly tool: OwnTool | undefined
   readonly startedMs = performance.now()
   /** Removed at the end. */
   readonly directory: string
   readonly #processes: readonly ChildProcess[]
   readonly #commands: ClusterPlan['commands']
+  readonly #stopped = new AbortController()
 
   private constructor(
     { bootstrapServers, commands }: ClusterPlan,
+    shape: Shape,
     tool: OwnTool | undefined,
     directory: string,
   ) {
     this.bootstrapServers = bootstrapServers
+    this.shape = shape
     this.tool = tool
     this.directory = directory
     this.#commands = commands
@@ -40,14 +44,20 @@ export class RunningCluster implements AsyncDisposable {
       const log = openSync(join(directory, `broker-${i + 1}.log`), 'a')
       return spawn(file, args, { stdio: ['ignore', log, log], cwd: directory, ...user })
     })
-    process.once('exit', this.#kill)
+    process.once('exit', this.#onExit)
   }
 
   /** Resolves when the processes are spawned, before they serve requests. */
   static async start(system: System, shape: Shape, minPort = 21_000): Promise<RunningCluster> {
     const directory = await mkdtemp(join(tmpdir(), `klamm-bench-${system.name}-`))
     const ports = await freePorts(minPort, shape.brokers * portsPerBroker)
-    return new RunningCluster(await system.plan(shape, directory, ports), system.tool, directory)
+    const plan = await system.plan(shape, directory, ports)
+    return new RunningCluster(plan, shape, system.tool, directory)
+  }
+
+  /** Aborted with the cluster: a load left running would connect to the next one on these ports. */
+  get signal(): AbortSignal {
+    return this.#stopped.signal
   }
 
   /** Throws with the last output of a broker that has exited unexpectedly. */
@@ -76,21 +86,37 @@ export class RunningCluster implements AsyncDisposable {
     return kilobytes / 1_000
   }
 
-  /** Kills the broker at this address, or shuts it down gracefully. */
-  end(address: string, signal: 'SIGKILL' | 'SIGTERM'): void {
-    this.#processes[this.bootstrapServers.indexOf(address)]?.kill(signal)
+  /** The disk space of all brokers. */
+  get diskMb(): number {
+    // `du` exits with an error if retention deletes a file meanwhile, but still prints the sum.
+    const { stdout } = spawnSync('du', ['-sk', this.directory], { encoding: 'utf8' })
+    return (Number.parseInt(stdout, 10) * 1_024) / 1e6
+  }
+
+  /** Kills the last broker, or shuts it down gracefully. Resolves when it has exited. */
+  async endLast(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    this.check()
+    const child = this.#processes.at(-1) as ChildProcess
+    child.kill(signal)
+    await once(child, 'exit')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     const running = this.#running()
     const ended = running.map(child => once(child, 'exit'))
     this.#kill()
-    process.off('exit', this.#kill)
+    process.off('exit', this.#onExit)
     await Promise.all(ended)
     await rm(this.directory, { recursive: true, force: true })
   }
 
-  readonly #kill = (): void => {
+  readonly #onExit = (): void => {
+    this.#kill()
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 })
+  }
+
+  #kill(): void {
+    this.#stopped.abort()
     for (const [i, child] of this.#processes.entries()) {
       child.kill(this.#commands[i]?.stopSignal ?? 'SIGKILL')
     }

@@ -26,14 +26,14 @@ export interface ClusterPlan {
 /** Produces to one stream with the system's own benchmark tool. */
 export interface OwnTool {
   /** Why the system cannot give the required guarantees, or undefined if it can. */
-  refusal(shape: Shape, load: Load): string | undefined
+  refusal(shape: Shape, settings: ProduceSettings): string | undefined
   /** Resolves when all replicas have a record; rejects until the cluster is ready. */
   firstRecord(servers: readonly string[]): Promise<void>
   /** Resolves with the records per second. */
-  produce(servers: readonly string[], load: Load, records: number): Promise<number>
+  produce(servers: readonly string[], settings: ProduceSettings, records: number): Promise<number>
 }
 
-export interface Load {
+export interface ProduceSettings {
   readonly recordBytes: number
   /** Whether all replicas or only one must have a record before it counts. */
   readonly acks: 'all' | '1'
@@ -47,6 +47,9 @@ export interface Command {
   /** The signal that ends it after the run. Default: SIGKILL. */
   readonly stopSignal?: NodeJS.Signals
 }
+
+/** Retention checks often, so that the disk holds little more than the topic's retention.bytes. */
+export const retentionCheck = { 'log.retention.check.interval.ms': 2_000 }
 
 /** The systems' port ranges do not overlap. */
 export const portsPerBroker = 3

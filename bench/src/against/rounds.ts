@@ -1,0 +1,109 @@
+// Runs the systems alternately, each on a new cluster and alone on the machine: three idle Kafka
+// brokers use a fifth of a core.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { firstRecord } from './client.ts'
+import type { Run } from './metrics.ts'
+import { untilQuiet } from './quiet.ts'
+import type { Row } from './rows.ts'
+import { Session } from './session.ts'
+import type { Timing } from './steady-state.ts'
+import { RunningCluster } from './systems/running.ts'
+import type { Shape, System } from './systems/system.ts'
+
+export interface Plan {
+  readonly systems: readonly System[]
+  readonly rows: readonly Row[]
+  readonly rounds: number
+  /** A repetition that would end later, on the clock of `performance.now`, is skipped. */
+  readonly endMs: number
+  readonly timing: Timing
+  readonly minPort: number
+  /** Receives the results. */
+  readonly run: Run
+  /** Called after each row. */
+  readonly save: () => void
+}
+
+/** A row that takes this much longer than the longest warm-up hangs, and fails. */
+const hangMs = 120_000
+
+export async function runRounds(plan: Plan): Promise<void> {
+  for (const [shape, rows] of Map.groupBy(plan.rows, row => row.shape)) {
+    const systems = [...plan.systems, ...rows.flatMap(({ reference }) => reference ?? [])]
+    // The first start after an installation has cold caches.
+    if (plan.rows[0]?.name === 'start' && rows.includes(plan.rows[0])) {
+      for (const system of systems) await startOnce(plan, system, shape)
+    }
+    for (let round = 0, tookMs = 0; round < plan.rounds; round++) {
+      const beginMs = performance.now()
+      if (round > 0 && beginMs + tookMs > plan.endMs) {
+        console.error(`no time for round ${round + 1} of ${rows.map(row => row.name).join(', ')}`)
+        break
+      }
+      // Reverse the order, so that no system always runs first.
+      for (const system of round % 2 === 0 ? systems : systems.toReversed()) {
+        const reference = plan.systems.includes(system) ? undefined : system
+        const own = rows.filter(row => row.reference === reference)
+        if (own.length === 0) continue
+        await attempt(`a cluster of ${system.name}`, () => runRows(plan, system, shape, own, round))
+      }
+      tookMs = performance.now() - beginMs
+    }
+  }
+}
+
+async function startOnce({ minPort, timing }: Plan, system: System, shape: Shape): Promise<void> {
+  await using cluster = await RunningCluster.start(system, shape, minPort)
+  await firstRecord(cluster)
+  // By then each system has written its caches, such as compiled code.
+  await sleep(3 * timing.stepMs)
+}
+
+async function runRows(
+  { run, timing, minPort, save }: Plan,
+  system: System,
+  shape: Shape,
+  rows: readonly Row[],
+  round: number,
+): Promise<void> {
+  await untilQuiet(timing)
+  await using cluster = await RunningCluster.start(system, shape, minPort)
+  const session = new Session(cluster, timing, await firstRecord(cluster))
+  for (const { name, measure } of rows) {
+    await attempt(`${name} on ${system.name}`, async () => {
+      const key = { system: system.name, row: name, round }
+      const wasCold = session.warmUp === undefined
+      const limitMs = timing.maxWarmUpSteps * timing.stepMs + hangMs
+      const measurement = await Promise.race([measure(session), failAfter(limitMs)])
+      run.results.push({ ...key, measurement })
+      report(`${system.name} ${name}`, measurement)
+      if (wasCold && session.warmUp !== undefined) {
+        run.warmUps.push({ ...key, ...session.warmUp })
+        report(`${system.name} warm-up`, { ...session.warmUp, curve: undefined })
+      }
+      save()
+    })
+  }
+}
+
+function report(subject: string, values: object): void {
+  const rounded = (_: string, value: unknown) =>
+    typeof value === 'number' ? Number(value.toPrecision(4)) : value
+  console.error(`${Math.round(process.uptime())} s: ${subject} ${JSON.stringify(values, rounded)}`)
+}
+
+async function failAfter(ms: number): Promise<never> {
+  await sleep(ms, undefined, { ref: false })
+  throw new Error(`no result after ${ms / 1_000} s`)
+}
+
+/** A failed row does not invalidate the others. */
+export async function attempt(what: string, work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    console.error(`${what} failed:`, error)
+    process.exitCode = 1
+  }
+}

@@ -1,0 +1,34 @@
+// When a warm-up ends.
+
+import { expect, test } from 'vitest'
+import { flatSteps, type Sample, thorough, warmUpState } from './steady-state.ts'
+
+/** Runs a load with the given records per second at each time, until its warm-up ends. */
+function warmUp(rateAt: (seconds: number) => number): { state: string; seconds: number } {
+  const samples: Sample[] = []
+  const stepSeconds = thorough.stepMs / 1_000
+  for (let step = 0, records = 0; ; step++) {
+    samples.push({ ms: step * thorough.stepMs, records, cpuSeconds: 0, memoryMb: 0 })
+    const state = warmUpState(samples, thorough)
+    if (state !== 'warming') return { state, seconds: (step - flatSteps) * stepSeconds }
+    records += rateAt(step * stepSeconds) * stepSeconds
+  }
+}
+
+test('a system that is fast from the start is still warmed up for a minute', () => {
+  expect(warmUp(() => 100)).toEqual({ state: 'flat', seconds: 60 })
+})
+
+test('a warm-up continues while throughput climbs', () => {
+  const { state, seconds } = warmUp(at => Math.min(100, 30 + at))
+  expect(state).toBe('flat')
+  expect(seconds).toBeGreaterThan(70)
+})
+
+test.each([
+  ['climbs', (at: number) => 30 + at],
+  ['falls', (at: number) => 200 - at],
+  ['is zero', () => 0],
+])('a warm-up ends at its limit as not flat if throughput %s throughout', (_, rateAt) => {
+  expect(warmUp(rateAt)).toEqual({ state: 'not flat', seconds: 96 })
+})

@@ -1,0 +1,49 @@
+// The project's performance targets, as limits on ratios, and whether a run meets them.
+
+import { numberText, spreadText } from '../numbers.ts'
+import { type MetricName, metrics, type Run } from './metrics.ts'
+import { summaryOf, wins } from './report.ts'
+
+interface Target {
+  readonly row: string
+  readonly metric: MetricName
+  readonly system: string
+  /** The other system's row, if it is not `row`. */
+  readonly otherRow?: string
+  readonly limit: number
+}
+
+const release = 'b940a8d'
+
+const targets: readonly Target[] = [
+  { row: 'produce-1k', metric: 'MB/s', system: 'kafka', limit: 2.2 },
+  { row: 'produce-100', metric: 'MB/s', system: 'kafka', limit: 2.2 },
+  { row: 'produce-1k', metric: 'CPU s/GB', system: 'floor', otherRow: 'floor', limit: 2 },
+  { row: 'produce-small', metric: 'CPU µs/request', system: 'checkout', limit: 0.6 },
+  { row: 'produce-1k', metric: 'MB under load', system: 'kafka', limit: 0.3 },
+  { row: 'awaited-send', metric: 'records/s', system: 'platformatic', limit: 1 },
+]
+
+const names: Readonly<Record<string, string>> = {
+  kafka: 'Kafka',
+  floor: 'the floor',
+  checkout: `release ${release}`,
+  platformatic: '@platformatic/kafka',
+}
+
+export const targetColumns = ['row', 'metric', 'target', 'Klamm', 'other', 'ratio', 'met']
+
+/** `checkout` is a run against another checkout; it counts only if that was the release. */
+export function targetRows(run: Run, checkout: Run | undefined): string[][] {
+  const isRelease = checkout?.versions[1]?.startsWith(`Klamm ${release}`) && !checkout.isQuick
+  return targets.map(({ row, metric, system, otherRow = row, limit }) => {
+    const source = system !== 'checkout' ? run : isRelease ? checkout : undefined
+    const summary = summaryOf(source?.results ?? [], row, metric, { system, row: otherRow })
+    const bound = metrics[metric] === 'more' ? 'at least' : 'at most'
+    const target = [row, metric, `${bound} ${limit} × ${names[system]}`]
+    if (summary === undefined) return [...target, '', '', '', 'not measured']
+    const { klamm, other, ratio } = summary
+    const met = wins(metric, ratio.median / limit) ? 'yes' : 'no'
+    return [...target, numberText(klamm.median), numberText(other.median), spreadText(ratio), met]
+  })
+}
