@@ -14,8 +14,9 @@ export function resultsPage(run: Run, checkout?: Run): string {
     run.isQuick && '**A smoke test with `--quick`: these figures say nothing about performance.**',
     `${run.versions.join(', ')}; ${run.date}; ${run.machine}. To repeat the run:`,
     `    ${run.command}`,
-    `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a round; the brackets
-contain at least the middle half of the rounds. [Method and rows](README.md#against-other-systems).`,
+    `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a
+round; the brackets contain at least the middle half of the rounds.
+[Method and rows](README.md#against-other-systems).`,
     ...(isMain ? ['## Targets', table(targetColumns, targetRows(run, checkout))] : []),
     isMain &&
       checkout &&
@@ -42,7 +43,7 @@ function allRows({ results, rows, other }: Run): string[] {
     return [row, metric, ...medians, spreadText(ratio), `${rounds}`]
   })
   return [
-    'Rows named `-cold`, `start` and `idle` are measured on a new cluster, all others after the warm-up.',
+    'Rows named `-cold`, `start` and `idle` are from a new cluster, all others from a warm one.',
     lost.length === 0 ? 'Klamm was better in every row.' : `Klamm was worse in: ${losses}.`,
     failed.length === 0 ? '' : `No round completed on both systems: ${failed.join(', ')}.`,
     table(['row', 'metric', 'Klamm', other, 'ratio', 'rounds'], lines),
