@@ -1,5 +1,5 @@
 // Compiles a schema into a codec for one version: a tree with one small object per field, built
-// once per schema and version. No source code is generated, because hosts may forbid `eval`.
+// once per schema and version. Busy structs switch to generated code, where the host allows it.
 
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'
@@ -15,6 +15,12 @@ import {
   type Message,
   type Wire,
 } from './schema.ts'
+import {
+  generateStructCode,
+  type Struct,
+  type StructCode,
+  type StructFields,
+} from './struct-code.ts'
 import type { Writer } from './writer.ts'
 
 /**
@@ -82,8 +88,6 @@ function codecOfField(
   return codecOfWire(field.wire, version, flexible, nullable)
 }
 
-type Struct = Record<string, unknown>
-
 function structCodec(fields: Fields, version: number, flexible: boolean): StructCodec {
   const names: string[] = []
   const codecs: (Codec<unknown> | undefined)[] = []
@@ -98,7 +102,10 @@ function structCodec(fields: Fields, version: number, flexible: boolean): Struct
     tagged.push({ name, tag: field.tag, codec, default: field.default })
   }
   tagged.sort((a, b) => a.tag - b.tag)
-  return new StructCodec(names, codecs, defaultsOf(fields), flexible ? tagged : undefined)
+  const errorOf = (error: unknown, index: number): unknown =>
+    error instanceof DecodeError ? error.within(names[index] ?? '') : error
+  const defaults = defaultsOf(fields)
+  return new StructCodec({ names, codecs, defaults, errorOf }, flexible ? tagged : undefined)
 }
 
 interface TaggedField {
@@ -108,57 +115,43 @@ interface TaggedField {
   readonly default: unknown
 }
 
+/** After this many reads and writes, generating a struct's code is worth its cost. */
+export const usesBeforeGenerating = 200
+
 class StructCodec implements Codec<Struct> {
   readonly minBytes: number
-  readonly #names: readonly string[]
-  /** Indexed like `#names`. Undefined for fields that are tagged or absent from this version. */
-  readonly #codecs: readonly (Codec<unknown> | undefined)[]
-  readonly #defaults: Struct
+  readonly #fields: StructFields
   /** Sorted by tag. Undefined if the version is not flexible. */
   readonly #tagged: readonly TaggedField[] | undefined
+  #useCount = 0
+  #generated: StructCode | undefined
 
-  constructor(
-    names: readonly string[],
-    codecs: readonly (Codec<unknown> | undefined)[],
-    defaults: Struct,
-    tagged: readonly TaggedField[] | undefined,
-  ) {
-    this.#names = names
-    this.#codecs = codecs
-    this.#defaults = defaults
+  constructor(fields: StructFields, tagged: readonly TaggedField[] | undefined) {
+    this.#fields = fields
     this.#tagged = tagged
     let minBytes = tagged === undefined ? 0 : 1
-    for (const codec of codecs) minBytes += codec?.minBytes ?? 0
+    for (const codec of fields.codecs) minBytes += codec?.minBytes ?? 0
     this.minBytes = minBytes
   }
 
   read(reader: Reader): Struct {
-    const names = this.#names
-    const codecs = this.#codecs
-    // Set every field in schema order, so that all structs of a schema share one V8 hidden class.
-    const struct: Struct = {}
-    let i = 0
-    try {
-      for (; i < names.length; i++) {
-        const name = names[i] as string
-        const codec = codecs[i]
-        struct[name] = codec === undefined ? this.#defaults[name] : codec.read(reader)
-      }
-    } catch (error) {
-      throw error instanceof DecodeError ? error.within(names[i] ?? '') : error
-    }
+    const code = this.#generated ?? this.#countUse()
+    const struct = code === undefined ? readFields(this.#fields, reader) : code.read(reader)
     if (this.#tagged !== undefined) this.#readTagged(reader, struct, this.#tagged)
     return struct
   }
 
   write(writer: Writer, struct: Struct): void {
-    const names = this.#names
-    const codecs = this.#codecs
-    for (let i = 0; i < names.length; i++) {
-      const codec = codecs[i]
-      if (codec !== undefined) codec.write(writer, struct[names[i] as string])
-    }
+    const code = this.#generated ?? this.#countUse()
+    if (code === undefined) writeFields(this.#fields, writer, struct)
+    else code.write(writer, struct)
     if (this.#tagged !== undefined) writeTagged(writer, struct, this.#tagged)
+  }
+
+  #countUse(): StructCode | undefined {
+    this.#useCount += 1
+    if (this.#useCount === usesBeforeGenerating) this.#generated = generateStructCode(this.#fields)
+    return this.#generated
   }
 
   #readTagged(reader: Reader, struct: Struct, tagged: readonly TaggedField[]): void {
@@ -172,6 +165,26 @@ class StructCodec implements Codec<Struct> {
       reader.leave(outerEnd)
     }
   }
+}
+
+function readFields({ names, codecs, defaults, errorOf }: StructFields, reader: Reader): Struct {
+  // Set every field in schema order, so that all structs of a schema share one V8 hidden class.
+  const struct: Struct = {}
+  let i = 0
+  try {
+    for (; i < names.length; i++) {
+      const name = names[i] as string
+      const codec = codecs[i]
+      struct[name] = codec === undefined ? defaults[name] : codec.read(reader)
+    }
+  } catch (error) {
+    throw errorOf(error, i)
+  }
+  return struct
+}
+
+function writeFields({ names, codecs }: StructFields, writer: Writer, struct: Struct): void {
+  for (let i = 0; i < names.length; i++) codecs[i]?.write(writer, struct[names[i] as string])
 }
 
 function readTaggedField(reader: Reader, struct: Struct, field: TaggedField): void {
