@@ -14,11 +14,15 @@ const growthPercent = 200
  * glibc returns free memory above its trim threshold to the OS. Later records then cause a page
  * fault per 4 KiB, which is half the cost of reading a log. The threshold is twice the size of the
  * largest block under 32 MiB that was ever freed (mallopt(3)), so we raise it by allocating and
- * freeing one such block without touching it. We also halve V8's young generation, so that V8
- * collects garbage before the threshold is reached.
+ * freeing one such block without touching it.
  */
 const largestBlockBytes = 31 * 1024 * 1024
-const youngMb = { usual: 32, ours: 16 }
+
+/**
+ * V8 collects the young generation when twice this much memory was allocated for buffers. A small
+ * value lets new records reuse the memory of old ones, long before the trim threshold is reached.
+ */
+const youngMb = { usual: 32, ours: 4 }
 
 /** Other V8 versions may lack these flags, and would print errors to stderr. */
 const hasFlags = process.versions.v8.startsWith('13.')
