@@ -25,7 +25,9 @@ class TimeoutTimer implements Timer {
   }
 
   cancel(): void {
-    clearTimeout(this.#timeout)
+    // Node discards its list of timers with this delay when the last one is cleared, unless that
+    // timer is unreferenced. The next request would have to create the list again.
+    clearTimeout(this.#timeout.unref())
   }
 }
 

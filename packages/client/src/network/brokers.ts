@@ -71,6 +71,8 @@ export class Brokers implements AsyncDisposable {
   readonly #authProbe = new AuthProbe()
   /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
+  /** A cache of `#channels`, cleared whenever addresses change or channels close. */
+  readonly #channelsById = new Map<number, Partial<Record<Lane, Channel>>>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
   /** Broker ids by address, for errors and events. */
   readonly #ids = new Map<string, number>()
@@ -155,6 +157,7 @@ export class Brokers implements AsyncDisposable {
       this.#ids.set(text, endpoint.id)
       this.#left.delete(text)
     }
+    this.#channelsById.clear()
     this.#closeSilent()
     this.#closeUnused()
   }
@@ -180,6 +183,7 @@ export class Brokers implements AsyncDisposable {
   /** Closes all connections immediately. Pending requests reject with ERR_CLOSED. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed ??= new KafkaError('ERR_CLOSED', 'the client was closed')
+    this.#channelsById.clear()
     for (const channel of this.#channels.values()) channel.close(this.#closed)
     this.#channels.clear()
     await Promise.allSettled(this.#searches.values())
@@ -249,8 +253,14 @@ export class Brokers implements AsyncDisposable {
 
   /** Returns the channel to a broker, connected or not. Throws KafkaError. */
   #channelTo(brokerId: number, lane: Lane): Channel {
+    const known = this.#channelsById.get(brokerId)
+    if (known?.[lane] !== undefined) return known[lane]
     const endpoint = this.#endpoints.get(brokerId)
-    if (endpoint !== undefined) return this.#channel(addressOf(endpoint), lane)
+    if (endpoint !== undefined) {
+      const channel = this.#channel(addressOf(endpoint), lane)
+      this.#channelsById.set(brokerId, { ...known, [lane]: channel })
+      return channel
+    }
     if (this.#closed !== undefined) throw this.#closed
     throw new KafkaError('ERR_CONNECTION', `the address of broker ${brokerId} is unknown`, {
       brokerId,

@@ -33,6 +33,13 @@ export interface LmdbEngineOptions {
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
 
+/**
+ * Free space is checked before every commit. A result of at least `plentyBytes` is reused for
+ * `plentyLastsMs`, in which no disk can write that much.
+ */
+const plentyBytes = 1024 ** 3
+const plentyLastsMs = 10
+
 /** Opens a data directory, which only one engine can have open. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
   return new Engine(options)
@@ -50,11 +57,14 @@ class Engine implements StorageEngine {
   /** An environment was closed after a failure, and so without its last flush. */
   #hasFailed = false
   #isClosed = false
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  #lastFree = { bytes: 0, atMs: 0 }
 
   constructor(options: LmdbEngineOptions) {
     const { directory, durability, log = silentLogger, bootId, clock = nodeClock } = options
     this.durability = durability
     this.#log = log
+    this.#clock = clock
     this.#files = new OpenFiles(options.maxOpenFiles)
     this.#direct = durability === 'fsync' ? undefined : new DirectCommits(clock)
     this.#directory = new DataDirectory(directory, durability, bootId, log)
@@ -127,7 +137,11 @@ class Engine implements StorageEngine {
   }
 
   freeBytes(): number {
-    return freeBytes(this.#directory.path)
+    const nowMs = this.#clock.monotonicMs()
+    const { bytes, atMs } = this.#lastFree
+    if (bytes >= plentyBytes && nowMs - atMs < plentyLastsMs) return bytes
+    this.#lastFree = { bytes: freeBytes(this.#directory.path), atMs: nowMs }
+    return this.#lastFree.bytes
   }
 
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
