@@ -46,6 +46,7 @@ export default defineConfig({
           name: 'unit',
           include: [
             '{packages/*,bench}/src/**/*.test.ts',
+            'packages/console/ui/**/*.test.ts',
             'scripts/*.test.ts',
             'test/{chaos,history}/**/*.test.ts',
           ],

@@ -19,6 +19,7 @@ const steps: readonly Step[] = [
   { name: 'pure types', command: 'tsc', args: ['-p', 'tsconfig.pure.json'] },
   // Node 20's library and types, plus the globals that the build substitutes (decision 39).
   { name: 'Node 20', command: 'tsc', args: ['-p', 'tsconfig.packages.json'] },
+  { name: 'UI types', command: 'tsc', args: ['-p', 'packages/console/ui'] },
   { name: 'tidy', command: 'node', args: ['scripts/tidy.ts'] },
   { name: 'layers', command: 'node', args: ['scripts/layers.ts'] },
   { name: 'knip', command: 'knip', args: [] },

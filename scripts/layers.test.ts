@@ -148,3 +148,13 @@ for (const [path, specifier] of allowed) {
     expect(problemOf(path, specifier)).toBeUndefined()
   })
 }
+
+test("the console's UI imports only the types of the API from the server", () => {
+  const path = 'packages/console/ui/screens/overview.tsx'
+  for (const allowed of ['../../src/api/overview.ts', '../lib/api.ts', 'preact/hooks']) {
+    expect(problemOf(path, allowed)).toBeUndefined()
+  }
+  for (const refused of ['../../src/server/paging.ts', '@klamm/client']) {
+    expect(problemOf(path, refused)).toContain('only src/api')
+  }
+})

@@ -184,6 +184,7 @@ export function layerProblems(path: string, text: string): Problem[] {
       problemWithPackage(path, specifier) ??
       problemWithPurity(path, specifier) ??
       problemWithBrokerOrder(path, specifier) ??
+      problemWithUi(path, specifier) ??
       problemWithIo(path, specifier)
     if (message !== undefined) problems.push({ path, line, message })
   }
@@ -230,6 +231,15 @@ function problemWithBrokerOrder(path: string, specifier: string): string | undef
   return `${from} must not import ${to}, which is a higher layer of the broker`
 }
 
+/** The console's UI runs in a browser, and knows the server only by the types of its API. */
+function problemWithUi(path: string, specifier: string): string | undefined {
+  if (!path.startsWith('packages/console/ui/')) return undefined
+  const isAllowed = specifier.startsWith('.')
+    ? matchesGlob(join(dirname(path), specifier), 'packages/console/{ui,src/api}/**')
+    : !specifier.startsWith('@klamm/')
+  return isAllowed ? undefined : `the UI may import only src/api from the server, not ${specifier}`
+}
+
 function problemWithIo(path: string, specifier: string): string | undefined {
   if (specifier === 'lmdb' && !isIn(path, [...lmdbImporters, ...testFiles])) {
     return `lmdb may be imported only by ${list(lmdbImporters)}`
@@ -257,7 +267,7 @@ function list(names: readonly string[]): string {
 
 if (import.meta.main) {
   const given = process.argv.slice(2)
-  const files = filesBelow(given.length > 0 ? given : ['.'], ['.ts'])
+  const files = filesBelow(given.length > 0 ? given : ['.'], ['.ts', '.tsx'])
   const problems = files.flatMap(path => layerProblems(path, readFile(path)))
   report('layers', files.length, problems)
 }

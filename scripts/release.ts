@@ -4,6 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { buildUi } from '../packages/console/src/server/ui-build.ts'
 import { bundle } from './package/bundle.ts'
 import { bundleDeclarations, emitDeclarations } from './package/declarations.ts'
 import { client, entriesOf, klamm, type Package } from './package/entries.ts'
@@ -47,11 +48,20 @@ async function writeCode(built: Package, output: string) {
   const directory = emptyDirectory(join(output, built.name.replace('@', '').replace('/', '-')))
   const chunks = await bundle(built, directory)
   const sources = chunks.flatMap(({ moduleIds }) => moduleIds)
+  if (built === klamm) sources.push(...(await writeConsoleUi(directory)))
   writeFileSync(join(directory, 'THIRD-PARTY.txt'), notices(sources))
   writeFileSync(join(directory, 'LICENSE'), readFile('LICENSE'))
   writeManifest(directory, manifestOf(built))
   const entries = chunks.filter(({ isEntry }) => isEntry)
   return { directory, exports: new Map(entries.map(({ name, exports }) => [name, exports])) }
+}
+
+/** Writes the files that the console serves. Resolves with the paths of their sources. */
+async function writeConsoleUi(directory: string): Promise<readonly string[]> {
+  const { files, sources } = await buildUi()
+  const target = emptyDirectory(join(directory, 'console-ui'))
+  for (const [name, text] of files) writeFileSync(join(target, name), text)
+  return sources
 }
 
 function writeAlias(name: string, output: string): string {

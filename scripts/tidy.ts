@@ -24,9 +24,10 @@ const maxHeadLines = 8
 
 const tests = ['**/*.test.ts', '**/*.fuzz.ts']
 
-/** Entry points, tools and the real Env, which may use real time and randomness. */
+/** Entry points, tools, the browser UI and the real Env, which may use real time. */
 const realTime = [
   'packages/base/src/node/**',
+  'packages/console/ui/**',
   'scripts/**',
   'bench/**',
   'test/{integration,compatibility,chaos,history}/**',
@@ -109,7 +110,7 @@ function banned(name: string, instead: string, except: readonly string[] = []): 
 /** The style violations in one file. `path` is relative to the repository root. */
 export function tidyProblems(path: string, text: string): Problem[] {
   const problems: Problem[] = machinePaths(path, text)
-  if (!path.endsWith('.ts')) return problems
+  if (!/\.tsx?$/.test(path)) return problems
   const file = sourceFile(path, text)
   for (const rule of [...bannedGlobals, ...otherRules]) {
     const matches = matchesIn(file, rule.pattern)
@@ -229,7 +230,7 @@ function isIn(path: string, globs: readonly string[]): boolean {
 if (import.meta.main) {
   const given = process.argv.slice(2)
   const paths = given.length > 0 ? given : ['.']
-  const files = filesBelow(paths, ['.ts', '.md', '.json', '.yaml', '.txt'])
+  const files = filesBelow(paths, ['.ts', '.tsx', '.md', '.json', '.yaml', '.txt'])
   const problems = files.flatMap(path => tidyProblems(path, readFile(path)))
   report('tidy', files.length, problems)
 }

@@ -1,11 +1,59 @@
-// The files of the console's page. There are none yet: the console serves only its API.
+// The files of the console's page. The `klamm` package contains them in `console-ui/`. A checkout
+// builds them from packages/console/ui on the first request, so starting a cluster costs nothing.
+
+import { createHash } from 'node:crypto'
+import { readdir, readFile } from 'node:fs/promises'
+import { extname } from 'node:path'
+import type { buildUi } from './ui-build.ts'
 
 export interface Asset {
+  /** The Content-Type. */
   readonly type: string
   readonly body: Uint8Array<ArrayBuffer>
+  /** With its quotes. */
   readonly etag: string
 }
 
-export async function loadAssets(): Promise<ReadonlyMap<string, Asset>> {
-  return new Map()
+const types: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+}
+
+let loaded: Promise<ReadonlyMap<string, Asset>> | undefined
+
+/** The assets by file name. They are loaded once per process; a failed attempt is not kept. */
+export function loadAssets(): Promise<ReadonlyMap<string, Asset>> {
+  loaded ??= readFiles().then(
+    files => new Map([...files].map(([name, text]) => [name, assetOf(name, text)])),
+    (error: unknown) => {
+      loaded = undefined
+      throw error
+    },
+  )
+  return loaded
+}
+
+function assetOf(name: string, text: string): Asset {
+  return {
+    type: `${types[extname(name)] ?? 'text/plain'}; charset=utf-8`,
+    body: new TextEncoder().encode(text),
+    etag: `"${createHash('sha256').update(text).digest('base64url').slice(0, 16)}"`,
+  }
+}
+
+async function readFiles(): Promise<ReadonlyMap<string, string>> {
+  if (new URL(import.meta.url).pathname.endsWith('.ts')) {
+    // A computed specifier keeps the bundler out of the package.
+    const builder = new URL('ui-build.ts', import.meta.url).href
+    const module = (await import(builder)) as { buildUi: typeof buildUi }
+    return (await module.buildUi()).files
+  }
+  const directory = new URL('console-ui/', import.meta.url)
+  const files = new Map<string, string>()
+  for (const name of await readdir(directory)) {
+    files.set(name, await readFile(new URL(name, directory), 'utf8'))
+  }
+  return files
 }

@@ -1,0 +1,179 @@
+// The frame of every page: the session, the navigation, and the screen that the URL names.
+
+import type { ComponentChildren } from 'preact'
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Session } from '../src/api/session.ts'
+import { Button } from './components/button.tsx'
+import { DialogHost } from './components/dialog.tsx'
+import { Icon } from './components/icon.tsx'
+import { Card, PageHeader } from './components/layout.tsx'
+import { Empty, ErrorNotice, Loading, Notice } from './components/states.tsx'
+import { Plain } from './components/text.tsx'
+import { showToast, ToastHost } from './components/toast.tsx'
+import { apiUrl, asError, request, session } from './lib/api.ts'
+import { href } from './lib/route.ts'
+import { useRoute } from './lib/router.ts'
+import { useStore } from './lib/store.ts'
+import { theme, toggleTheme } from './lib/theme.ts'
+import { FaultsScreen } from './screens/faults.tsx'
+import { GroupScreen } from './screens/groups/group.tsx'
+import { GroupsScreen } from './screens/groups/groups.tsx'
+import { LoginScreen } from './screens/login.tsx'
+import { OperationsScreen } from './screens/operations.tsx'
+import { OverviewScreen } from './screens/overview.tsx'
+import { QueueScreen } from './screens/queues/queue.tsx'
+import { QueuesScreen } from './screens/queues/queues.tsx'
+import { SecurityScreen } from './screens/security/security.tsx'
+import { TopicScreen } from './screens/topics/topic.tsx'
+import { TopicsScreen } from './screens/topics/topics.tsx'
+
+const sections = [
+  { id: 'overview', label: 'Overview', Screen: OverviewScreen },
+  { id: 'topics', label: 'Topics', Screen: TopicsScreen },
+  { id: 'groups', label: 'Groups', Screen: GroupsScreen },
+  { id: 'queues', label: 'Queues', Screen: QueuesScreen },
+  { id: 'operations', label: 'Operations', Screen: OperationsScreen },
+  { id: 'security', label: 'Users and ACLs', Screen: SecurityScreen },
+  { id: 'faults', label: 'Faults', Screen: FaultsScreen },
+] as const
+
+export function App() {
+  const current = useStore(session)
+  const [error, setError] = useState<Error | undefined>(undefined)
+  const load = (): void => {
+    request<Session>('GET', apiUrl('session')).then(loaded => session.set(loaded), setError)
+  }
+  useEffect(load, [])
+  if (current === undefined) {
+    return (
+      <div class="centered">
+        {error ? <ErrorNotice error={error} onRetry={load} /> : <Loading />}
+      </div>
+    )
+  }
+  if (current.needs !== null) return <LoginScreen key={current.needs} needs={current.needs} />
+  return <Shell session={current} />
+}
+
+function Shell({ session }: { session: Session }) {
+  const { path } = useRoute()
+  const page = href(path)
+  const main = useRef<HTMLElement>(null)
+  const shownPage = useRef(page)
+  // As after loading a new document: the keyboard and screen readers continue at its start.
+  useLayoutEffect(() => {
+    if (shownPage.current === page) return
+    shownPage.current = page
+    main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [page])
+  useEffect(() => {
+    addEventListener('keydown', focusSearch)
+    return () => removeEventListener('keydown', focusSearch)
+  }, [])
+  return (
+    <div class="shell">
+      <Button look="skip" onClick={() => main.current?.focus()}>
+        Skip to content
+      </Button>
+      <Sidebar session={session} section={path[0] ?? 'overview'} />
+      <main ref={main} tabIndex={-1}>
+        <div class="page">
+          {session.isReadOnly && (
+            <Notice tone="info" icon="lock">
+              <strong>Read-only.</strong> This console was started in read-only mode, so changes are
+              disabled.
+            </Notice>
+          )}
+          <CrashBoundary key={page}>
+            <Screen path={path} />
+          </CrashBoundary>
+        </div>
+      </main>
+      <DialogHost />
+      <ToastHost />
+    </div>
+  )
+}
+
+function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly string[] }) {
+  const section = sections.find(each => each.id === id)
+  if (section !== undefined && name === undefined) return <section.Screen />
+  if (name !== undefined && rest.length === 0) {
+    if (id === 'groups') return <GroupScreen groupId={name} />
+    // These names become part of a request's path, where `..` would select another route.
+    const isTopicName = /^(?!\.\.?$)[\w.-]+$/.test(name)
+    if (id === 'topics' && isTopicName) return <TopicScreen topic={name} />
+    if (id === 'queues' && isTopicName) return <QueueScreen name={name} />
+  }
+  return (
+    <>
+      <PageHeader title="Page not found" />
+      <Card>
+        <Empty title="This address is not a page of the console">
+          Check the link, or go to the <a href={href([])}>overview</a>.
+        </Empty>
+      </Card>
+    </>
+  )
+}
+
+/** Keeps the navigation usable if a screen throws while rendering. */
+function CrashBoundary({ children }: { children: ComponentChildren }) {
+  const [caught, retry] = useErrorBoundary(error => console.error(error))
+  if (caught === undefined) return <>{children}</>
+  const error = new Error(`This page could not be shown: ${asError(caught).message}`)
+  return <ErrorNotice error={error} onRetry={retry} />
+}
+
+function Sidebar({ session, section }: { session: Session; section: string }) {
+  const otherTheme = useStore(theme) === 'dark' ? 'light' : 'dark'
+  const shown = sections.filter(({ id }) => id !== 'faults' || session.canInjectFaults)
+  return (
+    <aside class="sidebar">
+      <p class="brand">
+        <img src="icon.svg" alt="" width="26" height="26" />
+        Klamm
+      </p>
+      <nav class="menu" aria-label="Main">
+        {shown.map(({ id, label }) => (
+          <a key={id} href={href([id])} aria-current={id === section ? 'page' : undefined}>
+            <Icon name={id} />
+            {label}
+          </a>
+        ))}
+      </nav>
+      <div class="sidebar-foot">
+        {session.user !== null && (
+          <>
+            <p class="small muted">
+              Logged in as <Plain text={session.user} maxLength={60} />
+            </p>
+            <Button look="quiet" icon="logout" onClick={logOut}>
+              Log out
+            </Button>
+          </>
+        )}
+        <Button look="quiet" icon={otherTheme} onClick={toggleTheme}>
+          {otherTheme === 'dark' ? 'Dark theme' : 'Light theme'}
+        </Button>
+      </div>
+    </aside>
+  )
+}
+
+function logOut(): void {
+  request<Session>('DELETE', apiUrl('session')).then(
+    loggedOut => session.set(loggedOut),
+    caught => showToast(`Could not log out: ${asError(caught).message}`, 'bad'),
+  )
+}
+
+function focusSearch(event: KeyboardEvent): void {
+  if (event.key !== '/' || event.ctrlKey || event.metaKey) return
+  if (event.target instanceof Element && event.target.closest('input, textarea, dialog')) return
+  const search = document.querySelector<HTMLInputElement>('main input[type="search"]')
+  if (search === null) return
+  event.preventDefault()
+  search.focus()
+}

@@ -1,0 +1,42 @@
+// Buttons. One that changes the cluster is disabled in read-only mode.
+
+import type { ComponentChildren } from 'preact'
+import { session } from '../lib/api.ts'
+import { useStore } from '../lib/store.ts'
+import { Icon, type IconName } from './icon.tsx'
+
+interface ButtonProps {
+  /** Any of `primary`, `danger`, `destructive`, `quiet` and `compact`. */
+  look?: string
+  icon?: IconName
+  /** The accessible name, if the content does not say enough. */
+  label?: string
+  disabled?: boolean
+  title?: string
+  isExpanded?: boolean
+  onClick: () => void
+  children?: ComponentChildren
+}
+
+export function Button(props: ButtonProps) {
+  const { look = '', icon, label, disabled, title, isExpanded, onClick, children } = props
+  return (
+    <button
+      type="button"
+      class={`button ${look}`}
+      aria-label={label}
+      aria-expanded={isExpanded}
+      title={title}
+      disabled={disabled}
+      onClick={onClick}
+    >
+      {icon !== undefined && <Icon name={icon} />}
+      {children}
+    </button>
+  )
+}
+
+export function ChangeButton(props: ButtonProps) {
+  if (useStore(session)?.isReadOnly !== true) return <Button {...props} />
+  return <Button {...props} disabled title="This console is read-only" />
+}

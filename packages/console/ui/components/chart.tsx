@@ -1,0 +1,160 @@
+// A line chart over time, drawn by uPlot. The legend shows the values under the pointer, or the
+// latest ones. Injected faults are dashed vertical lines.
+
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import uPlot from 'uplot'
+import type { ChartEvent, Chart as ServerChart } from '../../src/api/overview.ts'
+import { timeOfDay } from '../lib/format.ts'
+import { useStore } from '../lib/store.ts'
+import { theme } from '../lib/theme.ts'
+import { Card } from './layout.tsx'
+
+const height = 170
+const colorCount = 6
+/** Lines beyond these are drawn, but not listed in the legend. */
+const maxLegendLines = 12
+/** The time axis covers at least this, so that the first samples are not stretched across it. */
+const minSpanMs = 60_000
+
+interface ChartProps {
+  title: string
+  description: string
+  times: readonly number[]
+  lines: ServerChart['lines']
+  format: (value: number | null | undefined) => string
+  /** Whether the axis has only whole numbers. */
+  isCount?: boolean
+  events?: readonly ChartEvent[]
+}
+
+export function Chart(props: ChartProps) {
+  const { title, description, times, lines, format } = props
+  const [pointedAt, setPointedAt] = useState<number | undefined>(undefined)
+  const index = pointedAt ?? times.length - 1
+  const legend = (
+    <div class="legend row">
+      {pointedAt !== undefined && <span class="muted">{timeOfDay(times[index] ?? 0)}</span>}
+      {lines.slice(0, maxLegendLines).map(({ label, values }, i) => (
+        <span key={label} class="nowrap">
+          <i style={{ background: `var(${colorOf(i)})` }} />
+          <span class="muted">{label}</span> {format(values[index])}
+        </span>
+      ))}
+    </div>
+  )
+  const hasValues = lines.some(({ values }) => values.some(value => value !== null))
+  return (
+    <Card title={title} aside={legend}>
+      <figure class="chart">
+        {hasValues ? (
+          <Plot {...props} onPoint={setPointedAt} />
+        ) : (
+          <p class="chart-blank">No measurements yet. Leave this page open to collect them.</p>
+        )}
+        <figcaption class="muted small">{description}</figcaption>
+      </figure>
+    </Card>
+  )
+}
+
+type PlotProps = ChartProps & { onPoint: (index: number | undefined) => void }
+
+function Plot(props: PlotProps) {
+  const { title, times, lines, events = [] } = props
+  const element = useRef<HTMLDivElement>(null)
+  const plot = useRef<uPlot | undefined>(undefined)
+  const latest = useRef(props)
+  latest.current = props
+  const data = (): uPlot.AlignedData => [[...times], ...lines.map(({ values }) => [...values])]
+  const currentTheme = useStore(theme)
+  useLayoutEffect(() => {
+    const container = element.current
+    if (container === null) return undefined
+    const created = new uPlot(optionsFor(container, latest), data(), container)
+    const resize = (): void => created.setSize({ width: container.clientWidth, height })
+    const observer = new ResizeObserver(resize)
+    observer.observe(container)
+    plot.current = created
+    return () => {
+      observer.disconnect()
+      created.destroy()
+    }
+  }, [currentTheme, lines.length])
+  useLayoutEffect(() => plot.current?.setData(data()), [times, lines])
+  const marks = events.map(({ time, label }) => `, ${label} at ${timeOfDay(time)}`).join('')
+  return <div ref={element} class="chart-plot" role="img" aria-label={`${title} chart${marks}`} />
+}
+
+function colorOf(line: number): string {
+  return `--series-${(line % colorCount) + 1}`
+}
+
+const countSteps = Array.from({ length: 16 }, (_, power) => 10 ** power).flatMap(step => [
+  step,
+  2 * step,
+  5 * step,
+])
+
+function optionsFor(container: HTMLElement, latest: { current: PlotProps }): uPlot.Options {
+  const style = getComputedStyle(container)
+  const css = (name: string): string => style.getPropertyValue(name)
+  const { lines, format, isCount = false } = latest.current
+  const axis = { stroke: css('--muted'), font: `11px ${css('--sans')}`, ticks: { show: false } }
+  const timeRange = (_: uPlot, first: number, last: number): uPlot.Range.MinMax => {
+    const end = Math.max(last, latest.current.events?.at(-1)?.time ?? last)
+    return [Math.min(first, end - minSpanMs), end]
+  }
+  return {
+    width: container.clientWidth,
+    height,
+    ms: 1,
+    padding: [8, 24, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false }, sync: { key: 'time' } },
+    scales: { x: { range: timeRange }, y: { range: (_, _min, max) => [0, (max || 1) * 1.15] } },
+    axes: [
+      { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, at) => at.map(timeOfDay) },
+      {
+        ...axis,
+        size: 68,
+        grid: { stroke: css('--line'), width: 1 },
+        values: (_, at) => at.map(format),
+        ...(isCount ? { incrs: countSteps } : {}),
+      },
+    ],
+    series: [
+      {},
+      ...lines.map((_, i) => ({
+        stroke: css(colorOf(i)),
+        width: 1.75,
+        points: { show: (plot: uPlot) => plot.data[0].length < 4, fill: css(colorOf(i)) },
+        ...(lines.length <= 2 ? { fill: `${css(colorOf(i))}18` } : {}),
+      })),
+    ],
+    hooks: {
+      setCursor: [plot => latest.current.onPoint(plot.cursor.idx ?? undefined)],
+      draw: [plot => drawEvents(plot, latest.current.events ?? [], css('--bad'), css('--sans'))],
+    },
+  }
+}
+
+function drawEvents(plot: uPlot, events: readonly ChartEvent[], color: string, font: string): void {
+  const { ctx, bbox } = plot
+  const scale = uPlot.pxRatio
+  ctx.save()
+  Object.assign(ctx, { strokeStyle: color, fillStyle: color, lineWidth: scale })
+  Object.assign(ctx, { font: `${11 * scale}px ${font}`, textAlign: 'left', textBaseline: 'top' })
+  ctx.setLineDash([4 * scale, 3 * scale])
+  events.forEach(({ time, label }, i) => {
+    const x = Math.round(plot.valToPos(time, 'x', true))
+    if (x < bbox.left) return
+    ctx.beginPath()
+    ctx.moveTo(x, bbox.top)
+    ctx.lineTo(x, bbox.top + bbox.height)
+    ctx.stroke()
+    // Labels take turns in four rows, to the left of their line if there is space.
+    const left = x - ctx.measureText(label).width - 4 * scale
+    ctx.fillText(label, left < bbox.left ? x + 4 * scale : left, bbox.top + (i % 4) * 13 * scale)
+  })
+  ctx.restore()
+}

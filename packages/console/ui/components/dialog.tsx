@@ -1,0 +1,110 @@
+// Modal forms and confirmations. One is open at a time, outside the page's tree, so that it
+// survives a refresh of the row that opened it. The browser's `dialog` handles focus and Escape.
+
+import type { ComponentChildren, VNode } from 'preact'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { asError } from '../lib/api.ts'
+import { Store, useStore } from '../lib/store.ts'
+import { Button } from './button.tsx'
+import { ErrorNotice } from './states.tsx'
+import { showToast } from './toast.tsx'
+
+const open = new Store<VNode | undefined>(undefined)
+
+export function openDialog(dialog: VNode): void {
+  open.set(dialog)
+}
+
+function closeDialog(): void {
+  open.set(undefined)
+}
+
+addEventListener('hashchange', closeDialog)
+
+export function DialogHost() {
+  useLayoutEffect(() => closeDialog, [])
+  return <>{useStore(open)}</>
+}
+
+/** Returned by `onSubmit` for a step after which the dialog stays open. */
+export const stayOpen = Symbol('stay open')
+
+interface DialogProps {
+  title: ComponentChildren
+  /** The label of the submit button. */
+  action: string
+  /** The label of the other button. Default: Cancel. */
+  dismiss?: string
+  isDestructive?: boolean
+  isWide?: boolean
+  canSubmit?: boolean
+  /** Returns the text of a toast, if any. An error is shown in the dialog. */
+  onSubmit: (form: FormData) => Promise<string | typeof stayOpen> | undefined
+  onInput?: () => void
+  children: ComponentChildren
+}
+
+export function Dialog(props: DialogProps) {
+  const { title, action, isDestructive, isWide, canSubmit = true, onInput, children } = props
+  const element = useRef<HTMLDialogElement>(null)
+  const titleId = useId()
+  const { error, isBusy, submit } = useSubmit(props.onSubmit)
+  useLayoutEffect(() => {
+    const dialog = element.current
+    dialog?.showModal()
+    // Closing it before it is removed returns the focus to the button that opened it.
+    return () => dialog?.close()
+  }, [])
+  return (
+    <dialog
+      ref={element}
+      class={isWide ? 'dialog wide' : 'dialog'}
+      aria-labelledby={titleId}
+      onCancel={closeDialog}
+    >
+      <form
+        onInput={onInput}
+        onSubmit={event => {
+          event.preventDefault()
+          if (!isBusy && canSubmit) void submit(new FormData(event.currentTarget))
+        }}
+      >
+        <h2 id={titleId}>{title}</h2>
+        <div class="dialog-body stack">
+          {children}
+          {error && <ErrorNotice error={error} />}
+        </div>
+        <div class="dialog-foot row">
+          <Button onClick={closeDialog}>{isBusy ? 'Close' : (props.dismiss ?? 'Cancel')}</Button>
+          <button
+            type="submit"
+            class={isDestructive ? 'button destructive' : 'button primary'}
+            aria-disabled={isBusy || !canSubmit}
+          >
+            {isBusy ? `${action}…` : action}
+          </button>
+        </div>
+      </form>
+    </dialog>
+  )
+}
+
+function useSubmit(onSubmit: DialogProps['onSubmit']) {
+  const [state, setState] = useState<{ isBusy: boolean; error?: Error }>({ isBusy: false })
+  const submit = async (form: FormData): Promise<void> => {
+    // The user can close the dialog, and open another, while the request is in flight.
+    const own = open.value
+    setState({ isBusy: true })
+    try {
+      const result = await onSubmit(form)
+      setState({ isBusy: false })
+      if (result === stayOpen) return
+      if (result !== undefined) showToast(result)
+      if (open.value === own) closeDialog()
+    } catch (caught) {
+      if (open.value === own) setState({ isBusy: false, error: asError(caught) })
+      else showToast(asError(caught).message, 'bad')
+    }
+  }
+  return { ...state, submit }
+}

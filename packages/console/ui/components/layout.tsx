@@ -1,0 +1,144 @@
+// The parts that pages are made of: header, cards, tabs, figures, badges and meters.
+
+import { type ComponentChildren, Fragment } from 'preact'
+import { useEffect } from 'preact/hooks'
+import { percent } from '../lib/format.ts'
+import { href, type Route } from '../lib/route.ts'
+import { useRoute } from '../lib/router.ts'
+import { visible } from '../lib/visible.ts'
+import { Plain } from './text.tsx'
+
+export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'neutral'
+
+interface HeaderProps {
+  title: string
+  /** The label of the list that this page belongs to. */
+  parent?: string
+  subtitle?: ComponentChildren
+  /** Buttons. */
+  children?: ComponentChildren
+}
+
+export function PageHeader({ title, parent, subtitle, children }: HeaderProps) {
+  const { path } = useRoute()
+  useEffect(() => {
+    document.title = `${visible(title, 80)} · Klamm`
+  }, [title])
+  return (
+    <header class="page-header">
+      <div>
+        {parent !== undefined && (
+          <p class="small muted">
+            <a href={href(path.slice(0, 1))}>{parent}</a> /
+          </p>
+        )}
+        <h1>
+          <Plain text={title} />
+        </h1>
+        {subtitle !== undefined && <p class="muted">{subtitle}</p>}
+      </div>
+      <div class="row">{children}</div>
+    </header>
+  )
+}
+
+interface CardProps {
+  title?: string
+  /** Shown opposite the title. */
+  aside?: ComponentChildren
+  children: ComponentChildren
+}
+
+export function Card({ title, aside, children }: CardProps) {
+  return (
+    <section class="card" aria-label={title}>
+      {title !== undefined && (
+        <div class="card-header">
+          <h2>{title}</h2>
+          {aside}
+        </div>
+      )}
+      {children}
+    </section>
+  )
+}
+
+/** The tab in the URL; by default the first. */
+export function tabOf<T extends string>(route: Route, tabs: Readonly<Record<T, string>>): T {
+  const names = Object.keys(tabs) as T[]
+  return names.find(name => name === route.query.get('tab')) ?? (names[0] as T)
+}
+
+/** Tabs are links. Each starts without the previous tab's search and page. */
+export function Tabs({ tabs }: { tabs: Readonly<Record<string, string>> }) {
+  const route = useRoute()
+  const current = tabOf(route, tabs)
+  const explain = route.query.get('explain') ?? undefined
+  return (
+    <nav class="tabs" aria-label="Tabs">
+      {Object.entries(tabs).map(([tab, label]) => (
+        <a
+          key={tab}
+          href={href(route.path, { tab, explain })}
+          aria-current={tab === current ? 'page' : undefined}
+        >
+          {label}
+        </a>
+      ))}
+    </nav>
+  )
+}
+
+export function Stats({ children }: { children: ComponentChildren }) {
+  return <dl class="card stats">{children}</dl>
+}
+
+interface StatProps {
+  label: string
+  tone?: Tone | undefined
+  children: ComponentChildren
+}
+
+export function Stat({ label, tone, children }: StatProps) {
+  return (
+    <div class="stat">
+      <dt>{label}</dt>
+      <dd class={tone && `toned ${tone}`}>{children}</dd>
+    </div>
+  )
+}
+
+export function Facts({ facts }: { facts: readonly (readonly [string, ComponentChildren])[] }) {
+  return (
+    <dl class="facts">
+      {facts.map(([name, value]) => (
+        <Fragment key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </Fragment>
+      ))}
+    </dl>
+  )
+}
+
+export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }) {
+  return <span class={`badge ${tone}`}>{children}</span>
+}
+
+export function Meter({ fraction, tone, label }: { fraction: number; tone: Tone; label: string }) {
+  const width = percent(Math.min(1, Math.max(0, fraction)))
+  return (
+    <span class={`meter ${tone}`} role="img" aria-label={`${label}: ${width}`}>
+      <i style={{ width }} />
+    </span>
+  )
+}
+
+/** A link to the page of a topic, group or queue. */
+export function NameLink({ to, name }: { to: 'topics' | 'groups' | 'queues'; name: string }) {
+  return (
+    <a href={href([to, name])}>
+      <Plain text={name} maxLength={120} />
+    </a>
+  )
+}

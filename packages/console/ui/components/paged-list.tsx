@@ -1,0 +1,119 @@
+// A list that the server searches, sorts and pages. Search, order and page are in the URL.
+
+import type { ComponentChildren } from 'preact'
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import type { Page } from '../../src/api/common.ts'
+import { apiUrl } from '../lib/api.ts'
+import { count } from '../lib/format.ts'
+import { type Query, withQuery } from '../lib/route.ts'
+import { navigate, setQuery, useRoute } from '../lib/router.ts'
+import { type Resource, useApi } from '../lib/use-api.ts'
+import { Button } from './button.tsx'
+import { Icon } from './icon.tsx'
+import { Card } from './layout.tsx'
+import { Empty, Loaded } from './states.tsx'
+import { Table, type TableProps } from './table.tsx'
+
+/** How long typing must pause before the search is sent. */
+const typingPauseMs = 200
+
+export function usePage<P>(path: string, query: Query = {}, refreshMs?: number): Resource<P> {
+  const { search, sort, page } = Object.fromEntries(useRoute().query)
+  return useApi<P>(apiUrl(path, { ...query, search, sort, page }), refreshMs)
+}
+
+interface ListProps<T> extends TableProps<T> {
+  from: Resource<Page<T>>
+  searchLabel: string
+  /** Shown if there are no items and no search. */
+  empty: ComponentChildren
+  /** Shown beside the search box. */
+  children?: ComponentChildren
+}
+
+export function PagedList<T>({ from, searchLabel, empty, children, ...table }: ListProps<T>) {
+  const hasSearch = useRoute().query.has('search')
+  return (
+    <Card>
+      <div class="toolbar">
+        <SearchBox label={searchLabel} />
+        {children}
+      </div>
+      <Loaded from={from}>
+        {page => {
+          if (page.total === 0) return hasSearch ? <NoMatches /> : empty
+          return (
+            <>
+              <Table {...table} rows={page.items} isBusy={from.isLoading} />
+              <Pager page={page} />
+            </>
+          )
+        }}
+      </Loaded>
+    </Card>
+  )
+}
+
+export function NoMatches() {
+  return <Empty title="No matches">Check the spelling, or clear the search.</Empty>
+}
+
+/** Edits the `search` parameter. The key `/` moves the focus here. */
+export function SearchBox({ label }: { label: string }) {
+  const search = useRoute().query.get('search') ?? ''
+  const input = useRef<HTMLInputElement>(null)
+  const timer = useRef<number | undefined>(undefined)
+  useLayoutEffect(() => {
+    if (input.current !== null && input.current.value !== search) input.current.value = search
+  }, [search])
+  useEffect(() => () => clearTimeout(timer.current), [])
+  const onInput = (): void => {
+    clearTimeout(timer.current)
+    const apply = (): void => setQuery({ search: input.current?.value, page: undefined })
+    timer.current = setTimeout(apply, typingPauseMs)
+  }
+  return (
+    <div class="search">
+      <Icon name="search" />
+      <input
+        ref={input}
+        class="input"
+        type="search"
+        aria-label={label}
+        aria-keyshortcuts="/"
+        placeholder={label}
+        spellcheck={false}
+        onInput={onInput}
+      />
+    </div>
+  )
+}
+
+function Pager({ page: { items, total, page, pageSize } }: { page: Page<unknown> }) {
+  const route = useRoute()
+  const first = (page - 1) * pageSize + 1
+  const pages = Math.ceil(total / pageSize)
+  const step = (to: number, label: string, icon: 'left' | 'right') => (
+    <Button
+      look="compact"
+      icon={icon}
+      label={label}
+      disabled={to < 1 || to > pages}
+      onClick={() => navigate(withQuery(route, { page: to === 1 ? undefined : to }))}
+    />
+  )
+  return (
+    <nav class="pager row small muted" aria-label="Pages">
+      <span role="status">
+        {count(first)}–{count(first + items.length - 1)} of {count(total)}
+      </span>
+      {pages > 1 && (
+        <span class="row push">
+          Page {count(page)} of {count(pages)}
+          {step(page - 1, 'Previous page', 'left')}
+          {step(page + 1, 'Next page', 'right')}
+        </span>
+      )}
+    </nav>
+  )
+}

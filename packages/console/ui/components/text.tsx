@@ -1,0 +1,59 @@
+// Shows text that comes from the cluster: names, keys, values, headers and error messages.
+
+import { useState } from 'preact/hooks'
+import { count } from '../lib/format.ts'
+import { shorten, textParts } from '../lib/visible.ts'
+
+/** Characters of a block that are shown at first, and that each "Show more" adds. */
+const blockStep = 20_000
+
+interface PlainProps {
+  text: string
+  maxLength?: number
+  isMultiline?: boolean
+}
+
+/** `bdi` keeps right-to-left text from reordering its neighbours. */
+export function Plain({ text, maxLength = 300, isMultiline = false }: PlainProps) {
+  if (text === '') return <i class="muted">empty</i>
+  return (
+    <bdi class="plain" dir="ltr">
+      {textParts(shorten(text, maxLength), isMultiline).map(part =>
+        part.isEscape ? <span class="escape">{part.text}</span> : part.text,
+      )}
+    </bdi>
+  )
+}
+
+export function CodeBlock({ text, label }: { text: string; label: string }) {
+  const [maxLength, setMaxLength] = useState(blockStep)
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <section class="code" tabIndex={0} aria-label={label}>
+      <code>
+        <Plain text={text} maxLength={maxLength} isMultiline />
+      </code>
+      {text.length > maxLength && (
+        <p>
+          <button
+            type="button"
+            class="button compact"
+            onClick={() => setMaxLength(maxLength + blockStep)}
+          >
+            Show more ({count(text.length - maxLength)} characters left)
+          </button>
+        </p>
+      )}
+    </section>
+  )
+}
+
+/** The reason why some numbers of a row are missing, below its name. */
+export function RowProblem({ error }: { error: string | null }) {
+  if (error === null) return null
+  return (
+    <p class="toned warn small">
+      <Plain text={error} />
+    </p>
+  )
+}

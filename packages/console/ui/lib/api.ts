@@ -1,0 +1,70 @@
+// Requests to the console's server. All URLs are relative, so the page works under any mount path.
+
+import type { ErrorResponse } from '../../src/api/common.ts'
+import type { Session } from '../../src/api/session.ts'
+import { type Query, queryString } from './route.ts'
+import { Store } from './store.ts'
+
+type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+
+/** Undefined until the first response. */
+export const session = new Store<Session | undefined>(undefined)
+
+/** Counts changes made through the console, so that visible data is reloaded after each. */
+export const revision = new Store(0)
+
+export class ApiError extends Error {
+  /** The server's error code, or `UNREACHABLE`. */
+  readonly code: string
+
+  constructor(code: string, message: string) {
+    super(message)
+    this.code = code
+  }
+}
+
+export function apiUrl(path: string, query: Query = {}): string {
+  return `api/v1/${path}${queryString(query)}`
+}
+
+export async function request<T>(
+  method: Method,
+  url: string,
+  { body, signal }: { body?: unknown; signal?: AbortSignal } = {},
+): Promise<T> {
+  const response = await fetch(url, {
+    method,
+    signal: signal ?? null,
+    headers: body === undefined ? {} : { 'Content-Type': 'application/json' },
+    body: body === undefined ? null : JSON.stringify(body),
+  }).catch(() => {
+    throw new ApiError('UNREACHABLE', "The console's server did not respond.")
+  })
+  // A proxy in front of the console sends error pages that are not JSON.
+  const parsed: unknown = await response.json().catch(() => undefined)
+  if (response.ok && parsed !== undefined) return parsed as T
+  const { code = `HTTP_${response.status}`, message = 'The response is not from the console.' } =
+    (parsed as Partial<ErrorResponse> | undefined)?.error ?? {}
+  noteErrorCode(code)
+  throw new ApiError(code, message)
+}
+
+/** Shows the login page if `code` means that the session has expired. */
+export function noteErrorCode(code: string): void {
+  if (session.value === undefined) return
+  if (code === 'LOGIN_REQUIRED') session.set({ ...session.value, needs: 'login' })
+  if (code === 'TOKEN_REQUIRED') session.set({ ...session.value, needs: 'token' })
+}
+
+/** Sends a request that changes the cluster. Even a failed one may have had an effect. */
+export async function change<T>(method: Method, url: string, body?: unknown): Promise<T> {
+  try {
+    return await request<T>(method, url, { body })
+  } finally {
+    revision.set(revision.value + 1)
+  }
+}
+
+export function asError(caught: unknown): Error {
+  return caught instanceof Error ? caught : new Error(String(caught))
+}

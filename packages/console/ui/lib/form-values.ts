@@ -1,0 +1,32 @@
+// Reads the values of a submitted form.
+
+export function textOf(form: FormData, name: string): string {
+  const value = form.get(name)
+  return typeof value === 'string' ? value : ''
+}
+
+/** `{ [name]: number }`, or nothing if the field is empty. */
+export function numberField<Name extends string>(
+  form: FormData,
+  name: Name,
+): Partial<Record<Name, number>> {
+  const text = textOf(form, name)
+  return text === '' ? {} : ({ [name]: Number(text) } as Record<Name, number>)
+}
+
+/** Parses lines of `name=value`. `what` names the field in the error. */
+export function pairsOf(text: string, what: string): { name: string; value: string }[] {
+  const lines = text.split(/\r?\n/).filter(line => line.trim() !== '')
+  return lines.map(line => {
+    const at = line.indexOf('=')
+    if (at < 1) throw new Error(`Each line of ${what} must be name=value, got: ${line}`)
+    return { name: line.slice(0, at).trim(), value: line.slice(at + 1) }
+  })
+}
+
+/** Parses a list such as `0, 3, 7`. */
+export function partitionsOf(text: string): number[] {
+  const items = text.split(/[\s,]+/).filter(item => item !== '')
+  if (items.every(item => /^\d{1,9}$/.test(item))) return items.map(Number)
+  throw new Error(`Partitions must be numbers separated by commas, got: ${text}`)
+}

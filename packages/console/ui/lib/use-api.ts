@@ -1,0 +1,57 @@
+// Loads a resource for a component and keeps it fresh.
+
+import { useEffect, useState } from 'preact/hooks'
+import { asError, request, revision } from './api.ts'
+import { useStore } from './store.ts'
+
+export interface Resource<T> {
+  /** The last successful response. It stays while the next one loads, and after an error. */
+  readonly data: T | undefined
+  readonly error: Error | undefined
+  /** True until the response for the current URL arrives. Background refreshes do not count. */
+  readonly isLoading: boolean
+  readonly reload: () => void
+}
+
+const defaultRefreshMs = 5_000
+
+/**
+ * Requests `url` again `refreshMs` after each response, while the tab is visible, and after each
+ * change made through the console. A `refreshMs` of 0 loads it only once.
+ */
+export function useApi<T>(url: string, refreshMs = defaultRefreshMs): Resource<T> {
+  const [state, setState] = useState<{ url?: string; data?: T | undefined; error?: Error }>({})
+  const [attempt, setAttempt] = useState(0)
+  const changes = useStore(revision)
+  useEffect(() => {
+    const controller = new AbortController()
+    const { signal } = controller
+    let timer: number | undefined
+    const load = async (): Promise<void> => {
+      try {
+        const data = await request<T>('GET', url, { signal })
+        if (!signal.aborted) setState({ url, data })
+      } catch (caught) {
+        if (signal.aborted) return
+        // The previous URL's data would look like the response to this one.
+        const error = asError(caught)
+        setState(last => ({ url, data: last.url === url ? last.data : undefined, error }))
+      }
+      if (refreshMs > 0 && !signal.aborted) timer = setTimeout(loadWhenVisible, refreshMs)
+    }
+    const loadWhenVisible = (): void => {
+      if (!document.hidden) void load()
+      else document.addEventListener('visibilitychange', loadWhenVisible, { once: true, signal })
+    }
+    void load()
+    return () => {
+      controller.abort()
+      clearTimeout(timer)
+    }
+  }, [url, refreshMs, attempt, refreshMs > 0 ? changes : 0])
+  const reload = (): void => {
+    setState(({ data }) => ({ data }))
+    setAttempt(last => last + 1)
+  }
+  return { data: state.data, error: state.error, isLoading: state.url !== url, reload }
+}

@@ -1,0 +1,147 @@
+// Kills, pauses and isolates the brokers of a development cluster, beside the charts that show
+// the effect.
+
+import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../src/api/faults.ts'
+import type { Overview } from '../../src/api/overview.ts'
+import { ChangeButton } from '../components/button.tsx'
+import { Dialog, openDialog } from '../components/dialog.tsx'
+import { Badge, Card, PageHeader } from '../components/layout.tsx'
+import { Empty, Loaded } from '../components/states.tsx'
+import { type Column, Table } from '../components/table.tsx'
+import { showToast } from '../components/toast.tsx'
+import { apiUrl, asError, change, session } from '../lib/api.ts'
+import { timeOfDay } from '../lib/format.ts'
+import { useStore } from '../lib/store.ts'
+import { useApi } from '../lib/use-api.ts'
+import { ClusterCharts } from './cluster-charts.tsx'
+import { HealthNotice } from './overview.tsx'
+
+/** An action with a `warning` does harm, and asks first. */
+const actions: Readonly<Record<FaultAction, { label: string; done: string; warning?: string }>> = {
+  kill: {
+    label: 'Kill',
+    done: 'Killed',
+    warning: 'It stops without a graceful shutdown. In-sync replicas take over its partitions.',
+  },
+  pause: {
+    label: 'Pause',
+    done: 'Paused',
+    warning: 'It stops responding but keeps its connections, as in a long garbage collection.',
+  },
+  isolate: {
+    label: 'Isolate',
+    done: 'Isolated',
+    warning: 'It loses its connections to the other brokers. Clients can still reach it.',
+  },
+  restart: { label: 'Restart', done: 'Restarted' },
+  resume: { label: 'Resume', done: 'Resumed' },
+  heal: { label: 'Reconnect', done: 'Reconnected' },
+}
+
+const stateTones = { running: 'good', paused: 'warn', down: 'bad' } as const
+
+const columns: readonly Column<FaultyBroker>[] = [
+  { title: 'Broker', cell: ({ brokerId }) => brokerId },
+  {
+    title: 'State',
+    cell: ({ state, isIsolated }) => (
+      <span class="chips">
+        <Badge tone={stateTones[state]}>{state}</Badge>
+        {isIsolated && <Badge tone="warn">isolated</Badge>}
+      </span>
+    ),
+  },
+  {
+    title: 'Actions',
+    look: 'actions',
+    cell: ({ brokerId, actions }) =>
+      actions.map(action => <FaultButton key={action} action={action} brokerId={brokerId} />),
+  },
+]
+
+export function FaultsScreen() {
+  const isAvailable = useStore(session)?.canInjectFaults === true
+  return (
+    <>
+      <PageHeader title="Faults" subtitle="Break a broker and watch how your clients cope." />
+      {isAvailable ? (
+        <FaultControls />
+      ) : (
+        <Card>
+          <Empty title="Fault injection is not available">
+            It needs the console of a development cluster, as <code>npm start</code> runs it, and a
+            user who may alter the cluster.
+          </Empty>
+        </Card>
+      )}
+    </>
+  )
+}
+
+function FaultControls() {
+  const health = useApi<Overview>(apiUrl('overview'), 2_000).data?.health
+  return (
+    <>
+      <Loaded from={useApi<Faults>(apiUrl('faults'), 2_000)}>
+        {({ brokers, events }) => (
+          <div class="columns">
+            <Card title="Brokers">
+              <Table
+                label="Brokers"
+                columns={columns}
+                rows={brokers}
+                rowKey={b => `${b.brokerId}`}
+              />
+            </Card>
+            <History events={events} />
+          </div>
+        )}
+      </Loaded>
+      {health && <HealthNotice health={health} />}
+      <ClusterCharts />
+    </>
+  )
+}
+
+function History({ events }: { events: Faults['events'] }) {
+  return (
+    <Card title="History">
+      {events.length === 0 ? (
+        <Empty title="No faults yet">Each one is listed here and marked on the charts.</Empty>
+      ) : (
+        <ol class="history">
+          {events.toReversed().map(({ time, label }) => (
+            <li key={`${time} ${label}`}>
+              <code class="muted">{timeOfDay(time)}</code>&emsp;{label}
+            </li>
+          ))}
+        </ol>
+      )}
+    </Card>
+  )
+}
+
+function FaultButton(fault: FaultRequest) {
+  const { label, done, warning } = actions[fault.action]
+  const title = `${label} broker ${fault.brokerId}`
+  const inject = async (): Promise<string> => {
+    await change('POST', apiUrl('faults'), fault)
+    return `${done} broker ${fault.brokerId}`
+  }
+  const onClick = (): void => {
+    if (warning === undefined) {
+      inject().then(showToast, caught => showToast(asError(caught).message, 'bad'))
+      return
+    }
+    openDialog(
+      <Dialog title={`${title}?`} action={label} isDestructive onSubmit={inject}>
+        <p>{warning}</p>
+      </Dialog>,
+    )
+  }
+  return (
+    <ChangeButton look={warning ? 'compact danger' : 'compact'} label={title} onClick={onClick}>
+      {label}
+    </ChangeButton>
+  )
+}

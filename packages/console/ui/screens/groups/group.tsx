@@ -1,0 +1,201 @@
+// The page of one group: its lag over time, its partitions and its members.
+
+import { useMemo } from 'preact/hooks'
+import type { Page } from '../../../src/api/common.ts'
+import type { GroupDetail, GroupMember, GroupPartition } from '../../../src/api/groups.ts'
+import { Button } from '../../components/button.tsx'
+import { Chart } from '../../components/chart.tsx'
+import { openDialog } from '../../components/dialog.tsx'
+import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
+import { Badge, NameLink, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty, Loaded, Notice } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { apiUrl, session } from '../../lib/api.ts'
+import { count, dash } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
+import { GroupState } from './groups.tsx'
+import { ResetDialog } from './reset.tsx'
+
+const tabs = { partitions: 'Partitions', members: 'Members' }
+
+export function GroupScreen({ groupId }: { groupId: string }) {
+  const tab = tabOf(useRoute(), tabs)
+  const detail = useApi<GroupDetail>(apiUrl('group', { groupId }), 2_000)
+  const { data } = detail
+  return (
+    <>
+      <PageHeader title={groupId} parent="Groups">
+        {data && <ExplainButton kind="group" />}
+        {data && (
+          <Button onClick={() => openDialog(<ResetDialog group={data} />)}>
+            {session.value?.isReadOnly ? 'Preview a reset' : 'Reset offsets'}
+          </Button>
+        )}
+      </PageHeader>
+      <Loaded from={detail}>
+        {group => (
+          <>
+            <Summary group={group} />
+            <ExplainPanel kind="group" name={groupId} />
+            <LagChart history={group.history} />
+            <Tabs tabs={tabs} />
+            {tab === 'partitions' && <Partitions groupId={groupId} />}
+            {tab === 'members' && (
+              <Members groupId={groupId} label="Members">
+                No consumer of this group is running, so its lag does not shrink. Start one.
+              </Members>
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Summary({ group }: { group: GroupDetail }) {
+  return (
+    <>
+      {group.error !== null && (
+        <Notice tone="warn">
+          <Plain text={group.error} maxLength={1_000} />
+        </Notice>
+      )}
+      <Stats>
+        <Stat label="Total lag">{count(group.lag)}</Stat>
+        <Stat label="Members">{count(group.members)}</Stat>
+        <Stat label="Topics">{count(group.topics)}</Stat>
+        <Stat label="Type">
+          {group.type}{' '}
+          {group.assignor !== '' && (
+            <span class="muted small">
+              <Plain text={group.assignor} maxLength={40} />
+            </span>
+          )}
+        </Stat>
+        <Stat label="State">
+          <GroupState state={group.state} />
+        </Stat>
+      </Stats>
+    </>
+  )
+}
+
+function LagChart({ history }: { history: GroupDetail['history'] }) {
+  const series = useMemo(
+    () => ({
+      times: history.map(({ timeMs }) => timeMs),
+      lines: [{ label: 'records', values: history.map(({ lag }) => lag) }],
+    }),
+    [history],
+  )
+  return (
+    <Chart
+      title="Lag"
+      description="Records that the group has not consumed yet, sampled while the console shows it."
+      format={count}
+      isCount
+      {...series}
+    />
+  )
+}
+
+const partitionColumns: readonly Column<GroupPartition>[] = [
+  {
+    title: 'Topic',
+    sort: 'topic',
+    look: 'name',
+    cell: p => <NameLink to="topics" name={p.topic} />,
+  },
+  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+  {
+    title: 'Offset',
+    look: 'number',
+    cell: ({ topic, partition, offset }) =>
+      offset === null ? (
+        dash
+      ) : (
+        <a
+          href={href(['topics', topic], { from: 'offset', partition, offset })}
+          title="Show the messages that the group reads next"
+        >
+          {count(offset)}
+        </a>
+      ),
+  },
+  { title: 'End offset', look: 'number', cell: ({ endOffset }) => count(endOffset) },
+  { title: 'Lag', sort: 'lag', look: 'number', cell: ({ lag }) => count(lag) },
+  {
+    title: 'Assigned to',
+    look: 'clip',
+    cell: ({ clientId }) => (clientId === null ? dash : <Plain text={clientId} maxLength={80} />),
+  },
+]
+
+function Partitions({ groupId }: { groupId: string }) {
+  return (
+    <PagedList
+      from={usePage<Page<GroupPartition>>('group/partitions', { groupId })}
+      label="Partitions"
+      searchLabel="Search topics"
+      columns={partitionColumns}
+      rowKey={({ topic, partition }) => `${topic}:${partition}`}
+      empty={
+        <Empty title="No offsets yet">
+          Partitions appear when the group commits an offset, or when you reset its offsets.
+        </Empty>
+      }
+    />
+  )
+}
+
+const memberColumns: readonly Column<GroupMember>[] = [
+  {
+    title: 'Member',
+    sort: 'memberId',
+    look: 'name',
+    cell: ({ memberId, instanceId }) => (
+      <>
+        <code>
+          <Plain text={memberId} maxLength={100} />
+        </code>
+        {instanceId !== null && (
+          <p class="muted small">
+            <Badge tone="neutral">static</Badge> <Plain text={instanceId} maxLength={100} />
+          </p>
+        )}
+      </>
+    ),
+  },
+  { title: 'Client id', sort: 'clientId', look: 'clip', cell: m => <Plain text={m.clientId} /> },
+  { title: 'Host', sort: 'host', look: 'clip', cell: ({ host }) => <Plain text={host} /> },
+  { title: 'Partitions', sort: 'partitions', look: 'number', cell: m => count(m.partitions) },
+  {
+    title: 'Assignment',
+    look: 'name',
+    cell: ({ assignment }) =>
+      assignment.map(({ topic, partitions }) => (
+        <p key={topic}>
+          <NameLink to="topics" name={topic} /> <span class="muted">{partitions.join(', ')}</span>
+        </p>
+      )),
+  },
+]
+
+/** `children` says what to do if the group has no members. */
+export function Members(props: { groupId: string; label: string; children: string }) {
+  const { groupId, label, children } = props
+  return (
+    <PagedList
+      from={usePage<Page<GroupMember>>('group/members', { groupId })}
+      label={label}
+      searchLabel={`Search ${label.toLowerCase()}`}
+      columns={memberColumns}
+      rowKey={({ memberId }) => memberId}
+      empty={<Empty title={`No ${label.toLowerCase()}`}>{children}</Empty>}
+    />
+  )
+}

@@ -1,0 +1,176 @@
+// Messages as rows, and one message in full with its key, value and headers.
+
+import { useMemo, useState } from 'preact/hooks'
+import type { Message, Payload } from '../../../src/api/messages.ts'
+import { Button } from '../../components/button.tsx'
+import { CopyButton } from '../../components/copy-button.tsx'
+import { Badge } from '../../components/layout.tsx'
+import { ErrorNotice } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { CodeBlock, Plain } from '../../components/text.tsx'
+import { apiUrl, asError, request } from '../../lib/api.ts'
+import { bytes, count, dash, timestamp } from '../../lib/format.ts'
+import { hexDump, indentJson } from '../../lib/payload-text.ts'
+import { href } from '../../lib/route.ts'
+import { useRoute } from '../../lib/router.ts'
+
+export const formatLabels = { json: 'JSON', text: 'Text', msgpack: 'msgpack', hex: 'Hex' }
+
+const columns: readonly Column<Message>[] = [
+  { title: 'Time', look: 'nowrap muted small', cell: message => timestamp(message.timestamp) },
+  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+  { title: 'Offset', look: 'number', cell: ({ offset }) => count(offset) },
+  {
+    title: 'Key',
+    look: 'clip',
+    cell: ({ key }) =>
+      key === null ? <span class="muted">{dash}</span> : <Preview payload={key} />,
+  },
+  {
+    title: 'Value',
+    look: 'fill',
+    cell: ({ value }) =>
+      value === null ? <Badge tone="neutral">tombstone</Badge> : <Preview payload={value} />,
+  },
+  { title: 'Size', look: 'number muted', cell: ({ value }) => bytes(value?.sizeBytes) },
+]
+
+export function keyOf({ partition, offset }: Message): string {
+  return `${partition}:${offset}`
+}
+
+export function MessageTable({ topic, messages }: { topic: string; messages: readonly Message[] }) {
+  return (
+    <Table
+      label="Messages"
+      columns={columns}
+      rows={messages}
+      rowKey={keyOf}
+      detail={message => <MessageDetail topic={topic} listed={message} />}
+    />
+  )
+}
+
+function Preview({
+  payload: { format, text },
+  maxLength = 200,
+}: {
+  payload: Payload
+  maxLength?: number
+}) {
+  return (
+    <>
+      {(format === 'hex' || format === 'msgpack') && <span class="tag">{format}</span>}
+      <code>
+        <Plain text={text} maxLength={maxLength} />
+      </code>
+    </>
+  )
+}
+
+function MessageDetail({ topic, listed }: { topic: string; listed: Message }) {
+  const { partition, offset } = listed
+  const { keyFormat, valueFormat, uncommitted } = Object.fromEntries(useRoute().query)
+  const [full, setFull] = useState<Message | Error | undefined>(undefined)
+  const message = full === undefined || full instanceof Error ? listed : full
+  const path = `topics/${topic}/messages/${partition}/${offset}`
+  const loadFull = (): void => {
+    const url = apiUrl(path, { keyFormat, valueFormat })
+    request<Message>('GET', url).then(setFull, caught => setFull(asError(caught)))
+  }
+  const place = { from: 'offset', partition, offset, open: keyOf(listed) }
+  const part = (name: 'key' | 'value', label: string) =>
+    message[name] !== null && (
+      <PayloadView
+        label={label}
+        payload={message[name]}
+        downloadUrl={apiUrl(`${path}/${name}`)}
+        onLoadFull={message === listed ? loadFull : undefined}
+      />
+    )
+  return (
+    <div class="stack">
+      {full instanceof Error && <ErrorNotice error={full} />}
+      {part('value', 'Value')}
+      {part('key', 'Key')}
+      {message.headerCount > 0 && <Headers message={message} />}
+      <p class="small">
+        <a href={href(['topics', topic], { ...place, keyFormat, valueFormat, uncommitted })}>
+          Link to this message
+        </a>
+      </p>
+    </div>
+  )
+}
+
+interface PayloadProps {
+  label: string
+  payload: Payload
+  downloadUrl: string
+  onLoadFull: (() => void) | undefined
+}
+
+function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) {
+  const { format, text, sizeBytes, isTruncated, problem } = payload
+  const laidOut = useMemo(() => {
+    if (format === 'hex') return hexDump(text)
+    return format === 'text' ? text : indentJson(text)
+  }, [format, text])
+  return (
+    <div class="payload">
+      <div class="row">
+        <h3>{label}</h3>
+        <span class="muted small">
+          {formatLabels[format]}, {bytes(sizeBytes)}
+        </span>
+        {isTruncated && <Badge tone="warn">truncated</Badge>}
+        {problem !== undefined && (
+          <span class="toned warn small">
+            <Plain text={problem} />
+          </span>
+        )}
+        <span class="row push">
+          {isTruncated && onLoadFull && (
+            <Button look="compact" onClick={onLoadFull}>
+              Load more of it
+            </Button>
+          )}
+          {!isTruncated && <CopyButton text={text} what={label.toLowerCase()} />}
+          <a class="button quiet compact" href={downloadUrl} download>
+            Download
+          </a>
+        </span>
+      </div>
+      <CodeBlock label={label} text={laidOut} />
+    </div>
+  )
+}
+
+function Headers({ message: { headers, headerCount } }: { message: Message }) {
+  return (
+    <div class="payload">
+      <h3>
+        Headers{' '}
+        {headerCount > headers.length && (
+          <span class="muted small">
+            (the first {headers.length} of {count(headerCount)})
+          </span>
+        )}
+      </h3>
+      <dl class="facts code">
+        {headers.flatMap(({ name, value }, i) => [
+          <dt key={`name ${i}`} class="mono">
+            <Plain text={name} />
+          </dt>,
+          <dd key={`value ${i}`}>
+            {value === null ? (
+              <i class="muted">null</i>
+            ) : (
+              <Preview payload={value} maxLength={4_096} />
+            )}
+          </dd>,
+        ])}
+      </dl>
+    </div>
+  )
+}

@@ -1,0 +1,111 @@
+// The result of a message search. "Load more" continues at the server's cursor.
+
+import { useEffect, useState } from 'preact/hooks'
+import type { Message, Messages } from '../../../src/api/messages.ts'
+import { Button } from '../../components/button.tsx'
+import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx'
+import { Plain } from '../../components/text.tsx'
+import { apiUrl, asError, request, revision } from '../../lib/api.ts'
+import { bytes, count, plural } from '../../lib/format.ts'
+import type { Query } from '../../lib/route.ts'
+import { MessageTable } from './message-table.tsx'
+
+/** Loading more drops the first rows beyond this. */
+const maxRows = 500
+
+interface Found extends Messages {
+  /** All messages loaded so far, including the dropped ones. */
+  readonly total: number
+}
+
+function append(found: Found | undefined, next: Messages): Found {
+  if (found === undefined) return { ...next, total: next.items.length }
+  const items: readonly Message[] = [...found.items, ...next.items].slice(-maxRows)
+  const scanned = {
+    records: found.scanned.records + next.scanned.records,
+    bytes: found.scanned.bytes + next.scanned.bytes,
+  }
+  const warnings = [...new Set([...found.warnings, ...next.warnings])]
+  return { ...next, items, scanned, warnings, total: found.total + next.items.length }
+}
+
+function useSearch(topic: string, query: Query) {
+  const [state, setState] = useState<{ found?: Found | undefined; error?: Error; isBusy?: true }>(
+    {},
+  )
+  /** The results to continue; without them, the search starts again. A new object starts a load. */
+  const [wanted, setWanted] = useState<{ after?: Found | undefined }>({})
+  useEffect(() => revision.subscribe(() => setWanted({})), [])
+  useEffect(() => {
+    const controller = new AbortController()
+    const { signal } = controller
+    const url = apiUrl(`topics/${topic}/messages`, { ...query, cursor: wanted.after?.cursor ?? '' })
+    setState(({ found }) => ({ found, isBusy: true }))
+    request<Messages>('GET', url, { signal }).then(
+      next => signal.aborted || setState({ found: append(wanted.after, next) }),
+      caught => signal.aborted || setState(({ found }) => ({ found, error: asError(caught) })),
+    )
+    return () => controller.abort()
+  }, [wanted])
+  const loadMore = (): void => setWanted({ after: state.found })
+  return { ...state, loadMore, reload: () => setWanted({}) }
+}
+
+interface ResultsProps {
+  topic: string
+  /** Must not change: give the component another key. */
+  query: Query
+  isFiltered: boolean
+}
+
+export function Results({ topic, query, isFiltered }: ResultsProps) {
+  const { found, error, isBusy = false, loadMore, reload } = useSearch(topic, query)
+  const problem = error && <ErrorNotice error={error} onRetry={reload} />
+  if (found === undefined) return problem ?? <Loading />
+  const { items, total, scanned, cursor, stoppedBy, warnings } = found
+  const isOverBudget = stoppedBy === 'bytes' || stoppedBy === 'time'
+  return (
+    <>
+      {problem}
+      {warnings.map(warning => (
+        <Notice key={warning} tone="warn">
+          <Plain text={warning} maxLength={1_000} />
+        </Notice>
+      ))}
+      {items.length > 0 ? (
+        <MessageTable topic={topic} messages={items} />
+      ) : (
+        <NoMessages isFiltered={isFiltered} hasMore={cursor !== null} />
+      )}
+      <div class="pager row small muted">
+        <span role="status">
+          {plural(total, 'message')}
+          {total > items.length && `, of which the last ${count(items.length)} are shown`}
+          {isFiltered && ` in ${plural(scanned.records, 'record')} (${bytes(scanned.bytes)})`}
+          {isOverBudget &&
+            `. The search stopped at its ${stoppedBy === 'time' ? 'time' : 'size'} limit.`}
+        </span>
+        <Button look="compact push" icon="refresh" onClick={reload}>
+          Refresh
+        </Button>
+        {cursor !== null && (
+          <Button look="compact" onClick={() => isBusy || loadMore()}>
+            {isBusy ? 'Loading…' : isOverBudget ? 'Continue search' : 'Load more'}
+          </Button>
+        )}
+      </div>
+    </>
+  )
+}
+
+function NoMessages({ isFiltered, hasMore }: { isFiltered: boolean; hasMore: boolean }) {
+  if (hasMore)
+    return <Empty title="Nothing found so far">Continue the search to read further.</Empty>
+  if (isFiltered)
+    return <Empty title="No matching messages">Change the search, or remove a filter.</Empty>
+  return (
+    <Empty title="No messages">
+      Produce one, choose another start or partition, or wait for one with the live tail.
+    </Empty>
+  )
+}

@@ -1,0 +1,124 @@
+// The live tail: new messages, newest on top. A pause freezes the rows, but not the stream.
+
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Message, TailEvents } from '../../../src/api/messages.ts'
+import { Button } from '../../components/button.tsx'
+import { Badge } from '../../components/layout.tsx'
+import { Empty, ErrorNotice, Notice } from '../../components/states.tsx'
+import { ApiError, noteErrorCode } from '../../lib/api.ts'
+import { count, plural } from '../../lib/format.ts'
+import { setQuery, useRoute } from '../../lib/router.ts'
+import { keyOf, MessageTable } from './message-table.tsx'
+
+/** The page keeps only the newest rows. */
+const maxRows = 200
+
+interface TailState {
+  readonly rows: readonly Message[]
+  readonly received: number
+  readonly skipped: number
+  readonly status: 'connecting' | 'live' | TailEvents['end']['stoppedBy'] | Error
+}
+
+function useTail(url: string): { state: TailState; restart: () => void } {
+  const [state, setState] = useState<TailState>({
+    rows: [],
+    received: 0,
+    skipped: 0,
+    status: 'connecting',
+  })
+  const [attempt, setAttempt] = useState(0)
+  useEffect(() => {
+    const source = new EventSource(url)
+    const on = <Name extends keyof TailEvents>(
+      name: Name,
+      handle: (data: TailEvents[Name]) => void,
+    ) => source.addEventListener(name, event => handle(JSON.parse(event.data)))
+    // An EventSource would reconnect by itself, and hide that it missed messages meanwhile.
+    const stop = (status: TailState['status']): void => {
+      source.close()
+      setState(last => ({ ...last, status }))
+    }
+    on('messages', ({ items, skipped }) =>
+      setState(last => ({
+        rows: [...items.toReversed(), ...last.rows].slice(0, maxRows),
+        received: last.received + items.length,
+        skipped,
+        status: 'live',
+      })),
+    )
+    on('end', ({ stoppedBy }) => stop(stoppedBy))
+    on('failure', ({ error }) => {
+      noteErrorCode(error.code)
+      stop(new ApiError(error.code, error.message))
+    })
+    source.onerror = () => stop(new ApiError('UNREACHABLE', 'The live tail lost its connection.'))
+    return () => source.close()
+  }, [url, attempt])
+  const restart = (): void => {
+    setState(last => ({ ...last, status: 'connecting' }))
+    setAttempt(attempt + 1)
+  }
+  return { state, restart }
+}
+
+export function Tail({ topic, url }: { topic: string; url: string }) {
+  const { state, restart } = useTail(url)
+  const { status, received, skipped } = state
+  const [isPausedByButton, setPaused] = useState(false)
+  const open = useRoute().query.get('open')
+  const shown = useRef(state)
+  // An expanded row would move away while it is read.
+  const isPaused = isPausedByButton || shown.current.rows.some(row => keyOf(row) === open)
+  if (!isPaused) shown.current = state
+  const { rows } = shown.current
+  const togglePause = (): void => {
+    setPaused(!isPaused)
+    setQuery({ open: undefined })
+  }
+  return (
+    <>
+      <div class="pager row small muted">
+        <TailStatus status={status} isPaused={isPaused} />
+        <span>
+          {plural(received, 'message')} received
+          {isPaused && `, ${count(received - shown.current.received)} since the pause`}
+          {received > maxRows && `. The page keeps the newest ${maxRows}`}
+          {skipped > 0 && `. ${count(skipped)} arrived too fast and were skipped`}
+        </span>
+        <Button look="compact push" icon={isPaused ? 'play' : 'pause'} onClick={togglePause}>
+          {isPaused ? 'Resume' : 'Pause'}
+        </Button>
+      </div>
+      {status instanceof Error && <ErrorNotice error={status} onRetry={restart} />}
+      {(status === 'bytes' || status === 'time') && (
+        <Notice
+          tone="info"
+          action={
+            <Button look="compact" onClick={restart}>
+              Start again
+            </Button>
+          }
+        >
+          The live tail stopped at its {status === 'time' ? 'time' : 'size'} limit.
+        </Notice>
+      )}
+      {rows.length > 0 && <MessageTable topic={topic} messages={rows} />}
+      {rows.length === 0 && status === 'live' && (
+        <Empty title="Waiting for new messages">They appear here as they are produced.</Empty>
+      )}
+    </>
+  )
+}
+
+function TailStatus({ status, isPaused }: { status: TailState['status']; isPaused: boolean }) {
+  if (status === 'connecting') return <Badge tone="neutral">Connecting</Badge>
+  if (status !== 'live') return <Badge tone="neutral">Stopped</Badge>
+  if (isPaused) return <Badge tone="warn">Paused</Badge>
+  return (
+    <Badge tone="good">
+      <i class="dot" />
+      Live
+    </Badge>
+  )
+}

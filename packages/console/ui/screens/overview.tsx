@@ -1,0 +1,149 @@
+// The overview: the cluster's health with its reasons, the brokers in each zone, and live charts.
+
+import type { Broker, Health, Overview } from '../../src/api/overview.ts'
+import { Badge, Meter, NameLink, PageHeader, Stat, Stats } from '../components/layout.tsx'
+import { Loaded, Notice } from '../components/states.tsx'
+import { Plain } from '../components/text.tsx'
+import { apiUrl } from '../lib/api.ts'
+import { bytes, count, percent, plural } from '../lib/format.ts'
+import { useApi } from '../lib/use-api.ts'
+import { ClusterCharts } from './cluster-charts.tsx'
+
+const statuses = {
+  healthy: { tone: 'good', title: 'Healthy' },
+  degraded: { tone: 'warn', title: 'Degraded' },
+  unavailable: { tone: 'bad', title: 'Unavailable' },
+} as const
+
+export function OverviewScreen() {
+  const overview = useApi<Overview>(apiUrl('overview'), 2_000)
+  const clusterId = overview.data?.clusterId ?? null
+  return (
+    <>
+      <PageHeader title="Overview">
+        {clusterId !== null && (
+          <p class="muted small">
+            Cluster{' '}
+            <code>
+              <Plain text={clusterId} />
+            </code>
+          </p>
+        )}
+      </PageHeader>
+      <Loaded from={overview}>
+        {data => (
+          <>
+            <HealthNotice health={data.health} />
+            {data.clusterId !== null && <Totals overview={data} />}
+            <Zones overview={data} />
+          </>
+        )}
+      </Loaded>
+      <ClusterCharts />
+    </>
+  )
+}
+
+export function HealthNotice({ health: { status, reasons } }: { health: Health }) {
+  const { tone, title } = statuses[status]
+  return (
+    <Notice tone={tone}>
+      <strong>{title}.</strong>{' '}
+      {status === 'healthy' && 'All brokers are up and all replicas are in sync.'}
+      {status === 'degraded' && 'Clients are served, but with less redundancy than configured.'}
+      {reasons.length > 0 && (
+        <ul>
+          {reasons.map(({ message, topics }) => (
+            <li key={message}>
+              <Plain text={message} maxLength={1_000} />
+              {topics.map((topic, i) => (
+                <span key={topic}>
+                  {i === 0 ? ': ' : ', '}
+                  <NameLink to="topics" name={topic} />
+                </span>
+              ))}
+            </li>
+          ))}
+        </ul>
+      )}
+    </Notice>
+  )
+}
+
+function Totals({ overview }: { overview: Overview }) {
+  const { offlinePartitions, underReplicatedPartitions } = overview
+  const brokers = overview.zones.flatMap(zone => zone.brokers)
+  const up = brokers.filter(({ state }) => state === 'up').length
+  return (
+    <Stats>
+      <Stat label="Brokers up" tone={up < brokers.length ? 'warn' : undefined}>
+        {up} <span class="muted small">of {brokers.length}</span>
+      </Stat>
+      <Stat label="Topics">{count(overview.topics)}</Stat>
+      <Stat label="Partitions">{count(overview.partitions)}</Stat>
+      <Stat label="Under-replicated" tone={underReplicatedPartitions > 0 ? 'warn' : undefined}>
+        {count(underReplicatedPartitions)}
+      </Stat>
+      <Stat label="Offline" tone={offlinePartitions > 0 ? 'bad' : undefined}>
+        {count(offlinePartitions)}
+      </Stat>
+    </Stats>
+  )
+}
+
+function Zones({ overview: { zones, controllerId } }: { overview: Overview }) {
+  if (zones.length === 0) return null
+  return (
+    <div class="zones">
+      {zones.map(({ name, brokers }) => (
+        <section key={name ?? ''} class="card">
+          <h2 class="zone-name">
+            <Plain text={name ?? 'No zone'} maxLength={60} />
+          </h2>
+          <div class="zone-brokers">
+            {brokers.map(broker => (
+              <BrokerTile
+                key={broker.brokerId}
+                broker={broker}
+                isController={broker.brokerId === controllerId}
+              />
+            ))}
+          </div>
+        </section>
+      ))}
+    </div>
+  )
+}
+
+function BrokerTile({ broker, isController }: { broker: Broker; isController: boolean }) {
+  const { brokerId, address, state, leaders, replicas, disk } = broker
+  return (
+    <article class="broker" aria-label={`Broker ${brokerId}`}>
+      <div class="row">
+        <h3>Broker {brokerId}</h3>
+        <Badge tone={state === 'up' ? 'good' : 'bad'}>{state}</Badge>
+        {isController && <Badge tone="info">controller</Badge>}
+        {address !== null && (
+          <code class="muted push">
+            <Plain text={address} />
+          </code>
+        )}
+      </div>
+      <p class="muted small">
+        Leads {count(leaders)} of its {plural(replicas, 'replica')}
+      </p>
+      {disk !== null && disk.totalBytes > 0 && <DiskUse {...disk} />}
+    </article>
+  )
+}
+
+function DiskUse({ totalBytes, freeBytes }: NonNullable<Broker['disk']>) {
+  const used = 1 - freeBytes / totalBytes
+  const tone = used >= 0.95 ? 'bad' : used >= 0.85 ? 'warn' : 'info'
+  return (
+    <p class="labelled-meter muted small">
+      <Meter fraction={used} tone={tone} label="Disk used" />
+      {percent(used)} of {bytes(totalBytes)}
+    </p>
+  )
+}

@@ -1,0 +1,71 @@
+// The list of job queues.
+
+import type { Page } from '../../../src/api/common.ts'
+import type { JobState, QueueSummary } from '../../../src/api/queues.ts'
+import { Badge, NameLink, PageHeader } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { RowProblem } from '../../components/text.tsx'
+import { age, count } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+
+function jobColumn(title: string, tab: JobState): Column<QueueSummary> {
+  const cell = ({ name, counts }: QueueSummary) => {
+    if (counts === null || counts[tab] === 0) return count(counts?.[tab])
+    return (
+      <a class={tab === 'dead' ? 'toned bad' : undefined} href={href(['queues', name], { tab })}>
+        {count(counts[tab])}
+      </a>
+    )
+  }
+  return { title, look: 'number', cell }
+}
+
+const columns: readonly Column<QueueSummary>[] = [
+  {
+    title: 'Name',
+    sort: 'name',
+    look: 'name',
+    cell: ({ name, error }) => (
+      <>
+        <NameLink to="queues" name={name} />
+        <RowProblem error={error} />
+      </>
+    ),
+  },
+  jobColumn('Waiting', 'waiting'),
+  { title: 'Active', look: 'number', cell: ({ counts }) => count(counts?.active) },
+  jobColumn('Delayed', 'delayed'),
+  jobColumn('Dead', 'dead'),
+  { title: 'Longest wait', look: 'number', cell: ({ counts }) => age(counts?.oldestWaitingAt) },
+  {
+    title: 'Workers',
+    look: 'number',
+    cell: queue => (lacksWorkers(queue) ? <Badge tone="warn">none</Badge> : count(queue.workers)),
+  },
+]
+
+export function QueuesScreen() {
+  return (
+    <>
+      <PageHeader title="Queues" />
+      <PagedList
+        from={usePage<Page<QueueSummary>>('queues')}
+        label="Queues"
+        searchLabel="Search queues"
+        columns={columns}
+        rowKey={({ name }) => name}
+        empty={
+          <Empty title="No queues yet">
+            A queue appears when a program calls <code>await kafka.queue('mail')</code>.
+          </Empty>
+        }
+      />
+    </>
+  )
+}
+
+export function lacksWorkers({ workers, counts }: QueueSummary): boolean {
+  return workers === 0 && counts !== null && counts.waiting > 0
+}

@@ -1,0 +1,202 @@
+// The list of ACLs, and the dialogs that add and delete one.
+
+import { useState } from 'preact/hooks'
+import type { Acl, AclsPage } from '../../../src/api/security.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Input, Select } from '../../components/fields.tsx'
+import { Badge } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty, Notice } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { apiUrl, change } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
+import { visible } from '../../lib/visible.ts'
+
+const resourceTypes: Readonly<Record<Acl['resourceType'], string>> = {
+  topic: 'Topic',
+  group: 'Group',
+  cluster: 'Cluster',
+  transactionalId: 'Transactional id',
+  delegationToken: 'Delegation token',
+  user: 'User',
+}
+
+/** The operations that have a meaning for each type of resource. */
+const operations: Readonly<Record<Acl['resourceType'], readonly Acl['operation'][]>> = {
+  topic: [
+    'read',
+    'write',
+    'create',
+    'delete',
+    'alter',
+    'describe',
+    'describeConfigs',
+    'alterConfigs',
+    'all',
+  ],
+  group: ['read', 'delete', 'describe', 'describeConfigs', 'alterConfigs', 'all'],
+  cluster: [
+    'describe',
+    'create',
+    'alter',
+    'clusterAction',
+    'describeConfigs',
+    'alterConfigs',
+    'idempotentWrite',
+    'all',
+  ],
+  transactionalId: ['write', 'describe', 'twoPhaseCommit', 'all'],
+  delegationToken: ['describe', 'all'],
+  user: ['createTokens', 'describeTokens', 'all'],
+}
+
+/** As Kafka's tools spell it: `DescribeConfigs`. */
+function operationLabel(operation: string): string {
+  return operation.charAt(0).toUpperCase() + operation.slice(1)
+}
+
+function describe(acl: Acl): string {
+  const { principal, permission, operation, resourceType, resourceName, patternType, host } = acl
+  const resource = `${resourceType} ${patternType === 'prefixed' ? 'prefix ' : ''}${resourceName}`
+  const from = host === '*' ? '' : ` from ${host}`
+  return `${permission} ${principal} ${operationLabel(operation)} on ${resource}${from}`
+}
+
+const columns: readonly Column<Acl>[] = [
+  {
+    title: 'Principal',
+    sort: 'principal',
+    look: 'name',
+    cell: acl => <Plain text={acl.principal} maxLength={120} />,
+  },
+  {
+    title: 'Permission',
+    cell: ({ permission }) => (
+      <Badge tone={permission === 'allow' ? 'good' : 'bad'}>{permission}</Badge>
+    ),
+  },
+  { title: 'Operation', sort: 'operation', cell: ({ operation }) => operationLabel(operation) },
+  {
+    title: 'Resource type',
+    sort: 'resourceType',
+    look: 'nowrap',
+    cell: acl => resourceTypes[acl.resourceType],
+  },
+  {
+    title: 'Resource',
+    sort: 'resourceName',
+    look: 'name',
+    cell: ({ resourceName, patternType }) => (
+      <>
+        <Plain text={resourceName} maxLength={120} />{' '}
+        {patternType === 'prefixed' && <Badge tone="neutral">prefix</Badge>}
+      </>
+    ),
+  },
+  { title: 'Host', look: 'clip', cell: ({ host }) => <Plain text={host} /> },
+  {
+    title: 'Actions',
+    look: 'actions',
+    cell: acl => (
+      <ChangeButton
+        look="compact danger"
+        label={`Delete: ${visible(describe(acl))}`}
+        onClick={() => openDialog(<DeleteAclDialog acl={acl} />)}
+      >
+        Delete
+      </ChangeButton>
+    ),
+  },
+]
+
+export function AclsTab() {
+  const acls = usePage<AclsPage>('acls')
+  return (
+    <>
+      {acls.data?.isEnforced === false && (
+        <Notice tone="warn">
+          This cluster has no authorizer, so every client may do everything. Start it with users to
+          enforce ACLs.
+        </Notice>
+      )}
+      <PagedList
+        from={acls}
+        label="ACLs"
+        searchLabel="Search principals and resources"
+        columns={columns}
+        rowKey={acl => JSON.stringify(acl)}
+        empty={
+          <Empty title="No ACLs">
+            An ACL allows or denies a user an operation on a topic, a group or the cluster. Add one
+            with the button above.
+          </Empty>
+        }
+      />
+    </>
+  )
+}
+
+export function AclDialog() {
+  const [resourceType, setResourceType] = useState<Acl['resourceType']>('topic')
+  const isCluster = resourceType === 'cluster'
+  const add = async (form: FormData): Promise<string> => {
+    // The cluster's name and pattern are fixed, and their disabled fields are not in the form.
+    const fixed = { resourceName: 'kafka-cluster', patternType: 'literal', resourceType }
+    const acl = { ...fixed, ...Object.fromEntries(form), host: textOf(form, 'host') || '*' }
+    await change('POST', apiUrl('acls'), acl)
+    return 'Added the ACL'
+  }
+  return (
+    <Dialog title="Add ACL" action="Add" onSubmit={add}>
+      <Input label="Principal" name="principal" placeholder="User:alice" required />
+      <div class="fields">
+        <Select
+          label="Resource type"
+          options={resourceTypes}
+          value={resourceType}
+          onChange={setResourceType}
+        />
+        <Select
+          label="Pattern"
+          name="patternType"
+          options={{ literal: 'Exact name', prefixed: 'Prefix' }}
+          disabled={isCluster}
+        />
+      </div>
+      <Input
+        label="Resource name"
+        name="resourceName"
+        hint="The exact name * matches all."
+        required
+        disabled={isCluster}
+      />
+      <div class="fields">
+        <Select label="Permission" name="permission" options={{ allow: 'Allow', deny: 'Deny' }} />
+        <Select
+          key={resourceType}
+          label="Operation"
+          name="operation"
+          options={operations[resourceType].map(name => [name, operationLabel(name)] as const)}
+        />
+        <Input label="Client's IP address" name="host" placeholder="Any" />
+      </div>
+    </Dialog>
+  )
+}
+
+function DeleteAclDialog({ acl }: { acl: Acl }) {
+  const remove = async (): Promise<string> => {
+    await change('DELETE', apiUrl('acls'), acl)
+    return 'Deleted the ACL'
+  }
+  return (
+    <Dialog title="Delete ACL?" action="Delete" isDestructive onSubmit={remove}>
+      <p class="code mono">
+        <Plain text={describe(acl)} maxLength={1_000} />
+      </p>
+      <p>The change applies immediately, also to clients that are connected.</p>
+    </Dialog>
+  )
+}

@@ -1,0 +1,161 @@
+// The cluster's SCRAM users and its ACLs.
+
+import type { SetUserRequest, User, UsersPage } from '../../../src/api/security.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Input } from '../../components/fields.tsx'
+import { Badge, PageHeader, Tabs, tabOf } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { apiUrl, change } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
+import { href } from '../../lib/route.ts'
+import { useRoute } from '../../lib/router.ts'
+import { visible } from '../../lib/visible.ts'
+import { AclDialog, AclsTab } from './acls.tsx'
+
+const tabs = { users: 'Users', acls: 'ACLs' }
+
+export function SecurityScreen() {
+  const isUsers = tabOf(useRoute(), tabs) === 'users'
+  return (
+    <>
+      <PageHeader title="Users and ACLs">
+        <ChangeButton
+          look="primary"
+          icon="plus"
+          onClick={() => openDialog(isUsers ? <UserDialog /> : <AclDialog />)}
+        >
+          {isUsers ? 'Add user' : 'Add ACL'}
+        </ChangeButton>
+      </PageHeader>
+      <Tabs tabs={tabs} />
+      {isUsers ? <UsersTab /> : <AclsTab />}
+    </>
+  )
+}
+
+const columns: readonly Column<User>[] = [
+  {
+    title: 'Name',
+    sort: 'name',
+    look: 'name',
+    cell: ({ name }) => <Plain text={name} maxLength={120} />,
+  },
+  {
+    title: 'Mechanisms',
+    cell: ({ mechanisms }) => (
+      <span class="chips">
+        {mechanisms.map(mechanism => (
+          <Badge key={mechanism} tone="neutral">
+            {mechanism.toUpperCase()}
+          </Badge>
+        ))}
+      </span>
+    ),
+  },
+  {
+    title: 'Actions',
+    look: 'actions',
+    cell: ({ name }) => (
+      <>
+        <a
+          class="button compact"
+          href={href(['security'], { tab: 'acls', search: `User:${name}` })}
+        >
+          Show ACLs
+        </a>
+        <ChangeButton
+          look="compact"
+          label={`Change password of ${visible(name)}`}
+          onClick={() => openDialog(<UserDialog name={name} />)}
+        >
+          Change password
+        </ChangeButton>
+        <ChangeButton
+          look="compact danger"
+          label={`Delete ${visible(name)}`}
+          onClick={() => openDialog(<DeleteUserDialog name={name} />)}
+        >
+          Delete
+        </ChangeButton>
+      </>
+    ),
+  },
+]
+
+function UsersTab() {
+  return (
+    <PagedList
+      from={usePage<UsersPage>('users')}
+      label="Users"
+      searchLabel="Search users"
+      columns={columns}
+      rowKey={({ name }) => name}
+      empty={
+        <Empty title="No SCRAM users">
+          Add one with the button above. Clients log in with it on a listener that requires SASL.
+        </Empty>
+      }
+    />
+  )
+}
+
+/** With `name`, it changes that user's password. */
+function UserDialog({ name }: { name?: string }) {
+  const save = async (form: FormData): Promise<string> => {
+    const user: SetUserRequest = {
+      name: name ?? textOf(form, 'name'),
+      password: textOf(form, 'password'),
+    }
+    if (user.password !== textOf(form, 'repeated')) throw new Error('The passwords do not match.')
+    await change('PUT', apiUrl('users'), user)
+    return name === undefined ? `Saved user ${user.name}` : `Changed the password of ${name}`
+  }
+  const password = { type: 'password', autocomplete: 'new-password', required: true } as const
+  return (
+    <Dialog
+      title={name === undefined ? 'Add user' : 'Change password'}
+      action="Save"
+      onSubmit={save}
+    >
+      {name === undefined ? (
+        <Input
+          label="Name"
+          name="name"
+          required
+          hint="If this user exists, its password is replaced."
+        />
+      ) : (
+        <p>
+          Clients of{' '}
+          <strong>
+            <Plain text={name} />
+          </strong>{' '}
+          need the new password when they next connect.
+        </p>
+      )}
+      <Input label="Password" name="password" {...password} />
+      <Input label="Repeat the password" name="repeated" {...password} />
+    </Dialog>
+  )
+}
+
+function DeleteUserDialog({ name }: { name: string }) {
+  const remove = async (): Promise<string> => {
+    await change('DELETE', apiUrl('users', { name }))
+    return `Deleted user ${name}`
+  }
+  return (
+    <Dialog title="Delete user?" action="Delete" isDestructive onSubmit={remove}>
+      <p>
+        <strong>
+          <Plain text={name} />
+        </strong>{' '}
+        can no longer log in. The user's ACLs remain until you delete them.
+      </p>
+    </Dialog>
+  )
+}

@@ -1,0 +1,110 @@
+// A topic's configs, and the dialog that changes or resets one.
+
+import { useState } from 'preact/hooks'
+import type { AlterTopicRequest, Config, TopicConfigs } from '../../../src/api/topics.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Checkbox, Input } from '../../components/fields.tsx'
+import { Badge, Card } from '../../components/layout.tsx'
+import { NoMatches, SearchBox } from '../../components/paged-list.tsx'
+import { Loaded, Notice } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { apiUrl, change } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
+import { bytes, dash, duration } from '../../lib/format.ts'
+import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
+
+function columnsOf(topic: string): readonly Column<Config>[] {
+  return [
+    {
+      title: 'Name',
+      look: 'mono nowrap',
+      cell: ({ name }) => <Plain text={name} />,
+    },
+    { title: 'Value', look: 'name', cell: config => <Value config={config} /> },
+    {
+      title: 'Source',
+      look: 'muted nowrap',
+      cell: ({ source }) => (source === 'topic' ? <Badge tone="info">topic</Badge> : source),
+    },
+    {
+      title: 'Actions',
+      look: 'actions',
+      cell: config =>
+        !config.isReadOnly && (
+          <ChangeButton
+            look="compact"
+            label={`Edit ${config.name}`}
+            onClick={() => openDialog(<ConfigDialog topic={topic} config={config} />)}
+          >
+            Edit
+          </ChangeButton>
+        ),
+    },
+  ]
+}
+
+export function ConfigsTab({ topic }: { topic: string }) {
+  const search = useRoute().query.get('search')?.toLowerCase() ?? ''
+  return (
+    <Card>
+      <div class="toolbar">
+        <SearchBox label="Search configs" />
+      </div>
+      <Loaded from={useApi<TopicConfigs>(apiUrl(`topics/${topic}/configs`))}>
+        {({ configs }) => {
+          const rows = configs.filter(({ name }) => name.includes(search))
+          if (rows.length === 0) return <NoMatches />
+          return (
+            <Table label="Configs" columns={columnsOf(topic)} rows={rows} rowKey={c => c.name} />
+          )
+        }}
+      </Loaded>
+    </Card>
+  )
+}
+
+function Value({ config: { name, value, isSensitive } }: { config: Config }) {
+  if (value === null) return <span class="muted">{isSensitive ? 'hidden' : dash}</span>
+  const number = Number(value)
+  const format = name.endsWith('.ms') ? duration : name.endsWith('.bytes') ? bytes : undefined
+  const isWorthConverting = Number.isSafeInteger(number) && number >= 1000
+  return (
+    <>
+      <code>
+        <Plain text={value} />
+      </code>{' '}
+      {isWorthConverting && format && <span class="muted small nowrap">{format(number)}</span>}
+    </>
+  )
+}
+
+function ConfigDialog({ topic, config }: { topic: string; config: Config }) {
+  const { name, value, source, documentation } = config
+  const [isReset, setReset] = useState(false)
+  const save = async (form: FormData): Promise<string> => {
+    const body: AlterTopicRequest = { configs: { [name]: isReset ? null : textOf(form, 'value') } }
+    await change('PATCH', apiUrl(`topics/${topic}`), body)
+    return isReset ? `Reset ${name} to its default` : `Changed ${name}`
+  }
+  return (
+    <Dialog title={<Plain text={name} />} action="Save" onSubmit={save}>
+      {documentation && (
+        <p class="muted">
+          <Plain text={documentation} maxLength={1_500} />
+        </p>
+      )}
+      <Input label="Value" name="value" defaultValue={value ?? ''} disabled={isReset} />
+      {source === 'topic' && (
+        <Checkbox label="Reset to the cluster's default" checked={isReset} onChange={setReset} />
+      )}
+      {/^(retention\.|cleanup\.policy)/.test(name) && (
+        <Notice tone="warn">
+          Records that the new setting does not retain are deleted, and cannot be restored.
+        </Notice>
+      )}
+    </Dialog>
+  )
+}

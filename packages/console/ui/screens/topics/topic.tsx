@@ -1,0 +1,131 @@
+// The page of one topic: its messages, partitions, consumer groups and configs.
+
+import type { Partition, PartitionsPage, TopicDetail } from '../../../src/api/topics.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { openDialog } from '../../components/dialog.tsx'
+import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
+import { Badge, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Loaded } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { apiUrl } from '../../lib/api.ts'
+import { bytes, count } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
+import { GroupList } from '../groups/groups.tsx'
+import { MessagesTab } from '../messages/messages.tsx'
+import { ProduceDialog } from '../messages/produce.tsx'
+import { ConfigsTab } from './configs.tsx'
+import { AddPartitionsDialog, DeleteTopicDialog } from './topic-dialogs.tsx'
+import { TopicStatus } from './topics.tsx'
+
+const tabs = {
+  messages: 'Messages',
+  partitions: 'Partitions',
+  groups: 'Groups',
+  configs: 'Configs',
+}
+
+export function TopicScreen({ topic: name }: { topic: string }) {
+  const tab = tabOf(useRoute(), tabs)
+  const detail = useApi<TopicDetail>(apiUrl(`topics/${name}`))
+  return (
+    <>
+      <PageHeader title={name} parent="Topics">
+        {detail.data && <Actions topic={detail.data} />}
+      </PageHeader>
+      <Loaded from={detail}>
+        {topic => (
+          <>
+            <Stats>
+              <Stat label="Records">{count(topic.records)}</Stat>
+              <Stat label="Size">{bytes(topic.sizeBytes)}</Stat>
+              <Stat label="Partitions">{count(topic.partitions)}</Stat>
+              <Stat label="Replication factor">{topic.replicationFactor}</Stat>
+              <Stat label="Status">
+                <TopicStatus topic={topic} />
+              </Stat>
+            </Stats>
+            <ExplainPanel kind="topic" name={name} />
+            <Tabs tabs={tabs} />
+            {tab === 'messages' && <MessagesTab topic={topic} />}
+            {tab === 'partitions' && <PartitionsTab topic={topic} />}
+            {tab === 'groups' && <GroupList topic={name} />}
+            {tab === 'configs' && <ConfigsTab topic={name} />}
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Actions({ topic }: { topic: TopicDetail }) {
+  return (
+    <>
+      <ExplainButton kind="topic" />
+      <ChangeButton look="danger" onClick={() => openDialog(<DeleteTopicDialog topic={topic} />)}>
+        Delete
+      </ChangeButton>
+      <ChangeButton look="primary" onClick={() => openDialog(<ProduceDialog topic={topic} />)}>
+        Produce
+      </ChangeButton>
+    </>
+  )
+}
+
+function partitionColumns(topic: string): readonly Column<Partition>[] {
+  return [
+    {
+      title: 'Partition',
+      sort: 'partition',
+      cell: ({ partition }) => (
+        <a href={href(['topics', topic], { partition })} title="Show its messages">
+          {partition}
+        </a>
+      ),
+    },
+    { title: 'Leader', sort: 'leader', cell: p => p.leader ?? <Badge tone="bad">offline</Badge> },
+    {
+      title: 'Replicas',
+      cell: ({ replicas, isr }) => (
+        <span class="chips">
+          {replicas.map(id => (
+            <Badge key={id} tone={isr.includes(id) ? 'neutral' : 'warn'}>
+              {isr.includes(id) ? id : `${id} out of sync`}
+            </Badge>
+          ))}
+        </span>
+      ),
+    },
+    {
+      title: 'In sync (ISR)',
+      sort: 'inSync',
+      cell: p => `${p.isr.length} of ${p.replicas.length}`,
+    },
+    { title: 'Start offset', look: 'number', cell: p => count(p.startOffset) },
+    { title: 'End offset', look: 'number', cell: p => count(p.endOffset) },
+    { title: 'Size', look: 'number', cell: p => bytes(p.sizeBytes) },
+  ]
+}
+
+function PartitionsTab({ topic }: { topic: TopicDetail }) {
+  return (
+    <PagedList
+      from={usePage<PartitionsPage>(`topics/${topic.name}/partitions`)}
+      label="Partitions"
+      searchLabel="Search by partition number"
+      columns={partitionColumns(topic.name)}
+      rowKey={({ partition }) => `${partition}`}
+      empty={null}
+    >
+      <ChangeButton
+        look="push"
+        icon="plus"
+        onClick={() => openDialog(<AddPartitionsDialog topic={topic} />)}
+      >
+        Add partitions
+      </ChangeButton>
+    </PagedList>
+  )
+}

@@ -1,0 +1,74 @@
+// The list of topics.
+
+import type { Topic, TopicsPage } from '../../../src/api/topics.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { openDialog } from '../../components/dialog.tsx'
+import { Checkbox } from '../../components/fields.tsx'
+import { Badge, NameLink, PageHeader } from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { bytes, count } from '../../lib/format.ts'
+import { setQuery, useRoute } from '../../lib/router.ts'
+import { CreateTopicDialog } from './topic-dialogs.tsx'
+
+const columns: readonly Column<Topic>[] = [
+  {
+    title: 'Name',
+    sort: 'name',
+    look: 'name',
+    cell: ({ name, isInternal }) => (
+      <>
+        <NameLink to="topics" name={name} /> {isInternal && <Badge tone="neutral">internal</Badge>}
+      </>
+    ),
+  },
+  { title: 'Status', sort: 'underReplicated', cell: topic => <TopicStatus topic={topic} /> },
+  { title: 'Partitions', sort: 'partitions', look: 'number', cell: t => count(t.partitions) },
+  {
+    title: 'Replication factor',
+    sort: 'replicationFactor',
+    look: 'number',
+    cell: topic => topic.replicationFactor,
+  },
+  { title: 'Records', look: 'number', cell: topic => count(topic.records) },
+  { title: 'Size', look: 'number', cell: topic => bytes(topic.sizeBytes) },
+]
+
+export function TopicsScreen() {
+  const internal = useRoute().query.has('internal')
+  return (
+    <>
+      <PageHeader title="Topics">
+        <ChangeButton look="primary" icon="plus" onClick={() => openDialog(<CreateTopicDialog />)}>
+          Create topic
+        </ChangeButton>
+      </PageHeader>
+      <PagedList
+        from={usePage<TopicsPage>('topics', { internal })}
+        label="Topics"
+        searchLabel="Search topics"
+        columns={columns}
+        rowKey={topic => topic.name}
+        empty={
+          <Empty title="No topics yet">
+            Create one with the button above. If you expected some, your user may lack the ACL to
+            describe them.
+          </Empty>
+        }
+      >
+        <Checkbox
+          label="Show internal topics"
+          checked={internal}
+          onChange={checked => setQuery({ internal: checked, page: undefined })}
+        />
+      </PagedList>
+    </>
+  )
+}
+
+export function TopicStatus({ topic: { offline, underReplicated } }: { topic: Topic }) {
+  if (offline > 0) return <Badge tone="bad">{count(offline)} offline</Badge>
+  if (underReplicated === 0) return <Badge tone="good">in sync</Badge>
+  return <Badge tone="warn">{count(underReplicated)} under-replicated</Badge>
+}
