@@ -1,12 +1,11 @@
 // Share groups on three simulated brokers. The test plays the members over the wire, and the
 // partition leader through a persister of its own, so that it sees the stored state directly.
 
-import { present } from '@klamm/base'
+import { present, shardPartition } from '@klamm/base'
 import { type Admin, Kafka } from '@klamm/client'
 import { errorCodes, errorNameOf, FindCoordinator, ShareGroupHeartbeat } from '@klamm/protocol'
 import { SimWorld } from '@klamm/sim'
 import { beforeAll, expect, test } from 'vitest'
-import { shardPartition } from '../../packages/broker/src/coordinator/runtime/core/placement.ts'
 import { CoordinatorPersister } from '../../packages/broker/src/coordinator/share/coordinator-persister.ts'
 import { LogOffsets } from '../../packages/broker/src/coordinator/share/log-offsets.ts'
 import { StateClient } from '../../packages/broker/src/coordinator/share/state-client.ts'

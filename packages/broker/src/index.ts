@@ -2,7 +2,6 @@
 
 export { PooledCleaner } from './compaction/pooled-cleaner.ts'
 export { offsetsTopic } from './coordinator/group/group-config.ts'
-export { shardPartition } from './coordinator/runtime/core/placement.ts'
 export {
   type CheckOptions,
   checkDataDirectory,

@@ -1,6 +1,6 @@
+import { shardPartition } from '@klamm/base'
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { shardPartition } from '../coordinator/runtime/core/placement.ts'
 import { findCoordinator } from './find-coordinator.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { metadataOf } from './testing/metadata.ts'

@@ -3,6 +3,7 @@
 // types and throttle time, v3 flexible, v4 batched keys (KIP-699), v5 a transaction error
 // (KIP-890), v6 the share coordinator (KIP-932), whose keys are `group:topicId:partition`.
 
+import { shardPartition } from '@klamm/base'
 import {
   type ErrorName,
   errorCodes,
@@ -10,7 +11,6 @@ import {
   type FindCoordinatorRequest,
   type FindCoordinatorResponse,
 } from '@klamm/protocol'
-import { shardPartition } from '../coordinator/runtime/core/placement.ts'
 import { transactionsDisabledMessage } from '../coordinator/transaction/transaction-service.ts'
 import {
   noLeader,

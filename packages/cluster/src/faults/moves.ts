@@ -1,5 +1,6 @@
 // Moves the leadership of a partition, or the coordination of a group, to a given broker.
 
+import { shardPartition } from '@klamm/base'
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import { movePartitions } from '../moves/move-partitions.ts'
@@ -46,7 +47,7 @@ export async function moveLeader(
 export async function moveCoordinator(mover: Mover, groupId: string, to: number): Promise<void> {
   const { admin } = mover
   // Imported lazily, so that broker code is loaded only when needed.
-  const { shardPartition, offsetsTopic } = await import('@klamm/broker')
+  const { offsetsTopic } = await import('@klamm/broker')
   // Brokers create the offsets topic when a client first looks for a coordinator.
   await admin.describeGroups([groupId], { failures: 'return' })
   const [description] = await admin.describeTopics([offsetsTopic])

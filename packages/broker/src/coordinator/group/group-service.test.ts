@@ -1,7 +1,7 @@
+import { shardPartition } from '@klamm/base'
 import { KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { maxBytesPerGroup, maxGroupsBytes } from '../../limits.ts'
-import { shardPartition } from '../runtime/core/placement.ts'
 import { writeBatch } from '../runtime/testing/batch-writer.ts'
 import { ManualClock } from '../runtime/testing/manual-clock.ts'
 import { MemoryShardLog } from '../runtime/testing/memory-shard-log.ts'

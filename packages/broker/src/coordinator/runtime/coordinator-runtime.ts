@@ -1,13 +1,13 @@
 // Runs a state machine on each partition of an internal topic that this broker leads: starts and
 // resigns the shards, and routes each operation to the shard that owns its key.
 
+import { shardPartition } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { MetadataChanges, MetadataImage } from '../../metadata/index.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { loadInProgress, markerError, notCoordinator } from './coordinator-errors.ts'
 import type { Marker, ReplyTo } from './core/outcome.ts'
-import { shardPartition } from './core/placement.ts'
 import type { AnyOperation, Machine } from './core/shard.ts'
 import type { LoadPacer } from './load-pacer.ts'
 import { PartitionShardLog } from './partition-shard-log.ts'

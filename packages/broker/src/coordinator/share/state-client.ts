@@ -1,12 +1,12 @@
 // Sends ShareState requests to the share coordinator of a group, on this broker or another, and
 // retries while the coordinator is being created, moving or loading. Every request is idempotent.
 
+import { shardPartition } from '@klamm/base'
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
 import { type ErrorName, errorNameOf, KafkaError, ShareState } from '@klamm/protocol'
 import { type MetadataImage, noLeader, shareStateTopic } from '../../metadata/index.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
-import { shardPartition } from '../runtime/core/placement.ts'
 import { type StateReply, type StateRequest, stateActions } from './core/types.ts'
 
 export interface StateClientOptions {

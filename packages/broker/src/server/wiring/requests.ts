@@ -1,10 +1,10 @@
 // Constructs the request path: the services of the API handlers, authorization, the audit log and
 // the dispatcher.
 
+import { shardPartition } from '@klamm/base'
 import { AddPartitionsToTxn } from '@klamm/protocol'
 import { handlers } from '../../apis/index.ts'
 import type { BrokerServices } from '../../apis/services.ts'
-import { shardPartition } from '../../coordinator/runtime/core/placement.ts'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import { maxFetchSessionPartitions } from '../../limits.ts'

@@ -1,6 +1,6 @@
 // Maps a key to its shard. Clients and tools compute this too, so it must match Kafka exactly.
 
-import { assert } from '@klamm/base'
+import { assert } from './assert.ts'
 
 /** Java's `String.hashCode`: over UTF-16 units, in wrapping 32-bit arithmetic. */
 export function javaStringHashCode(text: string): number {

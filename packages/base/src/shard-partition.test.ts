@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { javaStringHashCode, shardPartition } from './placement.ts'
+import { javaStringHashCode, shardPartition } from './shard-partition.ts'
 
 // Hashes worked out with Java's definition, s[0]*31^(n-1) + ... + s[n-1] in 32 bits.
 const hashes = [
