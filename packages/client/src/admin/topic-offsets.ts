@@ -68,11 +68,14 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
         const body = requestFor(same, isolationLevel, deadline)
         const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
         const response = await core.brokers.request(brokerId, ListOffsets, body, sent)
+        const answers = new Map(
+          response.topics.flatMap(({ name, partitions }) =>
+            partitions.map(each => [`${name}-${each.partitionIndex}`, each] as const),
+          ),
+        )
         for (const query of same) {
           const { topic, partition } = query
-          const answer = response.topics
-            .find(({ name }) => name === topic)
-            ?.partitions.find(({ partitionIndex }) => partitionIndex === partition)
+          const answer = answers.get(`${topic}-${partition}`)
           if (answer === undefined) continue
           const { errorCode, offset, timestamp, leaderEpoch } = answer
           const error = errorOf(errorCode, null, nameOf(query), { topic, partition, brokerId })
