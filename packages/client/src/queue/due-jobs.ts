@@ -36,7 +36,11 @@ async function describeDueJobs(context: QueueContext): Promise<DueJobs[]> {
   return await Promise.all(partitions.map(at => describeOnLeader(context, at)))
 }
 
-function describeOnLeader({ core, name }: QueueContext, at: TopicPartition): Promise<DueJobs> {
+/** Works for any share group of a Klamm cluster. */
+export function describeOnLeader(
+  { core, name }: Pick<QueueContext, 'core' | 'name'>,
+  at: TopicPartition,
+): Promise<DueJobs & { readonly startOffset: number; readonly endOffset: number }> {
   return requestLeader(core, at, {}, async (brokerId, { remainingMs }) => {
     const { topicId } = await core.metadata.topic(at.topic)
     const body = { groupId: name, topics: [{ topicId, partitions: [at.partition] }] }
@@ -52,6 +56,8 @@ function describeOnLeader({ core, name }: QueueContext, at: TopicPartition): Pro
     }))
     return {
       at,
+      startOffset,
+      endOffset: state.endOffset,
       waiting,
       // A job that is being copied to the dead letter topic or the schedule topic has not arrived
       // there yet, so it counts as active.

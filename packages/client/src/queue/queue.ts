@@ -6,8 +6,8 @@ import type { ClientCore } from '../core.ts'
 import { invalid } from '../errors.ts'
 import type { RecordMetadata } from '../producer/messages.ts'
 import { Producer } from '../producer/producer.ts'
-import { countDeadLetters, DeadLetters } from './dead-letters.ts'
-import { countDueJobs, listDueJobs } from './due-jobs.ts'
+import { DeadLetters } from './dead-letters.ts'
+import { listDueJobs } from './due-jobs.ts'
 import { closedError, needsKlamm, shown } from './errors.ts'
 import { JobWatcher, type ReaderPositions } from './events/job-watcher.ts'
 import { JobCanceller } from './job-canceller.ts'
@@ -22,14 +22,9 @@ import {
   jobOptionNames,
   limitOf,
 } from './options.ts'
+import { countJobs } from './queue-inspector.ts'
 import { Payloads } from './records.ts'
-import {
-  countDelayed,
-  listDelayed,
-  listSchedulers,
-  schedulerMessage,
-  schedulerPrefix,
-} from './schedule.ts'
+import { listDelayed, listSchedulers, schedulerMessage, schedulerPrefix } from './schedule.ts'
 import { deleteQueue, type OpenedQueue, setUp } from './setup.ts'
 import { isKlammCluster, type QueueContext, readSettings } from './stored-queue.ts'
 import { checkQueueName, topicsOf } from './topics.ts'
@@ -217,12 +212,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    * counted twice.
    */
   async getJobCounts(): Promise<JobCounts> {
-    const context = this.#context
-    // Count the states in the order in which jobs usually pass through them, so that a job that
-    // changes state is counted twice rather than missed.
-    const delayed = context.isKlamm ? await countDelayed(context) : 0
-    const { backingOff, ...due } = await countDueJobs(context)
-    return { ...due, delayed: delayed + backingOff, dead: await countDeadLetters(context) }
+    return await countJobs(this.#context)
   }
 
   getSettings(): Promise<QueueSettings> {

@@ -5,9 +5,13 @@ import { Hono } from 'hono'
 import type { ChartEvent } from '../../api/overview.ts'
 import type { ConsoleEnv } from '../context.ts'
 import type { Settings } from '../options.ts'
+import { explainRoutes } from './explain.ts'
 import { faultRoutes } from './faults.ts'
+import { groupRoutes } from './groups.ts'
 import { messageRoutes } from './messages.ts'
+import { operationRoutes } from './operations.ts'
 import { overviewRoutes } from './overview.ts'
+import { queueRoutes } from './queues.ts'
 import { securityRoutes } from './security.ts'
 import { topicRoutes } from './topics.ts'
 
@@ -17,6 +21,10 @@ export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
     overviewRoutes(settings, faultEvents, log),
     topicRoutes,
     messageRoutes(log),
+    groupRoutes,
+    queueRoutes,
+    operationRoutes,
+    explainRoutes,
     securityRoutes,
     faultRoutes(settings, faultEvents, log),
   ]

@@ -1,0 +1,94 @@
+// Reads the state of a queue over connections that it does not own, for tools that show many
+// queues. It has no producer, and changes nothing.
+
+import type { ClientCore } from '../core.ts'
+import { KafkaError } from '../errors.ts'
+import { deadLetterFields } from './dead-letter-record.ts'
+import { countDeadLetters } from './dead-letters.ts'
+import { countDueJobs } from './due-jobs.ts'
+import { offsetAt, readPage } from './log-reader.ts'
+import { Payloads } from './records.ts'
+import { countDelayed, listDelayed } from './schedule.ts'
+import {
+  exists,
+  isKlammCluster,
+  notFound,
+  type QueueContext,
+  readSettings,
+  type TopicRole,
+  type TopicStates,
+  topicStates,
+} from './stored-queue.ts'
+import { checkQueueName, topicsOf } from './topics.ts'
+import type { DelayedJob, JobCounts, QueueSettings } from './types.ts'
+
+const noData = { serialize: () => '', deserialize: () => undefined }
+
+export async function countJobs(context: QueueContext): Promise<JobCounts> {
+  // Count the states in the order in which jobs usually pass through them, so that a job that
+  // changes state is counted twice rather than missed.
+  const delayed = context.isKlamm ? await countDelayed(context) : 0
+  const { backingOff, ...due } = await countDueJobs(context)
+  return { ...due, delayed: delayed + backingOff, dead: await countDeadLetters(context) }
+}
+
+export class QueueInspector {
+  readonly #context: QueueContext
+  readonly #states: TopicStates
+
+  /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if there is no such queue. */
+  static async open(core: ClientCore, name: string): Promise<QueueInspector> {
+    checkQueueName(name)
+    const address = { core, name, topics: topicsOf(name) }
+    const states = await topicStates(address)
+    if (states.normal === 'missing' || states.events === 'missing') throw notFound(name)
+    if (states.normal === 'denied') {
+      const message = `describing queue ${name}: the user may not describe the topic ${name}`
+      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
+    }
+    const isKlamm = await isKlammCluster(address)
+    return new QueueInspector({ ...address, isKlamm, openCore: () => core }, states)
+  }
+
+  private constructor(context: QueueContext, states: TopicStates) {
+    this.#context = context
+    this.#states = states
+  }
+
+  /** The names of those of these topics that exist. */
+  topics(...roles: readonly TopicRole[]): string[] {
+    return roles.filter(role => exists(this.#states[role])).map(role => this.#context.topics[role])
+  }
+
+  counts(): Promise<JobCounts> {
+    return countJobs(this.#context)
+  }
+
+  settings(): Promise<QueueSettings> {
+    return readSettings(this.#context)
+  }
+
+  /** Without their data. Blocked jobs come first, then those that are due soonest. */
+  async delayed(limit: number): Promise<DelayedJob<undefined>[]> {
+    const { isKlamm, name } = this.#context
+    return isKlamm
+      ? await listDelayed(this.#context, new Payloads('data', name, noData), limit)
+      : []
+  }
+
+  countDeadLetters(): Promise<number> {
+    return countDeadLetters(this.#context)
+  }
+
+  /** The end offset of the dead letter topic. */
+  deadLetterEnd(): Promise<number> {
+    const { core, topics } = this.#context
+    return offsetAt(core, { topic: topics.dead, partition: 0 }, 'latest')
+  }
+
+  async deadLetterAt(offset: number): Promise<{ id: string; error: string } | undefined> {
+    const { core, topics } = this.#context
+    const { records } = await readPage(core, { topic: topics.dead, partition: 0 }, offset, 0)
+    return records[0] && deadLetterFields(records[0])
+  }
+}

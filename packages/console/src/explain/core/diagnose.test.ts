@@ -1,0 +1,109 @@
+// Observations that test/simulation/explain.test.ts cannot provoke with Klamm and its own client.
+
+import { expect, test } from 'vitest'
+import { diagnose } from './diagnose.ts'
+import type { Observations, ObservedPartition, Progress } from './observations.ts'
+
+const member = { memberId: 'm', clientId: 'app', host: '10.0.0.1' }
+const seconds = Array.from({ length: 11 }, (_, second) => second)
+
+function partition(
+  index: number,
+  at: (second: number) => { high: number; position?: number } & Partial<Progress>,
+  fields: Partial<ObservedPartition> = {},
+): ObservedPartition {
+  const samples = seconds.map(second => {
+    const { high, position, ...rest } = at(second)
+    const progress =
+      position === undefined
+        ? undefined
+        : { position, lag: high - position, finished: position, ...rest }
+    return { logStart: 0, lastStable: high, high, progress }
+  })
+  return { topic: 't', partition: index, leaderId: 1, members: [member], samples, ...fields }
+}
+
+function group(type: 'classic' | 'share', fields: Partial<Observations>): Observations {
+  const samples = seconds.map(() => ({ state: 'Stable', epoch: undefined, members: [member] }))
+  return {
+    ...{ kind: 'group', name: 'g', windowMs: 10_000, nowMs: 1_000_000, queue: undefined },
+    ...{ partitions: [], replicas: [], fullDisks: [], quotas: [], unchecked: [] },
+    group: { type, samples },
+    ...fields,
+  }
+}
+
+test('a slow member that drains one partition before the next has no failing record', () => {
+  const partitions = [
+    partition(0, second => ({ high: 1_000, position: 10 * second })),
+    partition(1, () => ({ high: 1_000, position: 0 })),
+  ]
+  const { diagnosis } = diagnose(group('classic', { partitions }))
+  expect(diagnosis.code).toBe('catching_up')
+  expect(diagnosis.evidence.join()).toContain('In t-1 the committed offset stayed at 0')
+})
+
+test('a group that commits every 30 s gets a warning that asks for a longer window', () => {
+  const nextRecord = { offset: 0, timestamp: 1_000_000 - 25_000 }
+  const partitions = [
+    partition(0, second => ({ high: 150 + 10 * second, position: 0 }), { nextRecord }),
+  ]
+  expect(diagnose(group('classic', { partitions })).diagnosis).toMatchObject({
+    code: 'stalled',
+    severity: 'warning',
+    nextStep: expect.stringContaining('--window 60s'),
+  })
+})
+
+test('a group that has never committed is not called healthy', () => {
+  const partitions = [partition(0, () => ({ high: 5 }))]
+  expect(diagnose(group('classic', { partitions }))).toMatchObject({
+    diagnosis: { code: 'unknown' },
+    unchecked: [{ what: 'the lag in 1 partition' }],
+  })
+})
+
+test("on Apache Kafka, jitter between a share group's lag and the end offset is no progress", () => {
+  const at = (second: number) => {
+    const [high, lag] = [100 + 50 * second, 103 + 50 * second - (second % 3)]
+    return { high, position: 0, lag, finished: high - lag }
+  }
+  const { diagnosis } = diagnose(group('share', { partitions: [partition(0, at)] }))
+  expect(diagnosis).toMatchObject({ code: 'stalled', severity: 'warning' })
+})
+
+test.each([
+  ['its client id', [{ clientId: 'app' }], 'problem quota'],
+  ['the default client id', [{ clientId: null }], 'problem quota'],
+  ['a user, who may be another', [{ user: 'bob' }], 'warning quota'],
+  ['another client id', [{ clientId: 'other' }], 'ok catching_up'],
+  [
+    'the default, which its own overrides',
+    [{ clientId: null }, { clientId: 'app', bytesPerSecond: 1e9 }],
+    'ok catching_up',
+  ],
+])('a backlog that is read at the rate of the quota of %s', (_, entities, expected) => {
+  const at = (second: number) => ({ high: 1_000, position: 10 * second })
+  const partitions = [partition(0, at, { bytesPerRecord: 100 })]
+  const quotas = entities.map(each => ({
+    user: undefined,
+    clientId: undefined,
+    bytesPerSecond: 1_000,
+    ...each,
+  }))
+  const { severity, code } = diagnose(group('classic', { partitions, quotas })).diagnosis
+  expect(`${severity} ${code}`).toBe(expected)
+})
+
+test('a few records without a key in one partition are the work of a sticky partitioner', () => {
+  const topic = (perSecond: number): Observations => {
+    const keys = { records: 50, top: undefined }
+    const partitions = [
+      partition(0, second => ({ high: perSecond * second }), { keys }),
+      partition(1, () => ({ high: 0 })),
+    ]
+    return group('classic', { kind: 'topic', group: undefined, partitions })
+  }
+  expect(diagnose(topic(20)).diagnosis.code).toBe('healthy')
+  expect(diagnose(topic(2_000)).diagnosis.code).toBe('hot_partition')
+})

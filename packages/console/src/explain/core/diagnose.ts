@@ -1,0 +1,170 @@
+// Turns observations into one diagnosis: the most severe finding, and among equally severe ones
+// the likeliest cause of the others.
+
+import type { Explanation, Finding, FindingCode } from '../../api/explain.ts'
+import { consumed, lagOf, last, produced, sum } from './measures.ts'
+import {
+  isRebalancing,
+  longRebalance,
+  noMembers,
+  rebalanceLoop,
+  unassignedLag,
+} from './member-findings.ts'
+import type { Observations, UncheckedFact } from './observations.ts'
+import {
+  isOutOfRange,
+  offsetOutOfRange,
+  openTransaction,
+  waitsForTransaction,
+} from './offset-findings.ts'
+import { failingRecord, lagTrend, stalledMember } from './progress-findings.ts'
+import { hotPartitions, quotaReached } from './rate-findings.ts'
+import { diskFull, offlinePartitions, underMinIsr, underReplicated } from './replica-findings.ts'
+import { failingJobs, overdueJobs, rateLimit, stalledShareGroup } from './share-findings.ts'
+import { capitalized, counted, durationText, nounsOf, numberText, subjectText } from './text.ts'
+
+const severities: readonly Finding['severity'][] = ['problem', 'warning', 'unknown', 'ok']
+
+/** Causes come before their effects. */
+const codes: readonly FindingCode[] = [
+  'offline_partitions',
+  'disk_full',
+  'under_min_isr',
+  'offset_out_of_range',
+  'rebalance_loop',
+  'no_members',
+  'rebalancing',
+  'open_transaction',
+  'quota',
+  'failing_record',
+  'stalled',
+  'hot_partition',
+  'falling_behind',
+  'under_replicated',
+]
+
+export function diagnose(observed: Observations): Explanation {
+  const { kind, name, windowMs } = observed
+  const unchecked = [...observed.unchecked, ...uncommitted(observed)]
+  const membership = rebalanceLoop(observed) ?? noMembers(observed) ?? longRebalance(observed)
+  const found = [
+    offlinePartitions(observed),
+    diskFull(observed),
+    underMinIsr(observed),
+    underReplicated(observed),
+    offsetOutOfRange(observed),
+    openTransaction(observed),
+    overdueJobs(observed),
+    ...(membership === undefined ? throughputFindings(observed) : [membership]),
+  ].filter(finding => finding !== undefined)
+  if (
+    found.every(({ severity }) => severity === 'ok') &&
+    unchecked.some(each => each.isEssential)
+  ) {
+    found.push(unknown(observed))
+  }
+  const [diagnosis = healthy(observed, unchecked), ...others] = found.sort(
+    (a, b) =>
+      severities.indexOf(a.severity) - severities.indexOf(b.severity) ||
+      codes.indexOf(a.code) - codes.indexOf(b.code),
+  )
+  const facts = unchecked.map(({ what, reason }) => ({ what, reason }))
+  return { kind, name, windowMs: Math.round(windowMs), diagnosis, others, unchecked: facts }
+}
+
+/** A finding that explains a lack of progress replaces the findings that only describe it. */
+function throughputFindings(observed: Observations): (Finding | undefined)[] {
+  const { kind, group } = observed
+  if (kind === 'topic') return [quotaReached(observed), hotPartitions(observed)]
+  if (group === undefined) return []
+  const isShare = group.type === 'share'
+  const isManual = last(group.samples).members.length === 0
+  const explained = observed.partitions.filter(
+    each => waitsForTransaction(each) || (!isShare && isOutOfRange(each)),
+  )
+  const rest = without(observed, explained)
+  const limit = rateLimit(rest) ?? quotaReached(rest)
+  const isLimited = limit !== undefined && (limit.severity === 'problem' || kind === 'queue')
+  if (isShare) {
+    const failing = failingJobs(observed)
+    if (isLimited) return [failing, limit]
+    const stalled = stalledShareGroup(rest)
+    return [limit, failing ?? stalled, stalled === undefined ? lagTrend(rest) : undefined]
+  }
+  if (isLimited) return [limit]
+  // Partitions are unassigned while a rebalance lasts.
+  if (isManual || isRebalancing(last(group.samples))) return [lagTrend(rest), settling(rest)]
+  const assigned = without(
+    rest,
+    rest.partitions.filter(({ members }) => members.length === 0),
+  )
+  const stuck = [failingRecord(assigned), stalledMember(assigned)]
+  const isStuck = stuck.some(finding => finding !== undefined)
+  const slow = isStuck ? [] : [hotPartitions(assigned), lagTrend(assigned)]
+  return [limit, unassignedLag(rest), ...stuck, ...slow]
+}
+
+function without(observed: Observations, excluded: Observations['partitions']): Observations {
+  const set = new Set(excluded)
+  return { ...observed, partitions: observed.partitions.filter(each => !set.has(each)) }
+}
+
+/** A group that ends the window in a rebalance, and made no progress, cannot be judged yet. */
+function settling(observed: Observations): Finding | undefined {
+  const { group, partitions } = observed
+  if (group === undefined || !isRebalancing(last(group.samples))) return undefined
+  if (sum(partitions, consumed) > 0) return undefined
+  return {
+    code: 'rebalancing',
+    severity: 'unknown',
+    summary: `${capitalized(subjectText(observed))} is rebalancing.`,
+    evidence: [`Its state changed to ${last(group.samples).state} during the observation.`],
+    nextStep: 'Try again when the rebalance has finished.',
+  }
+}
+
+/** The partitions with records in which a consumer group's lag is unknown. */
+function uncommitted({ group, partitions }: Observations): UncheckedFact[] {
+  if (group === undefined || group.type === 'share') return []
+  const found = partitions.filter(({ samples }) => {
+    const { progress, logStart, high } = last(samples)
+    return progress === undefined && high > logStart
+  })
+  if (found.length === 0) return []
+  const what = `the lag in ${counted(found.length, 'partition')}`
+  const isEssential = partitions.every(({ samples }) => last(samples).progress === undefined)
+  return [{ what, reason: 'the group has not committed an offset there', isEssential }]
+}
+
+function unknown(observed: Observations): Finding {
+  return {
+    code: 'unknown',
+    severity: 'unknown',
+    summary: `No cause was found, but too little of ${subjectText(observed)} could be checked to call it healthy.`,
+    evidence: [],
+    nextStep:
+      'See what could not be checked. Grant the missing ACLs, or run `klamm cluster health` if brokers did not respond.',
+  }
+}
+
+function healthy(observed: Observations, unchecked: readonly UncheckedFact[]): Finding {
+  const { group, queue, partitions, windowMs, name } = observed
+  const { record, member } = nounsOf(observed)
+  const arrived = `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived`
+  const evidence =
+    group === undefined
+      ? [`${arrived} in ${counted(partitions.length, 'partition')}.`]
+      : [
+          `It has ${counted(last(group.samples).members.length, member)} and a lag of ${numberText(sum(partitions, lagOf))}.`,
+          `${arrived} and ${numberText(sum(partitions, consumed))} finished.`,
+        ]
+  const dead = queue?.dead ?? 0
+  const caveat = unchecked.length > 0 ? ', as far as it could be checked' : ''
+  return {
+    code: 'healthy',
+    severity: 'ok',
+    summary: `${capitalized(subjectText(observed))} is healthy${caveat}.`,
+    evidence: dead > 0 ? [...evidence, `It has ${counted(dead, 'older dead letter')}.`] : evidence,
+    nextStep: dead > 0 ? `\`klamm queue peek ${name} --state dead\` shows the dead letters.` : null,
+  }
+}

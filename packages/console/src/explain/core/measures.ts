@@ -1,0 +1,105 @@
+// Quantities that are derived from samples. The collector uses them too, to decide which
+// partitions to examine further.
+
+import { present } from '@klamm/base'
+import type { ObservedPartition, Progress } from './observations.ts'
+
+type Sampled = Pick<ObservedPartition, 'samples'>
+
+export function first<T>(items: readonly T[]): T {
+  return present(items[0], 'the list must not be empty')
+}
+
+export function last<T>(items: readonly T[]): T {
+  return present(items.at(-1), 'the list must not be empty')
+}
+
+export function sum<T>(items: readonly T[], of: (item: T) => number): number {
+  return items.reduce((total, item) => total + of(item), 0)
+}
+
+/** The number of consecutive pairs that `differ`. */
+export function changes<T>(items: readonly T[], differ: (before: T, after: T) => boolean): number {
+  return items.filter((item, i) => i > 0 && differ(items[i - 1] as T, item)).length
+}
+
+export function groupedBy<T, K>(items: readonly T[], keyOf: (item: T) => K): Map<K, T[]> {
+  const groups = new Map<K, T[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
+  }
+  return groups
+}
+
+export function progressOf({ samples }: Sampled): Progress[] {
+  return samples.flatMap(({ progress }) => progress ?? [])
+}
+
+/** Records written during the window, transaction markers included. */
+export function produced({ samples }: Sampled): number {
+  return Math.max(0, last(samples).high - first(samples).high)
+}
+
+/** Records that the group finished during the window. */
+export function consumed(partition: Sampled): number {
+  const progress = progressOf(partition)
+  return Math.max(0, (progress.at(-1)?.finished ?? 0) - (progress[0]?.finished ?? 0))
+}
+
+export function lagOf({ samples }: Sampled): number {
+  return last(samples).progress?.lag ?? 0
+}
+
+/** The records that were waiting for a consumer when the window began. */
+export function backlogOf({ samples }: Sampled): number {
+  const { progress } = first(samples)
+  return progress?.records?.waiting ?? progress?.lag ?? 0
+}
+
+/** Whether the group had lag at the start, and its position never moved. */
+export function isUnmoved({ samples }: Sampled): boolean {
+  const { progress } = first(samples)
+  if (progress === undefined || progress.lag === 0) return false
+  return samples.every(each => (each.progress ?? progress).position === progress.position)
+}
+
+/**
+ * Whether a record waited at the group's position for the whole window. Many clients commit the
+ * offset after the last record, which leaves the transaction marker behind it as lag.
+ */
+export function isStuck(partition: ObservedPartition): boolean {
+  if (!isUnmoved(partition) || partition.nextRecord === null) return false
+  return partition.nextRecord !== undefined || backlogOf(partition) > 1
+}
+
+/**
+ * Whether records that were waiting at the start were still waiting at the end. Unlike a
+ * comparison of two lags, this does not depend on when the consumer last committed.
+ */
+export function isBehind(partition: ObservedPartition): boolean {
+  if (partition.nextRecord === null) return false
+  return consumed(partition) < backlogOf(partition) && lagOf(partition) > 1
+}
+
+/** Whether one transaction held the last stable offset for the whole window. */
+export function isHeld({ samples }: Sampled): boolean {
+  const { lastStable, high } = first(samples)
+  return lastStable < high && last(samples).lastStable === lastStable
+}
+
+/** A partition is hot if it receives this many times the average of the other partitions. */
+const hotFactor = 4
+
+/** Fewer records in the window are not a load, however they are spread. */
+const minHotRecords = 100
+
+/** The partition of a topic that received most records throughout the window, if there is one. */
+export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | undefined {
+  const [top, ...others] = ofTopic.toSorted((a, b) => produced(b) - produced(a))
+  if (top === undefined || others.length === 0 || produced(top) < minHotRecords) return undefined
+  if (produced(top) * others.length < hotFactor * sum(others, produced)) return undefined
+  // A single large batch also goes to one partition.
+  const growths = changes(top.samples, (before, after) => after.high > before.high)
+  return growths >= Math.max(3, (top.samples.length - 1) / 2) ? top : undefined
+}

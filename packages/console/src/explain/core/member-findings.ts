@@ -1,0 +1,122 @@
+// Findings about the members of a group: there are none, or they do not finish rebalancing.
+
+import type { Finding } from '../../api/explain.ts'
+import { changes, consumed, isStuck, lagOf, last, produced, sum } from './measures.ts'
+import type { GroupSample, Member, Observations } from './observations.ts'
+import { stuckText } from './progress-findings.ts'
+import {
+  capitalized,
+  counted,
+  durationText,
+  listed,
+  memberText,
+  nounsOf,
+  sentences,
+  shellWord,
+  subjectText,
+} from './text.ts'
+
+const rebalancingStates = ['PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling']
+
+/** A restart of one member causes two rebalances. */
+const minLoopRebalances = 3
+
+export function noMembers(observed: Observations): Finding | undefined {
+  const { group, partitions, windowMs, kind } = observed
+  if (group === undefined || last(group.samples).members.length > 0) return undefined
+  const wasEmpty = group.samples.every(({ members }) => members.length === 0)
+  // Consumers that assign their own partitions commit offsets without being members.
+  if (wasEmpty && sum(partitions, consumed) > 0) return undefined
+  const { record, member } = nounsOf(observed)
+  const lag = sum(partitions, each => (each.nextRecord === null ? produced(each) : lagOf(each)))
+  const subject = capitalized(subjectText(observed))
+  return {
+    code: 'no_members',
+    severity: lag > 0 ? 'problem' : 'warning',
+    summary: `${subject} has no ${member}s${lag > 0 ? `, and ${counted(lag, record)} to process` : ''}.`,
+    evidence: [
+      wasEmpty
+        ? `No ${member} was connected and no ${record} was finished in ${durationText(windowMs)}.`
+        : `The last ${member} left within the last ${durationText(windowMs)}.`,
+    ],
+    nextStep:
+      kind === 'queue'
+        ? 'Start a worker. If one is running, its `error` event says why it cannot join.'
+        : 'Start a consumer. If one is running, check its group id, and its log for the reason why it cannot join.',
+  }
+}
+
+/** The lag in topics that the group has offsets in, but no longer reads. */
+export function unassignedLag(observed: Observations): Finding | undefined {
+  const { group, partitions } = observed
+  if (group === undefined || group.type === 'share') return undefined
+  const { members, state } = last(group.samples)
+  if (members.length === 0 || state !== 'Stable') return undefined
+  const left = partitions.filter(each => each.members.length === 0 && isStuck(each))
+  if (left.length === 0) return undefined
+  const topics = listed([...new Set(left.map(({ topic }) => topic))])
+  return {
+    code: 'no_members',
+    severity: 'warning',
+    summary: `No member of ${subjectText(observed)} reads ${counted(left.length, 'partition')} of ${topics}, where the group has lag.`,
+    evidence: sentences(left, each => stuckText(each, observed)),
+    nextStep:
+      'Subscribe a consumer of the group to the topic. If the group is not meant to read it any more, the lag is harmless.',
+  }
+}
+
+export function rebalanceLoop(observed: Observations): Finding | undefined {
+  const { group, windowMs, partitions } = observed
+  // The members of a share group keep working while others join and leave.
+  if (group === undefined || group.type === 'share') return undefined
+  const { samples } = group
+  const departures = changes(samples, (before, after) => departed(before, after).length > 0)
+  const rebalances = changes(samples, startsRebalance)
+  const arrivals = changes(samples, (before, after) => departed(after, before).length > 0)
+  // Members that only join, or only leave, are a deployment that is being scaled.
+  const isChurning = Math.min(departures, arrivals) >= 2 || departures + arrivals === 0
+  if (rebalances < minLoopRebalances || !isChurning) return undefined
+  const left = samples.flatMap((after, i) => departed(samples[i - 1] ?? after, after))
+  const stuck = partitions.filter(isStuck)
+  return {
+    code: 'rebalance_loop',
+    severity: 'problem',
+    summary: `${capitalized(subjectText(observed))} keeps rebalancing: at least ${rebalances} times in ${durationText(windowMs)}.`,
+    evidence: [
+      left.length > 0
+        ? `${counted(left.length, 'member')} left: ${listed([...new Set(left.map(memberText))])}.`
+        : 'No member left, so members are rejoining or their subscriptions keep changing.',
+      ...sentences(stuck, each => stuckText(each, observed)),
+    ],
+    nextStep:
+      'Unless you are restarting the consumers, read their logs for crashes and timeouts. A member is removed if it blocks for longer than `session.timeout.ms` or `max.poll.interval.ms`. If it always stops at the same offset, that record is the likely cause.',
+  }
+}
+
+export function longRebalance(observed: Observations): Finding | undefined {
+  const { group, windowMs, name } = observed
+  if (group === undefined || !group.samples.every(isRebalancing)) return undefined
+  const { state, members } = last(group.samples)
+  return {
+    code: 'rebalancing',
+    severity: 'warning',
+    summary: `${capitalized(subjectText(observed))} was rebalancing for all of ${durationText(windowMs)}.`,
+    evidence: [`Its state is ${state}, with ${listed([...new Set(members.map(memberText))])}.`],
+    nextStep: `A rebalance waits for a member that has crashed until its session times out, and for a busy one until its handlers return. Find that member with \`klamm group describe ${shellWord(name)}\`.`,
+  }
+}
+
+export function isRebalancing({ state }: GroupSample): boolean {
+  return rebalancingStates.includes(state)
+}
+
+/** Classic groups do not report their generation, so this misses short rebalances. */
+function startsRebalance(before: GroupSample, after: GroupSample): boolean {
+  if (before.epoch !== after.epoch || before.members.length !== after.members.length) return true
+  return departed(before, after).length > 0 || (isRebalancing(after) && !isRebalancing(before))
+}
+
+function departed(before: GroupSample, after: GroupSample): Member[] {
+  const remaining = new Set(after.members.map(({ memberId }) => memberId))
+  return before.members.filter(({ memberId }) => !remaining.has(memberId))
+}

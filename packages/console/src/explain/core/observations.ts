@@ -1,0 +1,149 @@
+// The facts that the collector observes, from which `diagnose` derives its findings.
+
+import type { ExplainKind, Unchecked } from '../../api/explain.ts'
+
+export interface Observations {
+  readonly kind: ExplainKind
+  readonly name: string
+  /** The time between the first and the last sample. */
+  readonly windowMs: number
+  /** The wall-clock time after the last sample. */
+  readonly nowMs: number
+  /** Undefined for a topic, and for a group that could not be described. */
+  readonly group: ObservedGroup | undefined
+  readonly queue: ObservedQueue | undefined
+  /** The partitions for which at least two samples exist. */
+  readonly partitions: readonly ObservedPartition[]
+  /** Includes the partitions that the subject depends on, such as one of `__consumer_offsets`. */
+  readonly replicas: readonly ReplicaState[]
+  readonly fullDisks: readonly FullDisk[]
+  readonly quotas: readonly Quota[]
+  readonly unchecked: readonly UncheckedFact[]
+}
+
+export interface UncheckedFact extends Unchecked {
+  /** Without this fact, the subject cannot be called healthy. */
+  readonly isEssential: boolean
+}
+
+export interface ObservedGroup {
+  readonly type: 'classic' | 'consumer' | 'share'
+  /** At least one, oldest first. */
+  readonly samples: readonly GroupSample[]
+}
+
+export interface GroupSample {
+  readonly state: string
+  /** Undefined for a classic group, whose generation brokers do not report. */
+  readonly epoch: number | undefined
+  readonly members: readonly Member[]
+}
+
+export interface Member {
+  readonly memberId: string
+  readonly clientId: string
+  readonly host: string
+}
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+export interface ObservedPartition extends TopicPartition {
+  /** Oldest first. */
+  readonly samples: readonly PartitionSample[]
+  readonly leaderId: number | undefined
+  /** The members that it is assigned to in the last sample. */
+  readonly members: readonly Member[]
+  /** The average stored size of a record. */
+  readonly bytesPerRecord?: number | undefined
+  /**
+   * The first committed record at or after a position that did not move. Null if only transaction
+   * markers and aborted records lie before the last stable offset; undefined if it was not read.
+   */
+  readonly nextRecord?: { readonly offset: number; readonly timestamp: number } | null | undefined
+  /** The transaction that holds the last stable offset, if it was looked up. */
+  readonly transaction?: Transaction | undefined
+  /** Set for a partition that received most records, if they were read. */
+  readonly keys?: KeySample | undefined
+}
+
+export interface PartitionSample {
+  readonly logStart: number
+  readonly lastStable: number
+  /** The high watermark. */
+  readonly high: number
+  /** Undefined for a topic, and where the group has no offset. */
+  readonly progress?: Progress | undefined
+}
+
+export interface Progress {
+  /** The committed offset, or a share group's start offset. */
+  readonly position: number
+  readonly lag: number
+  /** The offset up to which the group may read, minus the lag: it counts finished records. */
+  readonly finished: number
+  /** The states of a share group's unfinished records, which only Klamm reports. */
+  readonly records?: ShareRecords | undefined
+}
+
+export interface ShareRecords {
+  readonly waiting: number
+  readonly active: number
+  readonly backingOff: number
+}
+
+export interface Transaction {
+  readonly producerId: number
+  /** Undefined if no coordinator lists the producer for this user. */
+  readonly coordinated?:
+    | { readonly transactionalId: string; readonly startMs: number; readonly timeoutMs: number }
+    | undefined
+}
+
+export interface KeySample {
+  readonly records: number
+  /** The most frequent key, shortened; undefined if no record has a key. */
+  readonly top: { readonly key: string; readonly records: number } | undefined
+}
+
+export interface ReplicaState extends TopicPartition {
+  /** -1 if there is no leader. */
+  readonly leaderId: number
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+  /** `min.insync.replicas`; undefined if the config could not be read. */
+  readonly minIsr?: number | undefined
+}
+
+export interface FullDisk {
+  readonly brokerId: number
+  readonly usableBytes: number
+}
+
+/** In an entity, null stands for the default, and undefined for any user or client id. */
+export interface Quota {
+  readonly user: string | null | undefined
+  readonly clientId: string | null | undefined
+  /** `producer_byte_rate` for a topic, otherwise `consumer_byte_rate`. */
+  readonly bytesPerSecond: number
+}
+
+export interface ObservedQueue {
+  readonly limiter: { readonly max: number; readonly duration: number } | undefined
+  readonly isOrdered: boolean
+  /** The dead letters that were neither redriven nor removed. */
+  readonly dead: number | undefined
+  /** The dead letters that were written during the window, and the last of them. */
+  readonly newlyDead: number
+  readonly lastDead?: { readonly id: string; readonly error: string } | undefined
+  /** The delayed jobs that are due first. */
+  readonly delayed: readonly DelayedJob[]
+}
+
+export interface DelayedJob {
+  readonly id: string
+  readonly attemptsMade: number
+  readonly runAt: number
+}

@@ -1,0 +1,114 @@
+// Findings about offsets: a position outside the log, and a last stable offset that does not move.
+
+import type { Finding } from '../../api/explain.ts'
+import { first, isHeld, isUnmoved, last, sum } from './measures.ts'
+import type { Observations, ObservedPartition } from './observations.ts'
+import {
+  capitalized,
+  counted,
+  durationText,
+  nounsOf,
+  partitionText,
+  sentences,
+  shellWord,
+  subjectText,
+} from './text.ts'
+
+/** A transaction that was open for less than this is probably about to commit. */
+const longTransactionMs = 10_000
+
+export function offsetOutOfRange(observed: Observations): Finding | undefined {
+  // Brokers move the start offset of a share group into the log.
+  if (observed.group === undefined || observed.group.type === 'share') return undefined
+  const below = observed.partitions.filter(each => deletedUnread(each) > 0)
+  const found = below.length > 0 ? below : observed.partitions.filter(isBeyondEnd)
+  if (found.length === 0) return undefined
+  const subject = capitalized(subjectText(observed))
+  const seek = `klamm group seek ${shellWord(observed.name)} -t ${first(found).topic} --to start`
+  const reset = `A consumer restarts where its \`auto.offset.reset\` says, and with \`latest\` it skips all remaining records. To read them, stop the consumers and run \`${seek}\`.`
+  return {
+    code: 'offset_out_of_range',
+    severity: 'problem',
+    summary:
+      below.length > 0
+        ? `${subject} is below the log start offset: up to ${counted(sum(below, deletedUnread), 'record')} that it had not committed no longer exist.`
+        : `${subject} has committed offsets beyond the end of the log, which was probably truncated or re-created.`,
+    evidence: sentences(found, each => {
+      const { progress, logStart, high } = last(each.samples)
+      return `In ${partitionText(each)} the committed offset is ${progress?.position}, but the log starts at ${logStart} and ends at ${high}.`
+    }),
+    nextStep: below.length > 0 ? `${reset} Raise \`retention.ms\` to prevent a repeat.` : reset,
+  }
+}
+
+export function isOutOfRange(partition: ObservedPartition): boolean {
+  return deletedUnread(partition) > 0 || isBeyondEnd(partition)
+}
+
+function deletedUnread({ samples }: ObservedPartition): number {
+  const { progress, logStart } = last(samples)
+  return progress === undefined ? 0 : Math.max(0, logStart - progress.position)
+}
+
+/** A sample reads the position after the end offset, so this needs the end of a later sample. */
+function isBeyondEnd({ samples }: ObservedPartition): boolean {
+  const { high } = last(samples)
+  return samples.every(({ progress }) => progress !== undefined && progress.position > high)
+}
+
+export function openTransaction(observed: Observations): Finding | undefined {
+  const { kind, partitions, windowMs, nowMs } = observed
+  const held = partitions.filter(kind === 'topic' ? isHeld : waitsForTransaction)
+  if (held.length === 0) return undefined
+  const ageOf = ({ transaction }: ObservedPartition): number =>
+    Math.max(windowMs, nowMs - (transaction?.coordinated?.startMs ?? nowMs))
+  const oldestFirst = held.toSorted((a, b) => ageOf(b) - ageOf(a))
+  const oldest = first(oldestFirst)
+  const hidden = sum(held, ({ samples }) => last(samples).high - last(samples).lastStable)
+  const readers = kind === 'topic' ? '`read_committed` consumers' : subjectText(observed)
+  const isAssumed = kind !== 'topic' && last(oldest.samples).progress?.records === undefined
+  const assumption =
+    "The group's position is at the last stable offset, where `read_committed` consumers wait."
+  return {
+    code: 'open_transaction',
+    severity: ageOf(oldest) >= longTransactionMs ? 'problem' : 'warning',
+    summary: `An open transaction holds the last stable offset, which keeps ${counted(hidden, nounsOf(observed).record)} from ${readers}.`,
+    evidence: [
+      ...sentences(oldestFirst, each => heldText(each, ageOf(each))),
+      ...(isAssumed ? [assumption] : []),
+    ],
+    nextStep: endTransaction(oldest),
+  }
+}
+
+/** Whether the group has received every record before a held last stable offset, and no other. */
+export function waitsForTransaction(partition: ObservedPartition): boolean {
+  const { progress, lastStable } = last(partition.samples)
+  if (progress === undefined || !isHeld(partition)) return false
+  const { position, records, finished, lag } = progress
+  if (records !== undefined) return records.waiting === 0 && finished + lag === lastStable
+  if (position === lastStable) return true
+  if (position > lastStable || !isUnmoved(partition)) return false
+  const { nextRecord } = partition
+  return nextRecord === null || (nextRecord === undefined && position === lastStable - 1)
+}
+
+function heldText(partition: ObservedPartition, ageMs: number): string {
+  const { lastStable, high } = last(partition.samples)
+  const offsets = `In ${partitionText(partition)} the last stable offset stayed at ${lastStable}, and the high watermark is ${high}.`
+  const { transaction } = partition
+  if (transaction === undefined) return offsets
+  const { producerId, coordinated } = transaction
+  if (coordinated === undefined) {
+    return `${offsets} The transaction belongs to producer id ${producerId}, which no coordinator lists: it is hanging, or you may not describe its transactional id.`
+  }
+  return `${offsets} The transaction of ${coordinated.transactionalId} has been open for ${durationText(ageMs)}; its timeout is ${durationText(coordinated.timeoutMs)}.`
+}
+
+function endTransaction({ topic, transaction }: ObservedPartition): string {
+  const id = transaction?.coordinated?.transactionalId
+  if (id === undefined) {
+    return `Find the transaction with \`klamm txn ls --state Ongoing\` or \`klamm txn ls --hanging -t ${topic}\`, and end it with \`klamm txn abort\`.`
+  }
+  return `Make the producer commit or abort, or wait for the timeout. \`klamm txn abort ${shellWord(id)} --yes\` aborts the transaction now and fences the producer.`
+}

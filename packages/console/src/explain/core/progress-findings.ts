@@ -1,0 +1,165 @@
+// Findings about the progress of a consumer group whose members are connected, and about the
+// trend of any group's lag.
+
+import type { Finding } from '../../api/explain.ts'
+import {
+  changes,
+  consumed,
+  first,
+  groupedBy,
+  isBehind,
+  isStuck,
+  lagOf,
+  last,
+  produced,
+  progressOf,
+  sum,
+} from './measures.ts'
+import type { Observations, ObservedPartition } from './observations.ts'
+import { quotaNotes } from './rate-findings.ts'
+import {
+  capitalized,
+  counted,
+  durationText,
+  memberText,
+  nounsOf,
+  numberText,
+  partitionText,
+  sentences,
+  subjectText,
+} from './text.ts'
+
+/** Twice the longest common commit interval, which is the 30 s of Kafka Streams. */
+const overdueMs = 60_000
+
+/** A partition is stuck, although its member keeps up with other partitions. */
+export function failingRecord(observed: Observations): Finding | undefined {
+  const found = byMember(observed).flatMap(own => (keepsUp(own) ? own.filter(isStuck) : []))
+  if (found.length === 0) return undefined
+  const stuck = first(found)
+  return {
+    code: 'failing_record',
+    severity: 'problem',
+    summary: `${capitalized(subjectText(observed))} does not get past offset ${offsetOf(stuck)} of ${partitionText(stuck)}: that record, or one soon after it, probably keeps failing.`,
+    evidence: [
+      ...sentences(found, each => stuckText(each, observed)),
+      'Meanwhile the same member kept up with its other partitions.',
+    ],
+    nextStep: `Look for the error in the log of ${memberText(first(stuck.members))}; a handler that hangs and a paused partition have the same effect. ${showRecord(stuck)}`,
+  }
+}
+
+/** A member with a backlog commits nothing, in any of its partitions. */
+export function stalledMember(observed: Observations): Finding | undefined {
+  const found = byMember(observed)
+    .filter(own => !keepsUp(own) && !own.some(each => isBehind(each) && consumed(each) > 0))
+    .flatMap(own => own.filter(isStuck))
+    .sort((a, b) => ageMs(b, observed) - ageMs(a, observed))
+  if (found.length === 0) return undefined
+  const stuck = first(found)
+  const isOverdue = ageMs(stuck, observed) >= overdueMs || observed.windowMs >= overdueMs
+  const interval = isOverdue
+    ? ''
+    : 'Clients commit every 5 to 30 s, so first observe for longer, with `--window 60s`. '
+  return {
+    code: 'stalled',
+    severity: isOverdue ? 'problem' : 'warning',
+    summary: `${capitalized(subjectText(observed))} committed nothing in ${counted(found.length, 'partition')} for ${durationText(observed.windowMs)}, although records are waiting.`,
+    evidence: [
+      ...sentences(found, each => stuckText(each, observed)),
+      ...quotaNotes(observed, found),
+    ],
+    nextStep: `${interval}Look in the log of ${memberText(first(stuck.members))} for a record that keeps failing, a handler that hangs, a crash, or commits that fail. ${showRecord(stuck)}`,
+  }
+}
+
+/** Records that were waiting at the start are still waiting, although the group makes progress. */
+export function lagTrend(observed: Observations): Finding | undefined {
+  const { partitions, windowMs } = observed
+  const behind = partitions.filter(isBehind)
+  if (behind.length === 0 || sum(partitions, consumed) === 0) return undefined
+  const [earlier, later] = [
+    sum(behind, each => troughs(each)[0]),
+    sum(behind, each => troughs(each)[1]),
+  ]
+  const { record } = nounsOf(observed)
+  const subject = capitalized(subjectText(observed))
+  const lag = counted(sum(partitions, lagOf), record)
+  const evidence = [
+    `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived and ${numberText(sum(partitions, consumed))} finished.`,
+    `Where there is a backlog (${counted(behind.length, 'partition')}), the lowest lag was ${numberText(earlier)} in the first half of that time, and ${numberText(later)} in the second.`,
+    ...(observed.group?.type === 'share'
+      ? []
+      : sentences(behind.filter(isStuck), each => stuckText(each, observed))),
+  ]
+  if (later <= earlier) {
+    const trend = later < earlier ? 'is catching up' : 'its lag is not growing'
+    const summary = `${subject} is ${lag} behind, and ${trend}.`
+    return { code: 'catching_up', severity: 'ok', summary, evidence, nextStep: null }
+  }
+  return {
+    code: 'falling_behind',
+    severity: 'problem',
+    summary: `${subject} is slower than its producers: it is ${lag} behind, and its lag is growing.`,
+    evidence,
+    nextStep: addCapacity(observed),
+  }
+}
+
+export function stuckText(partition: ObservedPartition, observed: Observations): string {
+  const position = last(partition.samples).progress?.position
+  const age = ageMs(partition, observed)
+  const next = age > 0 ? `; the next record's timestamp is ${durationText(age)} old` : ''
+  return `In ${partitionText(partition)} the committed offset stayed at ${position}, with a lag of ${numberText(lagOf(partition))}${next}.`
+}
+
+/** The lowest lag in each half of the window. Lag rises between commits, so these compare best. */
+function troughs(partition: ObservedPartition): [number, number] {
+  const lags = progressOf(partition).map(({ lag }) => lag)
+  const half = Math.ceil(lags.length / 2)
+  return [Math.min(...lags.slice(0, half)), Math.min(...lags.slice(-half))]
+}
+
+function addCapacity({ kind, group, queue, partitions }: Observations): string {
+  if (kind === 'queue') {
+    const keys = queue?.isOrdered
+      ? ' The queue is ordered, so jobs with one key still run one at a time.'
+      : ''
+    return `Add workers, raise their \`concurrency\`, or make the handler faster.${keys}`
+  }
+  const members = group === undefined ? 0 : last(group.samples).members.length
+  if (group?.type === 'share' || members < partitions.length) {
+    return 'Add consumers, or make the handler faster.'
+  }
+  return `Make the handler faster, or add partitions and consumers: the group has ${counted(members, 'member')} for ${counted(partitions.length, 'partition')}, so more consumers would be idle.`
+}
+
+function byMember({ partitions }: Observations): ObservedPartition[][] {
+  const assigned = partitions.filter(({ members }) => members.length > 0)
+  return [...groupedBy(assigned, ({ members }) => first(members).memberId).values()]
+}
+
+/**
+ * Whether a member committed repeatedly, and has no backlog where it did. A member that is merely
+ * slow may work through one partition's backlog before it turns to the next.
+ */
+function keepsUp(own: readonly ObservedPartition[]): boolean {
+  const moving = own.filter(each => consumed(each) > 0)
+  const commits = (partition: ObservedPartition): number =>
+    changes(progressOf(partition), (before, after) => after.position > before.position)
+  return moving.some(each => commits(each) >= 2) && !moving.some(isBehind)
+}
+
+/** 0 if unknown. */
+function ageMs({ nextRecord }: ObservedPartition, { nowMs }: Observations): number {
+  return nextRecord && nextRecord.timestamp > 0 ? Math.max(0, nowMs - nextRecord.timestamp) : 0
+}
+
+function offsetOf({ nextRecord, samples }: ObservedPartition): number | undefined {
+  return nextRecord?.offset ?? last(samples).progress?.position
+}
+
+function showRecord(stuck: ObservedPartition): string {
+  const place = `${stuck.topic} --partition ${stuck.partition} --offset ${offsetOf(stuck)}`
+  return `\`klamm consume ${place} --count 1\` prints the record.`
+}

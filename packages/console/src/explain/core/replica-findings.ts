@@ -1,0 +1,108 @@
+// Findings about the brokers that store the subject's partitions: leaders, replicas and disks.
+
+import type { Finding } from '../../api/explain.ts'
+import type { Observations, ReplicaState } from './observations.ts'
+import {
+  brokersText,
+  counted,
+  listed,
+  numberText,
+  partitionText,
+  sentences,
+  subjectText,
+} from './text.ts'
+
+export function offlinePartitions(observed: Observations): Finding | undefined {
+  const offline = observed.replicas.filter(({ leaderId }) => leaderId < 0)
+  if (offline.length === 0) return undefined
+  const brokers = brokersText(offline.flatMap(({ replicas }) => replicas))
+  return {
+    code: 'offline_partitions',
+    severity: 'problem',
+    summary: `There is no leader for ${partitionsOf(offline, observed)}, so clients can neither read nor write there.`,
+    evidence: sentences(
+      offline,
+      each =>
+        `${partitionText(each)} is offline; its replicas are on ${brokersText(each.replicas)}.`,
+    ),
+    nextStep: `Check ${brokers} with \`klamm cluster health\`, and start any that is stopped.`,
+  }
+}
+
+export function underMinIsr(observed: Observations): Finding | undefined {
+  const found = observed.replicas.filter(isUnderMinIsr)
+  if (found.length === 0) return undefined
+  return {
+    code: 'under_min_isr',
+    severity: 'problem',
+    summary: `Too few replicas are in sync for ${partitionsOf(found, observed)}, so writes with \`acks=all\` fail there with NOT_ENOUGH_REPLICAS.`,
+    evidence: sentences(
+      found,
+      each => `${isrText(each)}, and \`min.insync.replicas\` is ${each.minIsr}.`,
+    ),
+    nextStep: restoreReplicas(found),
+  }
+}
+
+export function underReplicated(observed: Observations): Finding | undefined {
+  const found = observed.replicas.filter(
+    each => each.leaderId >= 0 && each.isr.length < each.replicas.length && !isUnderMinIsr(each),
+  )
+  if (found.length === 0) return undefined
+  return {
+    code: 'under_replicated',
+    severity: 'warning',
+    summary: `Not all replicas are in sync for ${partitionsOf(found, observed)}.`,
+    evidence: sentences(found, each => `${isrText(each)}.`),
+    nextStep: `${restoreReplicas(found)} A replica that a reassignment is adding is also out of sync until it has caught up.`,
+  }
+}
+
+export function diskFull(observed: Observations): Finding | undefined {
+  const { replicas } = observed
+  const disks = observed.fullDisks.filter(({ brokerId }) =>
+    replicas.some(each => each.replicas.includes(brokerId)),
+  )
+  if (disks.length === 0) return undefined
+  const ids = disks.map(({ brokerId }) => brokerId)
+  const led = replicas.filter(({ leaderId }) => ids.includes(leaderId))
+  const effect =
+    led.length > 0
+      ? `so producers cannot write to ${partitionsOf(led, observed)}`
+      : `but other brokers lead the partitions of ${subjectText(observed)}`
+  return {
+    code: 'disk_full',
+    severity: led.length > 0 ? 'problem' : 'warning',
+    summary: `The disk is full on ${brokersText(ids)}, ${effect}.`,
+    evidence: sentences(disks, ({ brokerId, usableBytes }) => {
+      const names = led.filter(({ leaderId }) => leaderId === brokerId).map(partitionText)
+      const leads = names.length === 0 ? '' : `, and leads ${listed(names)}`
+      return `Broker ${brokerId} has ${numberText(usableBytes / 2 ** 20)} MiB free${leads}.`
+    }),
+    nextStep:
+      'Add disk space, or delete records with `klamm topic trim TOPIC --before TIME --yes`. Never delete files in a data directory.',
+  }
+}
+
+/** Brokers cap `min.insync.replicas` at the number of replicas. */
+function isUnderMinIsr({ leaderId, isr, replicas, minIsr = 0 }: ReplicaState): boolean {
+  return leaderId >= 0 && isr.length < Math.min(minIsr, replicas.length)
+}
+
+function partitionsOf(states: readonly ReplicaState[], observed: Observations): string {
+  const relation = observed.kind === 'topic' ? 'of' : 'used by'
+  return `${counted(states.length, 'partition')} ${relation} ${subjectText(observed)}`
+}
+
+function isrText(state: ReplicaState): string {
+  const { isr, replicas } = state
+  return `${partitionText(state)} has ${isr.length} of ${replicas.length} replicas in sync (missing: ${brokersText(outOfSync(state))})`
+}
+
+function outOfSync({ isr, replicas }: ReplicaState): number[] {
+  return replicas.filter(id => !isr.includes(id))
+}
+
+function restoreReplicas(states: readonly ReplicaState[]): string {
+  return `Check ${brokersText(states.flatMap(outOfSync))} with \`klamm cluster health\`: start any that is stopped, and let it catch up.`
+}

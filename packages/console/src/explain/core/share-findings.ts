@@ -1,0 +1,157 @@
+// Findings about the records of a share group, and so about the jobs of a queue.
+
+import type { Finding } from '../../api/explain.ts'
+import {
+  backlogOf,
+  consumed,
+  first,
+  isStuck,
+  isUnmoved,
+  lagOf,
+  progressOf,
+  sum,
+} from './measures.ts'
+import type { Observations, ObservedPartition, ShareRecords } from './observations.ts'
+import { quotaNotes } from './rate-findings.ts'
+import {
+  capitalized,
+  counted,
+  durationText,
+  nounsOf,
+  numberText,
+  partitionText,
+  sentences,
+  subjectText,
+} from './text.ts'
+
+/** A delayed job is overdue after this long, which allows for clocks that differ. */
+const overdueMs = 60_000
+
+export function failingJobs(observed: Observations): Finding | undefined {
+  const { queue, partitions, windowMs, name } = observed
+  const { record, member } = nounsOf(observed)
+  const retrying = partitions.filter(isRetrying)
+  const postponed = queue?.delayed.filter(({ attemptsMade }) => attemptsMade > 0) ?? []
+  const newlyDead = queue?.newlyDead ?? 0
+  if (retrying.length + postponed.length + newlyDead === 0) return undefined
+  const lastDead = queue?.lastDead
+  const error = lastDead ? ` The last one, ${lastDead.id}, failed with: ${lastDead.error}` : ''
+  const dead = `${counted(newlyDead, 'job')} became dead letters in ${durationText(windowMs)}.${error}`
+  const order = queue?.isOrdered && retrying.length > 0
+  const succeeded = sum(partitions, consumed) - newlyDead
+  const redrive = ` \`klamm queue peek ${name} --state dead\` shows the dead letters; after a fix, \`klamm queue redrive ${name} --all\` runs them again.`
+  return {
+    code: 'failing_record',
+    // A few failures among many successes are part of normal operation.
+    severity: newlyDead + retrying.length > succeeded ? 'problem' : 'warning',
+    summary:
+      retrying.length > 0
+        ? `At least one ${record} of ${subjectText(observed)} keeps failing.`
+        : `Jobs of ${subjectText(observed)} have failed, and ${newlyDead > 0 ? 'became dead letters' : 'wait for a retry'}.`,
+    evidence: [
+      ...(newlyDead > 0 ? [dead] : []),
+      ...sentences(retrying, each => {
+        const most = Math.max(...statesOf(each).map(({ backingOff }) => backingOff))
+        return `In ${partitionText(each)} the ${record} at offset ${first(progressOf(each)).position} stayed unfinished, and up to ${counted(most, record)} waited for a retry.`
+      }),
+      ...sentences(
+        postponed,
+        ({ id, attemptsMade }) =>
+          `Job ${id} waits for a retry after ${counted(attemptsMade, 'failed attempt')}.`,
+      ),
+      ...(order
+        ? ['The queue is ordered, so a failing job holds up all later jobs with its key.']
+        : []),
+    ],
+    nextStep: `Look for the error in the ${member}s' logs${queue ? ' or `failed` events' : ''}.${queue?.dead ? redrive : ''}`,
+  }
+}
+
+export function rateLimit(observed: Observations): Finding | undefined {
+  const { queue, partitions, windowMs } = observed
+  if (queue?.limiter === undefined) return undefined
+  const { max, duration } = queue.limiter
+  const finished = sum(partitions, consumed)
+  const allowed = Math.floor(windowMs / duration) * max
+  if (finished >= sum(partitions, backlogOf)) return undefined
+  // Within one period of the limiter nothing has to start, so idle workers are the only sign.
+  const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
+  if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
+  return {
+    code: 'quota',
+    severity: 'warning',
+    summary: `Jobs of ${subjectText(observed)} ${allowed > 0 ? '' : 'probably '}wait for its rate limit of ${counted(max, 'job')} in ${durationText(duration)}.`,
+    evidence: [
+      `${counted(finished, 'job')} finished in ${durationText(windowMs)}, and ${numberText(sum(partitions, lagOf))} are left.`,
+    ],
+    nextStep:
+      'If the limit is not intended, raise the `limiter` option of the queue. More workers do not help.',
+  }
+}
+
+/** Records are waiting and members are connected, but nothing finishes. */
+export function stalledShareGroup(observed: Observations): Finding | undefined {
+  const { partitions, windowMs, kind } = observed
+  const waiting = partitions.filter(each => isStuck(each) && backlogOf(each) > 0)
+  if (waiting.length === 0 || partitions.some(hasFinished)) return undefined
+  const { record, member } = nounsOf(observed)
+  const states = partitions.map(statesOf)
+  const isKnown = states.every(each => each.length > 0)
+  const active = sum(states, each => Math.max(0, ...each.map(({ active }) => active)))
+  const isIdle = isKnown && active === 0
+  const activity = isIdle
+    ? `The ${member}s are connected, but took no ${record}.`
+    : `The ${member}s held up to ${counted(active, record)}.`
+  const slow =
+    kind === 'queue'
+      ? 'Unless the jobs normally take this long, give the worker a `timeout` for handlers that hang; otherwise add workers or raise their `concurrency`.'
+      : 'Unless the records normally take this long, look for handlers that hang.'
+  return {
+    code: 'stalled',
+    severity: isIdle ? 'problem' : 'warning',
+    summary: `${capitalized(subjectText(observed))} finished no ${record} in ${durationText(windowMs)}, although it has ${numberText(sum(partitions, lagOf))} to process.`,
+    evidence: [
+      isKnown ? activity : `The cluster does not report whether the ${member}s hold any.`,
+      ...quotaNotes(observed, waiting),
+    ],
+    nextStep: isIdle
+      ? `Check whether the ${member}s are paused, blocked, or have crashed: a crashed one is listed until its session times out.`
+      : slow,
+  }
+}
+
+export function overdueJobs(observed: Observations): Finding | undefined {
+  const { queue, nowMs, name } = observed
+  const overdue = queue?.delayed.filter(({ runAt }) => nowMs - runAt >= overdueMs) ?? []
+  if (overdue.length === 0) return undefined
+  return {
+    code: 'stalled',
+    severity: 'problem',
+    summary: `Delayed jobs of ${subjectText(observed)} are overdue: the broker has not moved them into the queue.`,
+    evidence: sentences(
+      overdue,
+      ({ id, runAt }) => `Job ${id} was due ${durationText(nowMs - runAt)} ago.`,
+    ),
+    nextStep: `The log output of the leader of ${name}.later says why a job is blocked. Also compare the clock of this host with that broker's.`,
+  }
+}
+
+function statesOf(partition: ObservedPartition): ShareRecords[] {
+  return progressOf(partition).flatMap(({ records }) => records ?? [])
+}
+
+/** The oldest record did not finish, and for most of the window a record waited for a retry. */
+function isRetrying(partition: ObservedPartition): boolean {
+  const backingOff = statesOf(partition).filter(each => each.backingOff > 0).length
+  return isUnmoved(partition) && backingOff > partition.samples.length / 2
+}
+
+/** On Apache Kafka, `finished` combines two requests, so it jitters while records arrive. */
+function hasFinished(partition: ObservedPartition): boolean {
+  const progress = progressOf(partition)
+  if (progress[0]?.records !== undefined) return consumed(partition) > 0
+  return progress.some(({ position, lag }, i) => {
+    const before = progress[i - 1]
+    return before !== undefined && (position > before.position || lag < before.lag)
+  })
+}

@@ -1,0 +1,74 @@
+// Formats numbers, durations and names for the sentences of findings.
+
+import type { Member, Observations, TopicPartition } from './observations.ts'
+
+/** A finding names at most this many partitions, members or jobs. */
+const maxNamed = 5
+
+export function numberText(value: number): string {
+  return Math.round(value).toLocaleString('en-US')
+}
+
+/** `1 record`, `2,000 records`. */
+export function counted(count: number, noun: string): string {
+  return `${numberText(count)} ${noun}${count === 1 ? '' : 's'}`
+}
+
+const durationUnits = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+] as const
+
+export function durationText(ms: number): string {
+  const [unit, size] = durationUnits.find(([, size]) => ms >= 2 * size) ?? ['s', 1_000]
+  return ms < 1_000 ? `${numberText(ms)} ms` : `${numberText(ms / size)} ${unit}`
+}
+
+export function partitionText({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`
+}
+
+export function memberText({ clientId, host }: Member): string {
+  return `client ${clientId} on ${host}`
+}
+
+/** `group billing`, `queue mail`. */
+export function subjectText({ kind, name }: Pick<Observations, 'kind' | 'name'>): string {
+  return `${kind} ${name}`
+}
+
+export function capitalized(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
+}
+
+/** What the subject consists of, and who reads it. */
+export function nounsOf({ kind }: Observations): { record: string; member: string } {
+  return kind === 'queue'
+    ? { record: 'job', member: 'worker' }
+    : { record: 'record', member: 'member' }
+}
+
+/** One sentence for each of the first few items, and one for the rest. */
+export function sentences<T>(items: readonly T[], sentence: (item: T) => string): string[] {
+  const more = items.length - maxNamed
+  const rest = more > 0 ? [`The same applies to ${numberText(more)} more.`] : []
+  return [...items.slice(0, maxNamed).map(sentence), ...rest]
+}
+
+/** `a, b, c and 7 more`. */
+export function listed(items: readonly (string | number)[]): string {
+  const more = items.length - maxNamed
+  return `${items.slice(0, maxNamed).join(', ')}${more > 0 ? ` and ${numberText(more)} more` : ''}`
+}
+
+/** `broker 1`, `brokers 1, 2`. */
+export function brokersText(ids: readonly number[]): string {
+  const unique = [...new Set(ids)].sort((a, b) => a - b)
+  return `${unique.length === 1 ? 'broker' : 'brokers'} ${listed(unique)}`
+}
+
+/** Quotes a name for a shell: other clients choose the names, and users paste the commands. */
+export function shellWord(name: string): string {
+  return /^\w[\w.:@/-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
+}

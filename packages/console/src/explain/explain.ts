@@ -1,0 +1,145 @@
+// Explains a group, queue or topic: observes it through the Kafka protocol for a short window, and
+// passes the observations to `diagnose`. It only reads, and takes all time from the client's Env.
+
+import { KafkaError } from '@klamm/client'
+import type { ClientCore, QueueInspector } from '@klamm/client/internal'
+import type { ExplainKind, Explanation } from '../api/explain.ts'
+import { keyOf } from '../inspect/groups.ts'
+import {
+  readCoordinatorReplicas,
+  readDisks,
+  readQuotas,
+  readReplicas,
+  withMinIsr,
+} from './cluster-state.ts'
+import { diagnose } from './core/diagnose.ts'
+import { last } from './core/measures.ts'
+import type { Observations, ObservedQueue, ReplicaState } from './core/observations.ts'
+import { counted } from './core/text.ts'
+import { defaultWindowMs, maxDelayedJobs, maxWindowMs, minWindowMs } from './limits.ts'
+import { Observer, quoted } from './observer.ts'
+import { probe } from './probes.ts'
+import { sample } from './sampler.ts'
+import { findSubject, type Subject } from './subject.ts'
+
+export interface ExplainRequest {
+  readonly kind: ExplainKind
+  readonly name: string
+  /** How long to observe. Default: 10 s. */
+  readonly windowMs?: number | undefined
+  /** Takes effect between two samples. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Rejects with UNKNOWN_TOPIC_OR_PARTITION or GROUP_ID_NOT_FOUND if the subject does not exist. */
+export async function explain(core: ClientCore, request: ExplainRequest): Promise<Explanation> {
+  const { kind, name, windowMs = defaultWindowMs, signal } = request
+  if (!(windowMs >= minWindowMs && windowMs <= maxWindowMs)) {
+    const message = `the window must be from ${minWindowMs} to ${maxWindowMs} ms, got ${windowMs}`
+    throw new KafkaError('ERR_INVALID_ARGUMENT', message)
+  }
+  return diagnose(await observe(new Observer(core, signal), kind, name, windowMs))
+}
+
+const essential = { isEssential: true }
+
+async function observe(
+  observer: Observer,
+  kind: ExplainKind,
+  name: string,
+  windowMs: number,
+): Promise<Observations> {
+  const subject = await findSubject(observer, kind, name)
+  const { queue: inspector } = subject
+  const [level, all, deadBefore] = await Promise.all([
+    klammLevel(observer),
+    readReplicas(observer, subject.topics, essential),
+    inspector && observer.check('dead letters', () => inspector.deadLetterEnd()),
+  ])
+  const led = all.filter(({ leaderId }) => leaderId >= 0)
+  if (led.length < all.length) {
+    const what = `the offsets of ${counted(all.length - led.length, 'offline partition')}`
+    observer.couldNotCheck(what, 'there was no leader to ask', essential)
+  }
+  const samples =
+    subject.group === undefined && led.length === 0
+      ? { windowMs: 0, group: undefined, partitions: [] }
+      : await sample(observer, { subject, partitions: led, windowMs, countsRecords: level >= 3 })
+  const [probed, replicas, disks, quotas, queue] = await Promise.all([
+    probe(observer, samples.partitions),
+    currentReplicas(observer, subject, kind === 'topic' ? undefined : name),
+    readDisks(observer, all, level > 0),
+    readQuotas(observer, kind),
+    inspector && observeQueue(observer, inspector, deadBefore),
+  ])
+  const partitions = probed.map(each => {
+    const { high, logStart } = last(each.samples)
+    return {
+      ...each,
+      bytesPerRecord: (disks.sizes.get(keyOf(each)) ?? 0) / Math.max(1, high - logStart),
+    }
+  })
+  const nowMs = observer.core.env.clock.wallMs()
+  const cluster = { replicas, fullDisks: disks.full, quotas }
+  return {
+    kind,
+    name,
+    ...samples,
+    partitions,
+    nowMs,
+    queue,
+    ...cluster,
+    unchecked: observer.unchecked,
+  }
+}
+
+/** The level of `klamm.version`; 0 on Apache Kafka. */
+async function klammLevel(observer: Observer): Promise<number> {
+  const features = await observer.check('the features of the cluster', () =>
+    observer.admin.describeFeatures(),
+  )
+  return features?.find(({ name }) => name === 'klamm.version')?.level ?? 0
+}
+
+async function currentReplicas(
+  observer: Observer,
+  { topics, queue }: Subject,
+  groupId: string | undefined,
+): Promise<ReplicaState[]> {
+  const related = queue?.topics('later', 'dead', 'events', 'control') ?? []
+  const states = await Promise.all([
+    readReplicas(observer, topics, essential),
+    readReplicas(observer, related, { isEssential: false }),
+    groupId === undefined ? [] : readCoordinatorReplicas(observer, groupId),
+  ])
+  return await withMinIsr(observer, states.flat())
+}
+
+async function observeQueue(
+  observer: Observer,
+  queue: QueueInspector,
+  deadBefore: number | undefined,
+): Promise<ObservedQueue> {
+  const readDead = async () => {
+    const end = await queue.deadLetterEnd()
+    const newlyDead = Math.max(0, end - (deadBefore ?? end))
+    const found = newlyDead === 0 ? undefined : await queue.deadLetterAt(end - 1)
+    const lastDead = found && { id: quoted(found.id), error: quoted(found.error) }
+    return { newlyDead, lastDead, dead: await queue.countDeadLetters() }
+  }
+  const [settings, dead, delayed = []] = await Promise.all([
+    observer.check('the rate limit', () => queue.settings()),
+    observer.check('dead letters', readDead),
+    observer.check('delayed jobs', () => queue.delayed(maxDelayedJobs)),
+  ])
+  return {
+    limiter: settings?.limiter || undefined,
+    isOrdered: settings?.ordered ?? false,
+    ...(dead ?? { newlyDead: 0, dead: undefined }),
+    delayed: delayed.map(({ id, attemptsMade, runAt }) => ({
+      id: quoted(id),
+      attemptsMade,
+      runAt,
+    })),
+  }
+}

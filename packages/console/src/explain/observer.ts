@@ -1,0 +1,58 @@
+// What the steps of one explanation share: the client, and the list of checks that failed.
+
+import { KafkaError } from '@klamm/client'
+import { Admin, type ClientCore } from '@klamm/client/internal'
+import { orError } from '../inspect/or-error.ts'
+import type { UncheckedFact } from './core/observations.ts'
+import { callTimeoutMs, maxQuotedLength } from './limits.ts'
+
+export class Observer {
+  /** The caller's connections, with a short default timeout. The caller closes them. */
+  readonly core: ClientCore
+  readonly admin: Admin
+  readonly signal: AbortSignal | undefined
+  readonly #unchecked = new Map<string, UncheckedFact>()
+
+  constructor(core: ClientCore, signal: AbortSignal | undefined) {
+    const requestTimeoutMs = Math.min(core.options.requestTimeoutMs, callTimeoutMs)
+    this.core = { ...core, options: { ...core.options, requestTimeoutMs } }
+    this.admin = new Admin(this.core)
+    this.signal = signal
+  }
+
+  get unchecked(): UncheckedFact[] {
+    return [...this.#unchecked.values()]
+  }
+
+  /** Keeps the first reason for each check. */
+  couldNotCheck(what: string, why: KafkaError | string, { isEssential = false } = {}): void {
+    const reason = typeof why === 'string' ? why : reasonOf(why)
+    if (!this.#unchecked.has(what)) this.#unchecked.set(what, { what, reason, isEssential })
+  }
+
+  /** Resolves with undefined, and records why, if the cluster refuses or fails the check. */
+  async check<T>(
+    what: string,
+    work: () => Promise<T>,
+    options?: { readonly isEssential?: boolean },
+  ): Promise<T | undefined> {
+    const result = await orError(work())
+    if (!KafkaError.is(result)) return result
+    this.couldNotCheck(what, result, options)
+    return undefined
+  }
+}
+
+/** The first line, shortened. */
+export function quoted(text: string): string {
+  const [line = ''] = text.slice(0, maxQuotedLength + 1).split('\n')
+  return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength - 1)}…` : line
+}
+
+function reasonOf(error: KafkaError): string {
+  const { code, message } = error.errors[0] ?? error
+  if (code.endsWith('_AUTHORIZATION_FAILED')) return `the user lacks an ACL (${message})`
+  return code.endsWith('UNSUPPORTED_VERSION')
+    ? `the cluster does not report it (${message})`
+    : message
+}

@@ -1,0 +1,196 @@
+// Samples the offsets of partitions and the members of a group at intervals over a window.
+
+import { KafkaError } from '@klamm/client'
+import { describeSharePartition, pause } from '@klamm/client/internal'
+import {
+  type AnyGroup,
+  fetchOffsetsAt,
+  fetchPositions,
+  findGroup,
+  keyOf,
+  membersByPartition,
+} from '../inspect/groups.ts'
+import { orError } from '../inspect/or-error.ts'
+import type {
+  GroupSample,
+  Member,
+  ObservedGroup,
+  ObservedPartition,
+  PartitionSample,
+  Progress,
+  ReplicaState,
+  TopicPartition,
+} from './core/observations.ts'
+import { counted } from './core/text.ts'
+import { intervals, maxCountedPartitions } from './limits.ts'
+import type { Observer } from './observer.ts'
+import type { Subject } from './subject.ts'
+
+export interface SamplePlan {
+  readonly subject: Subject
+  readonly partitions: readonly ReplicaState[]
+  readonly windowMs: number
+  /** Whether the cluster counts a share group's records by state. */
+  readonly countsRecords: boolean
+}
+
+export interface Samples {
+  readonly windowMs: number
+  readonly group: ObservedGroup | undefined
+  readonly partitions: readonly ObservedPartition[]
+}
+
+interface Round {
+  readonly atMs: number
+  readonly group: AnyGroup | undefined
+  /** In the order of the plan's partitions. */
+  readonly samples: readonly (PartitionSample | KafkaError | undefined)[]
+}
+
+type ProgressAt = (at: TopicPartition, log: PartitionSample) => Progress | KafkaError | undefined
+
+const essential = { isEssential: true }
+
+export async function sample(observer: Observer, plan: SamplePlan): Promise<Samples> {
+  const { clock } = observer.core.env
+  const ends = { signal: observer.signal, closed: observer.core.scope.signal }
+  const startMs = clock.monotonicMs()
+  const intervalMs = plan.windowMs / intervals
+  const rounds: Round[] = []
+  let failure: KafkaError | undefined
+  for (let atMs = 0; ; atMs = clock.monotonicMs() - startMs) {
+    const round = await orError(takeRound(observer, plan, atMs))
+    if (KafkaError.is(round)) failure = round
+    else rounds.push(round)
+    if (atMs >= plan.windowMs || failure?.retriable === false) break
+    // A slow round skips samples instead of extending the window.
+    const dueMs =
+      startMs + Math.min(plan.windowMs, (Math.floor(atMs / intervalMs) + 1) * intervalMs)
+    do await pause(clock, Math.max(0, Math.ceil(dueMs - clock.monotonicMs())), ends)
+    while (clock.monotonicMs() < dueMs)
+  }
+  const windowMs = (rounds.at(-1)?.atMs ?? 0) - (rounds[0]?.atMs ?? 0)
+  if (failure !== undefined && windowMs < plan.windowMs / 2) {
+    observer.couldNotCheck("the group's members and progress", failure, essential)
+    return { windowMs: clock.monotonicMs() - startMs, group: undefined, partitions: [] }
+  }
+  return {
+    windowMs,
+    group: groupOf(plan, rounds),
+    partitions: partitionsOf(observer, plan, rounds),
+  }
+}
+
+/** Reads the log's offsets before the group's, so that a delay can only understate the lag. */
+async function takeRound(observer: Observer, plan: SamplePlan, atMs: number): Promise<Round> {
+  const { admin } = observer
+  const { subject, partitions } = plan
+  const [starts, stables] = await Promise.all([
+    fetchOffsetsAt(admin, partitions, 'earliest'),
+    fetchOffsetsAt(admin, partitions, 'lastStable'),
+  ])
+  const reachable = partitions.filter(at => stables.of(at) !== undefined)
+  const highs = await fetchOffsetsAt(admin, reachable, 'latest')
+  const group = subject.group && (await findGroup(admin, subject.group.groupId))
+  const progressAt = await readProgress(observer, { ...plan, partitions: reachable }, group)
+  const samples = partitions.map(at => {
+    const [logStart, lastStable, high] = [starts.of(at), stables.of(at), highs.of(at)]
+    if (logStart === undefined || lastStable === undefined || high === undefined) {
+      return starts.error ?? stables.error ?? highs.error
+    }
+    const progress = progressAt(at, { logStart, lastStable, high })
+    return KafkaError.is(progress) ? progress : { logStart, lastStable, high, progress }
+  })
+  return { atMs, group, samples }
+}
+
+async function readProgress(
+  observer: Observer,
+  plan: SamplePlan,
+  group: AnyGroup | undefined,
+): Promise<ProgressAt> {
+  const { subject, partitions, countsRecords } = plan
+  if (subject.group === undefined) return () => undefined
+  const { groupId, groupType } = subject.group
+  if (groupType === 'share' && countsRecords && partitions.length <= maxCountedPartitions) {
+    return await countRecords(observer, groupId, partitions)
+  }
+  if (groupType === 'share') {
+    const why = `only Klamm reports them, for up to ${maxCountedPartitions} partitions`
+    observer.couldNotCheck('which records are being processed or retried', why)
+  }
+  const positions = group === undefined ? [] : await fetchPositions(observer.admin, group)
+  const byPartition = new Map(positions.map(each => [keyOf(each), each]))
+  return (at, { logStart, high }) => {
+    const { offset = -1, shareLag } = byPartition.get(keyOf(at)) ?? {}
+    // A queue starts at its first job.
+    if (offset < 0 && subject.queue === undefined) return undefined
+    const position = offset < 0 ? logStart : offset
+    const lag = shareLag ?? Math.max(0, high - Math.max(position, logStart))
+    return { position, lag, finished: shareLag === undefined ? position : high - lag }
+  }
+}
+
+async function countRecords(
+  { core }: Observer,
+  name: string,
+  partitions: readonly TopicPartition[],
+): Promise<ProgressAt> {
+  const describe = async (at: TopicPartition) =>
+    [keyOf(at), await orError(describeSharePartition({ core, name }, at))] as const
+  const states = new Map(await Promise.all(partitions.map(describe)))
+  return at => {
+    const state = states.get(keyOf(at))
+    if (state === undefined || KafkaError.is(state)) return state
+    const { startOffset, endOffset, waiting, active, backingOff } = state
+    const lag = waiting + active + backingOff
+    const records = { waiting, active, backingOff }
+    return { position: startOffset, lag, finished: endOffset - lag, records }
+  }
+}
+
+function groupOf({ subject }: SamplePlan, rounds: readonly Round[]): ObservedGroup | undefined {
+  if (subject.group === undefined) return undefined
+  // A queue has no group until its first worker joins.
+  const samples = rounds.map(
+    ({ group }): GroupSample => ({
+      state: group?.state ?? 'Empty',
+      epoch: group?.groupEpoch,
+      members: group?.members.map(memberOf) ?? [],
+    }),
+  )
+  return { type: subject.group.groupType, samples }
+}
+
+function memberOf({ memberId, clientId, clientHost }: AnyGroup['members'][number]): Member {
+  return { memberId, clientId, host: clientHost.replace(/^\//, '') }
+}
+
+/** Omits partitions without the first or last sample, since rates refer to the whole window. */
+function partitionsOf(
+  observer: Observer,
+  plan: SamplePlan,
+  rounds: readonly Round[],
+): ObservedPartition[] {
+  const group = rounds.at(-1)?.group
+  const members = group && membersByPartition(group)
+  const failures: (KafkaError | undefined)[] = []
+  const observed = plan.partitions.flatMap(({ topic, partition, leaderId }, i) => {
+    const all = rounds.map(({ samples }) => samples[i])
+    if (!isSample(all[0]) || !isSample(all.at(-1))) {
+      failures.push(all.find(KafkaError.is))
+      return []
+    }
+    const assigned = members?.get(keyOf({ topic, partition }))?.map(memberOf) ?? []
+    return { topic, partition, leaderId, members: assigned, samples: all.filter(isSample) }
+  })
+  if (failures.length > 0) {
+    const what = `the offsets of ${counted(failures.length, 'partition')}`
+    observer.couldNotCheck(what, failures[0] ?? 'the leader did not report them', essential)
+  }
+  return observed
+}
+
+function isSample(value: PartitionSample | KafkaError | undefined): value is PartitionSample {
+  return value !== undefined && !KafkaError.is(value)
+}

@@ -1,0 +1,66 @@
+// Finds out which topics and which group an explanation is about.
+
+import { KafkaError } from '@klamm/client'
+import { QueueInspector } from '@klamm/client/internal'
+import type { ExplainKind } from '../api/explain.ts'
+import { type AnyGroup, fetchPositions, findGroup } from '../inspect/groups.ts'
+import { orError } from '../inspect/or-error.ts'
+import type { Observer } from './observer.ts'
+
+export interface Subject {
+  /** The topics whose offsets are sampled. */
+  readonly topics: readonly string[]
+  readonly group?: Pick<AnyGroup, 'groupId' | 'groupType'> | undefined
+  readonly queue?: QueueInspector | undefined
+}
+
+const wrongName = [
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'GROUP_ID_NOT_FOUND',
+  'INVALID_TOPIC_EXCEPTION',
+  'ERR_INVALID_ARGUMENT',
+]
+
+const essential = { isEssential: true }
+
+/** Rejects if the subject does not exist. If it cannot be described, it has no topics. */
+export async function findSubject(
+  observer: Observer,
+  kind: ExplainKind,
+  name: string,
+): Promise<Subject> {
+  const find = { topic: findTopic, queue: findQueue, group: findGroupTopics }[kind]
+  const found = await orError(find(observer, name))
+  if (!KafkaError.is(found)) return found
+  if (wrongName.includes(found.code)) throw found
+  observer.couldNotCheck(`${kind} ${name}`, found, essential)
+  return { topics: [] }
+}
+
+async function findTopic({ admin }: Observer, topic: string): Promise<Subject> {
+  await admin.describeTopics([topic])
+  return { topics: [topic] }
+}
+
+async function findQueue({ core }: Observer, name: string): Promise<Subject> {
+  const queue = await QueueInspector.open(core, name)
+  const topics = queue.topics('high', 'normal', 'low')
+  return { topics, queue, group: { groupId: name, groupType: 'share' } }
+}
+
+async function findGroupTopics(observer: Observer, groupId: string): Promise<Subject> {
+  const { admin } = observer
+  const group = await findGroup(admin, groupId)
+  if (group === undefined)
+    throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`)
+  const positions = await observer.check(
+    "the group's offsets",
+    () => fetchPositions(admin, group),
+    essential,
+  )
+  const topics = new Set(positions?.map(({ topic }) => topic))
+  for (const { topics: subscribed = [], assignment = [] } of group.members) {
+    for (const topic of [...subscribed, ...assignment.map(each => each.topic)]) topics.add(topic)
+  }
+  return { topics: [...topics].sort(), group }
+}

@@ -1,0 +1,32 @@
+// The recent total lag of groups, for charts. Points come from the user's own requests, so the
+// console polls nothing in the background and shows no user a group that ACLs hide.
+
+import type { LagPoint } from '../../api/groups.ts'
+
+/** 12 minutes for a page that polls every 2 s. */
+const maxPoints = 360
+const minIntervalMs = 2_000
+
+/** The groups of the largest page. The least recently updated is dropped. */
+const maxGroups = 500
+
+export class LagHistory {
+  readonly #points = new Map<string, LagPoint[]>()
+
+  add(groupId: string, point: LagPoint): void {
+    const points = this.#points.get(groupId) ?? []
+    // A poll every 2 s arrives a little early half of the time.
+    const sinceMs = point.timeMs - (points.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY)
+    if (sinceMs < 0) points.length = 0
+    else if (sinceMs < 0.9 * minIntervalMs) return
+    if (points.push(point) > maxPoints) points.shift()
+    this.#points.delete(groupId)
+    this.#points.set(groupId, points)
+    const [oldest = ''] = this.#points.keys()
+    if (this.#points.size > maxGroups) this.#points.delete(oldest)
+  }
+
+  of(groupId: string): readonly LagPoint[] {
+    return this.#points.get(groupId) ?? []
+  }
+}

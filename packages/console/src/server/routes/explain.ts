@@ -1,0 +1,36 @@
+// Explain: observes a group, queue or topic with the user's client, and returns the diagnosis.
+
+import { Hono } from 'hono'
+import { z } from 'zod'
+import { explain } from '../../explain/explain.ts'
+import { maxWindowMs, minWindowMs } from '../../explain/limits.ts'
+import type { ConsoleEnv } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { integerParameter, queryOf } from '../input.ts'
+
+/** Per user. Each holds the samples of up to 10,000 partitions. */
+const maxExplanations = 4
+
+const query = z.object({
+  kind: z.enum(['group', 'queue', 'topic']),
+  name: z.string().max(32_767),
+  windowMs: integerParameter(minWindowMs, maxWindowMs).optional(),
+})
+
+const inProgress = () => ({ count: 0 })
+
+export const explainRoutes = new Hono<ConsoleEnv>().get('/explain', async c => {
+  const { core, call, state } = c.var.context
+  const request = queryOf(c, query)
+  const running = state(inProgress)
+  if (running.count >= maxExplanations) {
+    const message = `${maxExplanations} explanations are in progress; try again when one has finished`
+    throw new ApiError('TOO_MANY_REQUESTS', message)
+  }
+  running.count += 1
+  try {
+    return c.json(await explain(core, { ...request, signal: call.signal }))
+  } finally {
+    running.count -= 1
+  }
+})

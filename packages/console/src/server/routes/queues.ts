@@ -1,0 +1,200 @@
+// Job queues: their counts and jobs, and redriving and cancelling jobs.
+
+import { Buffer, isUtf8 } from 'node:buffer'
+import { KafkaError, type Queue, type Serde, type StoredJob } from '@klamm/client'
+import { listQueues, QueueInspector } from '@klamm/client/internal'
+import { type Context, Hono } from 'hono'
+import { z } from 'zod'
+import type {
+  CancelResponse,
+  Job,
+  JobData,
+  JobState,
+  QueueDetail,
+  QueueSummary,
+  Scheduler,
+} from '../../api/queues.ts'
+import { countWorkers } from '../../inspect/groups.ts'
+import { orError } from '../../inspect/or-error.ts'
+import { concurrently } from '../concurrently.ts'
+import type { ConsoleEnv, RequestContext } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { bodyOf, integerParameter, queryOf } from '../input.ts'
+import { pageOf } from '../paging.ts'
+
+/** The queues of a list whose counts are requested together. */
+const parallelQueues = 16
+
+/** A user's requests that list or change jobs. Each has connections of its own, and reads logs. */
+const maxOpenQueues = 8
+
+/** Of the jobs in a listing or a request. */
+const maxJobs = 500
+const maxDataBytes = 16 * 1024
+
+/** Klamm's client stays below this length, but any producer can write names, keys and errors. */
+const maxTextLength = 4_096
+
+const limit = integerParameter(1, maxJobs).default(50)
+const jobsQuery = z.object({
+  state: z.enum(['waiting', 'delayed', 'dead']).default('waiting'),
+  limit,
+})
+const ids = z.array(z.string().min(1).max(maxTextLength)).min(1).max(maxJobs)
+const redriveBody = z.union([z.strictObject({ ids }), z.strictObject({ all: z.literal(true) })], {
+  error: `must have either all: true, or ids with 1 to ${maxJobs} job ids`,
+})
+
+export const queueRoutes = new Hono<ConsoleEnv>()
+  .get('/queues', async c => {
+    const { context } = c.var
+    const names = await context.cached('queues', 1_000, call => listQueues(context.core, call))
+    const page = pageOf(c, names, { search: name => name, sort: { name: name => name } })
+    const items = await concurrently(page.items, parallelQueues, async name => {
+      if (context.call.signal.aborted)
+        throw new KafkaError('ERR_ABORTED', 'the browser has disconnected')
+      const queue = await orError(QueueInspector.open(context.core, name))
+      if (!KafkaError.is(queue)) return await summaryOf(context, name, queue)
+      return { name, counts: null, workers: null, error: queue.message }
+    })
+    return c.json({ ...page, items })
+  })
+  .get('/queues/:name', async c => {
+    const { context } = c.var
+    const name = c.req.param('name')
+    const queue = await QueueInspector.open(context.core, name)
+    const [summary, settings] = await Promise.all([
+      summaryOf(context, name, queue),
+      orError(queue.settings()),
+    ])
+    const detail: QueueDetail = KafkaError.is(settings)
+      ? { ...summary, settings: null, error: summary.error ?? settings.message }
+      : { ...summary, settings }
+    return c.json(detail)
+  })
+  .get('/queues/:name/jobs', async c => {
+    const { state, limit } = queryOf(c, jobsQuery)
+    const jobs = await withQueue(c, queue => listJobs(queue, state, limit + 1))
+    return c.json({ items: jobs.slice(0, limit), hasMore: jobs.length > limit })
+  })
+  .get('/queues/:name/schedulers', async c => {
+    const query = queryOf(c, z.object({ limit }))
+    const all = await withQueue(c, queue => queue.getJobSchedulers({ limit: query.limit + 1 }))
+    const items = all.slice(0, query.limit).map(({ id, name, pattern, tz, next }): Scheduler => {
+      return { id: clipped(id), name: clipped(name), pattern, tz: tz ?? null, next }
+    })
+    return c.json({ items, hasMore: all.length > query.limit })
+  })
+  .post('/queues/:name/redrive', async c => {
+    const selection = await bodyOf(c, redriveBody)
+    return c.json({ redriven: await withQueue(c, queue => queue.deadLetters.redrive(selection)) })
+  })
+  .post('/queues/:name/cancel', async c => {
+    const body = await bodyOf(c, z.strictObject({ ids }))
+    const results = await withQueue(c, queue =>
+      concurrently([...new Set(body.ids)], 32, async id => ({
+        id,
+        result: await queue.cancel(id),
+      })),
+    )
+    return c.json({ results } satisfies CancelResponse)
+  })
+
+async function summaryOf(
+  { admin, call }: RequestContext,
+  name: string,
+  queue: QueueInspector,
+): Promise<QueueSummary> {
+  const [counts, workers] = await Promise.all([
+    orError(queue.counts()),
+    orError(countWorkers(admin, name, call)),
+  ])
+  return {
+    name,
+    counts: KafkaError.is(counts)
+      ? null
+      : { ...counts, oldestWaitingAt: counts.oldestWaitingAt ?? null },
+    workers: KafkaError.is(workers) ? null : workers,
+    error: [counts, workers].find(KafkaError.is)?.message ?? null,
+  }
+}
+
+const openQueues = () => ({ count: 0 })
+
+/** Closes the queue when the browser disconnects, which ends a listing; a change continues. */
+async function withQueue<T>(
+  c: Context<ConsoleEnv>,
+  use: (queue: Queue<JobData>) => Promise<T>,
+): Promise<T> {
+  const { kafka, core, call, state } = c.var.context
+  const name = c.req.param('name') ?? ''
+  const open = state(openQueues)
+  if (open.count >= maxOpenQueues) {
+    const message = `${maxOpenQueues} requests for jobs are in progress; try again when one has finished`
+    throw new ApiError('TOO_MANY_REQUESTS', message)
+  }
+  open.count += 1
+  const done = new AbortController()
+  try {
+    // Fails at once if there is no such queue; `queue` would wait for it to appear.
+    await QueueInspector.open(core, name)
+    await using queue = await kafka.queue(name, {
+      create: false,
+      data: jobData,
+      signal: call.signal,
+    })
+    const close = (): void => void queue.close({ timeoutMs: 0 })
+    const ends = c.req.method === 'GET' ? [call.signal, core.scope.signal] : [core.scope.signal]
+    for (const end of ends) end.addEventListener('abort', close, { signal: done.signal })
+    return await use(queue)
+  } finally {
+    done.abort()
+    open.count -= 1
+  }
+}
+
+/** Keeps only the start of each payload, so that a listing does not hold whole fetches. */
+const jobData: Serde<JobData> = {
+  serialize: ({ text, encoding }) => Buffer.from(text, encoding),
+  deserialize(data) {
+    const isTruncated = data.length > maxDataBytes
+    const start = data.subarray(0, maxDataBytes)
+    const shown = { bytes: data.length, isTruncated }
+    if (!isUtf8(data))
+      return { ...shown, encoding: 'base64', text: Buffer.from(start).toString('base64') }
+    // A streaming decoder holds back a character that the cut has split.
+    return { ...shown, encoding: 'utf8', text: new TextDecoder().decode(start, { stream: true }) }
+  },
+}
+
+async function listJobs(queue: Queue<JobData>, state: JobState, limit: number): Promise<Job[]> {
+  switch (state) {
+    case 'waiting':
+      return (await queue.getWaiting({ limit })).map(job => jobOf(job, job.timestamp))
+    case 'delayed':
+      return (await queue.getDelayed({ limit })).map(job => jobOf(job, job.runAt))
+    case 'dead':
+      return (await queue.deadLetters.list({ limit })).map(job =>
+        jobOf(job, job.failedAt, job.error),
+      )
+  }
+}
+
+function jobOf(job: StoredJob<JobData>, time: number, error?: string): Job {
+  const { id, name, key, priority, attemptsMade, data = null, dataError = null } = job
+  return {
+    id: clipped(id),
+    name: clipped(name),
+    key: key === undefined ? null : clipped(key),
+    priority,
+    attemptsMade,
+    time,
+    data,
+    dataError: dataError && clipped(dataError),
+    error: error === undefined ? null : clipped(error),
+  }
+}
+
+function clipped(text: string): string {
+  return text.slice(0, maxTextLength)
+}
