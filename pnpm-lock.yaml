@@ -236,6 +236,9 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/msk':
+        specifier: workspace:^
+        version: link:../msk
       cli-table3:
         specifier: 0.6.5
         version: 0.6.5
@@ -380,10 +383,41 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/msk':
+        specifier: workspace:^
+        version: link:../msk
     devDependencies:
       '@types/node':
         specifier: 20.19.43
         version: 20.19.43
+
+  packages/msk:
+    dependencies:
+      '@hono/node-server':
+        specifier: 2.1.8
+        version: 2.1.8(hono@4.13.19)
+      '@klamm/base':
+        specifier: workspace:^
+        version: link:../base
+      '@klamm/cluster':
+        specifier: workspace:^
+        version: link:../cluster
+      dot-properties:
+        specifier: 1.1.2
+        version: 1.1.2
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
+      node-forge:
+        specifier: 1.4.5
+        version: 1.4.5
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@types/node-forge':
+        specifier: 1.3.14
+        version: 1.3.14
 
   packages/protocol:
     dependencies:
@@ -420,6 +454,12 @@ importers:
 
   test:
     dependencies:
+      '@aws-sdk/client-application-auto-scaling':
+        specifier: 3.1188.0
+        version: 3.1188.0
+      '@aws-sdk/client-kafka':
+        specifier: 3.1178.0
+        version: 3.1178.0
       '@klamm/base':
         specifier: workspace:^
         version: link:../packages/base
@@ -589,6 +629,14 @@ packages:
 
   '@aws-crypto/util@4.0.0':
     resolution: {integrity: sha512-2EnmPy2gsFZ6m8bwUQN4jq+IyXV3quHAcwPOS6ZA3k+geujiqI8aRokO2kFJe+idJ/P3v4qWI186rVMo0+zLDQ==}
+
+  '@aws-sdk/client-application-auto-scaling@3.1188.0':
+    resolution: {integrity: sha512-G5l/RKz1AqcDu7ne1FAr2Q7J85E5QqI2d7CBgQDZkVMDUBhqlgBCrx7h0z0uhCQSUoTzTQpgCFFjiPLiJBZJpQ==}
+    engines: {node: '>=20.0.0'}
+
+  '@aws-sdk/client-kafka@3.1178.0':
+    resolution: {integrity: sha512-SzhC6e2syCoTiVwswMf6eQVQ/lFvKG5hTrmvgUwitwUpkLbVnH7PM+jOfwo6Uv5SOCaCFTLRbqbbPl7FDLohcA==}
+    engines: {node: '>=20.0.0'}
 
   '@aws-sdk/client-sts@3.1193.0':
     resolution: {integrity: sha512-D+WukSE4sLIdO7UmrLfQDY5WohkcaTRbqFCJ/mIWBRno46KVuZlAgYmPdwhIRH3nhcL7bcNLSQT9KSW4CeuYcA==}
@@ -2679,6 +2727,28 @@ snapshots:
       '@aws-sdk/types': 3.975.2
       '@aws-sdk/util-utf8-browser': 3.259.0
       tslib: 1.14.1
+
+  '@aws-sdk/client-application-auto-scaling@3.1188.0':
+    dependencies:
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/credential-provider-node': 3.973.2
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
+      '@smithy/fetch-http-handler': 5.8.1
+      '@smithy/node-http-handler': 4.14.2
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+
+  '@aws-sdk/client-kafka@3.1178.0':
+    dependencies:
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/credential-provider-node': 3.973.2
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
+      '@smithy/fetch-http-handler': 5.8.1
+      '@smithy/node-http-handler': 4.14.2
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
 
   '@aws-sdk/client-sts@3.1193.0':
     dependencies:

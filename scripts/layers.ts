@@ -1,7 +1,7 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft ← broker, client ← cluster ← console ← cli, library;  sim: base, protocol
-//   examples: client, cluster
+//   base ← protocol, raft ← broker, client ← cluster ← console, msk ← cli, library
+//   sim: base, protocol;  examples: client, cluster
 //
 // The broker's folders are layered too. Pure code imports only pure code, and only listed files
 // import `node:*` or lmdb. `node scripts/layers.ts` prints every import that breaks a rule.
@@ -21,9 +21,10 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   client: ['base', 'protocol'],
   cluster: ['base', 'protocol', 'raft', 'broker', 'client', 'sim'],
   console: ['base', 'protocol', 'client', 'cluster'],
-  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster', 'console'],
+  msk: ['base', 'cluster'],
+  cli: ['base', 'protocol', 'raft', 'broker', 'client', 'cluster', 'console', 'msk'],
   sim: ['base', 'protocol'],
-  library: ['client', 'cluster', 'console'],
+  library: ['client', 'cluster', 'console', 'msk'],
 }
 
 /** The packages that applications import. */
@@ -125,6 +126,10 @@ const nodeImporters: readonly Permission[] = [
     why: 'the supervisor process, its journal and its control socket',
   },
   { files: ['packages/console/src/server/**'], why: 'the HTTP server of the console' },
+  {
+    files: ['packages/msk/src/{start-msk,home/*,run/port-blocks,server/*}.ts'],
+    why: 'the MSK server, its files and its ports',
+  },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
     files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', 'examples/**'],

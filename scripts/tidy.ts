@@ -44,6 +44,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/client/src/kafkajs/logger.ts',
     'packages/cluster/src/iam/{connect-request,sigv4}.ts',
     'packages/cluster/src/oauth/bearer-tokens.ts',
+    'packages/msk/src/time.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),
   // The exempt file implements the socket method of that name.

@@ -23,6 +23,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['txn', async () => (await import('./commands/txn.ts')).txnCommand()],
   ['config', async () => (await import('./commands/config.ts')).configCommand()],
   ['provision', async () => (await import('./commands/provision.ts')).provisionCommand()],
+  ['msk', async () => (await import('./commands/msk.ts')).mskCommand()],
   ['quota', async () => (await import('./commands/quota.ts')).quotaCommand()],
   ['acl', async () => (await import('./commands/acl.ts')).aclCommand()],
   ['user', async () => (await import('./commands/user.ts')).userCommand()],

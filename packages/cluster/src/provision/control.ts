@@ -48,6 +48,7 @@ function ownProgram(): SupervisorProgram {
 export class ProvisionedCluster {
   readonly #directory: string
   readonly #socket: string
+  #lifetime: 'independent' | 'dependent' = 'independent'
 
   /** `home` is the directory that contains all provisioned clusters. Throws ConfigError. */
   constructor(home: string, name: string) {
@@ -57,6 +58,11 @@ export class ProvisionedCluster {
     if (Buffer.byteLength(this.#socket) > maxSocketPath) {
       throw new ConfigError(`${this.#directory}: the path is too long; choose another with --home`)
     }
+  }
+
+  /** @internal Supervisors that start from now on stop when this process exits, even by a kill. */
+  stopWithThisProcess(): void {
+    this.#lifetime = 'dependent'
   }
 
   /** Works without a running supervisor too. Undefined if the cluster does not exist. */
@@ -149,7 +155,7 @@ export class ProvisionedCluster {
   async #ensureSupervisor(): Promise<void> {
     if ((await this.#request('/status')) !== undefined) return
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
-    const spawn = () => spawnSupervisor(ownProgram(), this.#directory, 'ignore')
+    const spawn = () => spawnSupervisor(ownProgram(), this.#directory, this.#lifetime)
     let child = spawn()
     while ((await this.#request('/status')) === undefined) {
       // A supervisor that loses the lock exits with code 0. The holder may have been shutting down.

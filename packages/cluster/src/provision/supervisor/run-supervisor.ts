@@ -6,7 +6,7 @@ import { collectByAllMemory } from '@klamm/base/collector'
 import { type Logger, StorageError } from '@klamm/base/env'
 import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
 import type { BrokerProcesses } from '../upgrade/broker-processes.ts'
-import { type Inheritance, inherit, logName } from '../upgrade/next-supervisor.ts'
+import { dependentFlag, type Inheritance, inherit, logName } from '../upgrade/next-supervisor.ts'
 import { installedVersion } from '../upgrade/version.ts'
 import { ControlServer } from './control-server.ts'
 import { LogRotation } from './log-rotation.ts'
@@ -52,6 +52,12 @@ async function supervise(
   const stopped = Promise.withResolvers<undefined>()
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => stopped.resolve(undefined))
+  }
+  if (process.argv.includes(dependentFlag)) {
+    process.stdin
+      .on('end', () => stopped.resolve(undefined))
+      .resume()
+      .unref()
   }
   return await Promise.race([server.ended, stopped.promise])
 }

@@ -63,14 +63,14 @@ export interface TopicRequest {
 /** `code` is that of a KafkaError. */
 export type TopicResult<T = unknown> =
   | { readonly value: T }
-  | { readonly code: string; readonly message: string }
+  | { readonly code: string; readonly message: string; readonly isRetriable: boolean }
 
 export async function runTopicRequest(admin: Admin, request: TopicRequest): Promise<TopicResult> {
   try {
     return { value: (await topicRequests[request.name](admin, request.argument as never)) ?? null }
   } catch (error) {
     if (!KafkaError.is(error)) throw error
-    const { code, message } = error.errors[0] ?? error
-    return { code, message }
+    const { code, message, retriable } = error.errors[0] ?? error
+    return { code, message, isRetriable: retriable }
   }
 }

@@ -1,7 +1,7 @@
 // Both sides of the handover to a supervisor of another version: how the old supervisor spawns the
 // new one, and how the new one starts up.
 
-import { spawn } from 'node:child_process'
+import { type StdioOptions, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
@@ -21,18 +21,27 @@ export interface SupervisorProgram {
 
 export const logName = 'supervisor.log'
 
-/** Spawns a detached supervisor process whose output goes to the log file. */
+/** The argument that makes a supervisor stop when its standard input closes. */
+export const dependentFlag = '--dependent'
+
+/**
+ * Spawns a detached supervisor process whose output goes to the log file. A `successor` gets a
+ * channel for the handover, and a `dependent` one stops when this process exits.
+ */
 export function spawnSupervisor(
   { node, main }: SupervisorProgram,
   directory: string,
-  line: 'ipc' | 'ignore',
+  role: 'independent' | 'dependent' | 'successor',
 ) {
   const log = openSync(join(directory, logName), 'a', 0o600)
   try {
-    const stdio = ['ignore' as const, log, log, line]
+    const isDependent = role === 'dependent'
+    const line = role === 'successor' ? 'ipc' : 'ignore'
+    const stdio: StdioOptions = [isDependent ? 'pipe' : 'ignore', log, log, line]
     const { execArgv = [], env } = launchOptions('process')
     const options = { detached: true, stdio, env, serialization: 'advanced' } as const
-    const child = spawn(node, [...execArgv, main, directory], options)
+    const args = [...execArgv, main, directory, ...(isDependent ? [dependentFlag] : [])]
+    const child = spawn(node, args, options)
     child.unref()
     return child
   } finally {
@@ -47,7 +56,9 @@ export async function startSuccessor(
   program: SupervisorProgram,
   directory: string,
 ): Promise<ProcessChannel<FromOld, FromNew>> {
-  const line = new ProcessChannel<FromOld, FromNew>(spawnSupervisor(program, directory, 'ipc'))
+  const line = new ProcessChannel<FromOld, FromNew>(
+    spawnSupervisor(program, directory, 'successor'),
+  )
   const first = await line.next()
   if (first?.kind === 'ready' && first.error === undefined) return line
   const why = (first?.kind === 'ready' && first.error) || `see ${join(directory, logName)}`

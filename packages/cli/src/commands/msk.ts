@@ -1,0 +1,58 @@
+// klamm msk: the API of Amazon MSK on this machine.
+
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { nodeClock } from '@klamm/base/node'
+import type { MskOptions } from '@klamm/msk'
+import { Command, Option } from 'commander'
+import { nonNegativeInteger } from '../arguments.ts'
+import { write } from '../output.ts'
+import { stopSignal } from '../stop-signal.ts'
+
+interface ServeOptions
+  extends Pick<MskOptions, 'port' | 'host' | 'home' | 'brokerPort' | 'logLevel'> {
+  readonly keys?: string
+  readonly secrets?: string
+}
+
+export function mskCommand(): Command {
+  return new Command('msk')
+    .description("manage local clusters with AWS's SDKs, CLI and Terraform; see docs/msk.md")
+    .addCommand(serveCommand())
+}
+
+function serveCommand(): Command {
+  return new Command('serve')
+    .description('serve the API of Amazon MSK and run its clusters, until Ctrl-C')
+    .option('--port <port>', 'port of the API; 0 picks a free one', nonNegativeInteger, 9400)
+    .option('--host <address>', 'address of the API; must be loopback without --keys', '127.0.0.1')
+    .addOption(
+      new Option('--home <directory>', 'the directory that stores the clusters and the CA')
+        .env('KLAMM_MSK_HOME')
+        .default(join(homedir(), '.klamm-msk'), '~/.klamm-msk'),
+    )
+    .option('--keys <file>', 'verify requests and IAM logins with these access keys')
+    .option('--secrets <file>', 'the SCRAM secrets, in place of AWS Secrets Manager')
+    .option(
+      '--broker-port <port>',
+      'each cluster takes the first 200 free ports from here on',
+      nonNegativeInteger,
+      20_000,
+    )
+    .addOption(
+      new Option('--log-level <level>', 'the minimum level logged to standard error')
+        .choices(['debug', 'info', 'warn', 'error', 'silent'])
+        .default('warn'),
+    )
+    .action(serve)
+}
+
+async function serve({ keys, secrets, ...options }: ServeOptions): Promise<void> {
+  const isStopping = stopSignal(process, nodeClock.monotonicMs)
+  // Loaded on demand, because `klamm --help` loads every command.
+  const { startMsk } = await import('@klamm/msk')
+  await using server = await startMsk({ ...options, keysFile: keys, secretsFile: secrets })
+  write(`CA certificate: ${server.caFile}`)
+  write(`ready: endpoint ${server.endpoint}`)
+  await isStopping
+}

@@ -1,0 +1,54 @@
+// Paging with `maxResults` and `nextToken`. A token holds the sort key of the last item returned,
+// so items that are added or removed between two pages do not shift the others.
+
+import { Buffer } from 'node:buffer'
+import { badRequest, quoted } from '../errors.ts'
+import { maxPageItems } from '../limits.ts'
+
+const tokenPrefix = 'after:'
+
+export interface Page<T> {
+  readonly items: readonly T[]
+  readonly nextToken: string | undefined
+}
+
+/** Sorts by `keyOf`, which must be unique. Throws ApiError. */
+export function pageOf<T>(
+  all: readonly T[],
+  keyOf: (item: T) => string,
+  query: Pick<URLSearchParams, 'get'>,
+): Page<T> {
+  const size = sizeOf(query.get('maxResults'))
+  const after = keyIn(query.get('nextToken'))
+  const rest = all
+    .map(item => ({ item, key: keyOf(item) }))
+    .filter(({ key }) => key > after)
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+  const last = rest.length > size ? rest[size - 1] : undefined
+  return {
+    items: rest.slice(0, size).map(({ item }) => item),
+    nextToken: last && Buffer.from(tokenPrefix + last.key).toString('base64url'),
+  }
+}
+
+/** A key that sorts like the non-negative integer. */
+export function ascending(value: number): string {
+  return `${value}`.padStart(16, '0')
+}
+
+export function descending(value: number): string {
+  return ascending(Number.MAX_SAFE_INTEGER - value)
+}
+
+function sizeOf(text: string | null): number {
+  if (text === null) return maxPageItems
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= maxPageItems) return Number(text)
+  throw badRequest(`maxResults must be 1 to ${maxPageItems}, got ${quoted(text)}`, 'maxResults')
+}
+
+function keyIn(token: string | null): string {
+  if (token === null || token === '') return ''
+  const text = Buffer.from(token, 'base64url').toString()
+  if (text.startsWith(tokenPrefix)) return text.slice(tokenPrefix.length)
+  throw badRequest(`nextToken must come from the previous page, got ${quoted(token)}`, 'nextToken')
+}

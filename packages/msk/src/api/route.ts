@@ -1,0 +1,46 @@
+// What the handler of an operation gets, and the parsing of its input.
+
+import type { Random } from '@klamm/base'
+import { validationError } from '@klamm/cluster/provision-internal'
+import { z } from 'zod'
+import { badRequest } from '../errors.ts'
+import type { SecretsFile } from '../home/secrets-file.ts'
+import type { StateStore } from '../home/state-store.ts'
+import type { RunnerContext } from '../run/cluster-runner.ts'
+import type { Clusters } from '../run/clusters.ts'
+
+export interface Services {
+  readonly store: StateStore
+  readonly clusters: Clusters
+  readonly specOf: RunnerContext['specOf']
+  readonly secrets: SecretsFile | undefined
+  readonly random: Random
+}
+
+export interface Call extends Services {
+  /** The region that the request was signed for. */
+  readonly region: string
+  readonly nowMs: number
+  /** The decoded path parameters; empty if the path lacks them. */
+  readonly arn: string
+  readonly item: string
+  readonly query: URLSearchParams
+  /** The JSON body; `{}` if there is none. */
+  readonly body: object
+}
+
+/** Returns the JSON body of the response, or undefined for 204. Throws ApiError. */
+export type Handler = (call: Call) => object | undefined | Promise<object | undefined>
+
+/** By the operation's name in the SDK: the method and the path, with `:arn` and `:item`. */
+export type Routes = Readonly<Record<string, readonly [route: string, handler: Handler]>>
+
+/** Throws ApiError. Schemas are strict, so that no field is silently ignored. */
+export function parse<S extends z.ZodType>(schema: S, input: object): z.output<S> {
+  const parsed = schema.safeParse(input)
+  if (parsed.success) return parsed.data
+  const { issues } = parsed.error
+  const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
+  const parameter = issues[0]?.path.findLast(key => typeof key === 'string')
+  throw badRequest(validationError(issues, input, jsonSchema).message, parameter?.slice(0, 128))
+}

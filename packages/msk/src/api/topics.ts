@@ -1,0 +1,160 @@
+// The topics of a cluster. Nothing is stored here: each request goes to the brokers through the
+// cluster's supervisor, so topics made by Kafka clients appear too.
+
+import { Buffer } from 'node:buffer'
+import { ConfigError } from '@klamm/base/env'
+import type { TopicArgument, TopicRequestName, TopicValue } from '@klamm/cluster/provision-internal'
+import { z } from 'zod'
+import { ApiError, badRequest, notFound } from '../errors.ts'
+import { partArn } from '../model/arns.ts'
+import { clusterOf } from '../model/state.ts'
+import { checkState, runningStates } from './checks.ts'
+import { ascending, pageOf } from './paging.ts'
+import { type Call, parse, type Routes } from './route.ts'
+
+const topicName = z
+  .string()
+  .regex(/^[\w.-]{1,249}$/, 'must be 1 to 249 letters, digits, dots, hyphens and underscores')
+
+const partitionCount = z.int32().min(1)
+
+const configValues = z.record(z.string().max(249), z.union([z.string(), z.number(), z.boolean()]))
+
+const configs = z.string().transform((base64, context) => {
+  const values = configValues.safeParse(jsonIn(base64)).data
+  if (values === undefined) {
+    context.addIssue({
+      code: 'custom',
+      message: 'must be a JSON object of topic configs in base64',
+    })
+  }
+  return Object.fromEntries(Object.entries(values ?? {}).map(([name, value]) => [name, `${value}`]))
+})
+
+const createRequest = z.strictObject({
+  topicName,
+  partitionCount,
+  replicationFactor: z.int().min(1).max(32_767),
+  configs: configs.optional(),
+})
+
+const updateRequest = z.strictObject({
+  partitionCount: partitionCount.optional(),
+  configs: configs.optional(),
+})
+
+export const topicRoutes: Routes = {
+  CreateTopic: ['POST /v1/clusters/:arn/topics', create],
+  ListTopics: ['GET /v1/clusters/:arn/topics', list],
+  UpdateTopic: ['PUT /v1/clusters/:arn/topics/:item', update],
+  DescribeTopic: [
+    'GET /v1/clusters/:arn/topics/:item',
+    async call => {
+      const topic = await describe(call)
+      const json = JSON.stringify(await send(call, 'configs', call.item))
+      return {
+        ...viewOf(call, topic),
+        configs: Buffer.from(json).toString('base64'),
+        status: 'ACTIVE',
+      }
+    },
+  ],
+  DescribeTopicPartitions: [
+    'GET /v1/clusters/:arn/topics/:item/partitions',
+    async call => {
+      const all = (await describe(call)).partitions.map(
+        ({ leaderId, replicas, isr }, partition) => {
+          return { partition, leader: leaderId, replicas, isr }
+        },
+      )
+      const { items, nextToken } = pageOf(all, each => ascending(each.partition), call.query)
+      return { partitions: items, nextToken }
+    },
+  ],
+  DeleteTopic: [
+    'DELETE /v1/clusters/:arn/topics/:item',
+    async call => {
+      await send(call, 'delete', (await describe(call)).topic)
+      return { ...identityOf(call, call.item), status: 'DELETING' }
+    },
+  ],
+}
+
+async function create(call: Call) {
+  const request = parse(createRequest, call.body)
+  const { topicName: topic, partitionCount: numPartitions, replicationFactor, configs } = request
+  await send(call, 'create', { topic, numPartitions, replicationFactor, configs })
+  return { ...identityOf(call, topic), status: 'ACTIVE' }
+}
+
+async function list(call: Call) {
+  const prefix = call.query.get('topicNameFilter') ?? ''
+  const names = (await send(call, 'list', null)).filter(name => name.startsWith(prefix))
+  const { items, nextToken } = pageOf(names, String, call.query)
+  const found = items.length === 0 ? [] : await send(call, 'describe', items)
+  const topics = found.map(topic => {
+    const behind = topic.partitions.map(({ replicas, isr }) => replicas.length - isr.length)
+    return { ...viewOf(call, topic), outOfSyncReplicaCount: behind.reduce((a, b) => a + b, 0) }
+  })
+  return { topics, nextToken }
+}
+
+/** As on MSK, one request changes one of the two, so it cannot succeed in part. */
+async function update(call: Call) {
+  const { partitionCount: count, configs } = parse(updateRequest, call.body)
+  if ((count === undefined) === (configs === undefined)) {
+    throw badRequest('the request must have either configs or partitionCount')
+  }
+  const { topic } = await describe(call)
+  if (count !== undefined) await send(call, 'grow', { topic, count })
+  if (configs !== undefined) await send(call, 'configure', { name: topic, configs })
+  return { ...identityOf(call, topic), status: 'ACTIVE' }
+}
+
+async function describe(call: Call) {
+  const [topic] = await send(call, 'describe', [
+    parse(z.object({ topicName }), { topicName: call.item }).topicName,
+  ])
+  if (topic === undefined) throw notFound('topic', call.item, 'topicName')
+  return topic
+}
+
+async function send<N extends TopicRequestName>(
+  call: Call,
+  name: N,
+  argument: TopicArgument<N>,
+): Promise<TopicValue<N>> {
+  checkState(call, clusterOf(call.store.state, call.arn), runningStates)
+  const { provisioned } = call.clusters.runner(call.arn)
+  const result = await provisioned.topicRequest(name, argument).catch((error: unknown) => {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ApiError('ServiceUnavailableException', 'the brokers are not running; try again')
+  })
+  if ('value' in result) return result.value
+  const { code, message, isRetriable } = result
+  if (code === 'TOPIC_ALREADY_EXISTS')
+    throw new ApiError('TopicExistsException', message, 'topicName')
+  if (code === 'UNKNOWN_TOPIC_OR_PARTITION') throw notFound('topic', call.item, 'topicName')
+  throw new ApiError(isRetriable ? 'ServiceUnavailableException' : 'BadRequestException', message)
+}
+
+function identityOf({ arn }: Call, name: string) {
+  return { topicArn: partArn('topic', arn, name), topicName: name }
+}
+
+function viewOf(call: Call, { topic, partitions }: TopicValue<'describe'>[number]) {
+  return {
+    ...identityOf(call, topic),
+    partitionCount: partitions.length,
+    replicationFactor: partitions[0]?.replicas.length,
+  }
+}
+
+/** Undefined if it is not JSON. */
+function jsonIn(base64: string): unknown {
+  try {
+    return JSON.parse(Buffer.from(base64, 'base64').toString())
+  } catch {
+    return undefined
+  }
+}

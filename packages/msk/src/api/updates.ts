@@ -1,0 +1,232 @@
+// The updates of a cluster. Each one validates its request and stores an operation, which the
+// cluster's runner then applies.
+
+import { z } from 'zod'
+import { badRequest, quoted } from '../errors.ts'
+import { upgradesOf } from '../model/catalog.ts'
+import { beginOperation, type Change } from '../model/operations.ts'
+import { maxBrokerId } from '../model/ports.ts'
+import {
+  absent,
+  checkBrokerCount,
+  connectivityInfo,
+  encryptionInfo,
+  listenersOf,
+  monitoring,
+  only,
+  type Settings,
+  settingsSchema,
+  storageMode,
+  text,
+} from '../model/settings.ts'
+import { type ClusterRecord, clusterOf } from '../model/state.ts'
+import { checkSpec, checkState, checkVersion } from './checks.ts'
+import { type Handler, parse, type Routes } from './route.ts'
+
+const fields = settingsSchema.shape
+
+const versioned = z.strictObject({ currentVersion: text })
+
+const volume = {
+  volumeSizeGB: fields.volumeSize.optional(),
+  provisionedThroughput: fields.provisionedThroughput,
+}
+
+const securityRequest = versioned.extend({
+  clientAuthentication: fields.clientAuthentication,
+  encryptionInfo: encryptionInfo.optional(),
+})
+
+export const updateRoutes: Routes = {
+  UpdateBrokerCount: [
+    'PUT /v1/clusters/:arn/nodes/count',
+    update(
+      versioned.extend({ targetNumberOfBrokerNodes: fields.numberOfBrokerNodes }),
+      (request, cluster) => countChange(cluster, request.targetNumberOfBrokerNodes),
+    ),
+  ],
+  UpdateBrokerType: [
+    'PUT /v1/clusters/:arn/nodes/type',
+    update(
+      versioned.extend({
+        targetInstanceType: fields.instanceType,
+        topicReassignment: absent('Express brokers'),
+      }),
+      ({ targetInstanceType: instanceType }, { settings }) => {
+        if (instanceType === settings.instanceType)
+          throw unchanged('targetInstanceType', instanceType)
+        return { type: 'UPDATE_BROKER_TYPE', target: { instanceType } }
+      },
+    ),
+  ],
+  UpdateBrokerStorage: [
+    'PUT /v1/clusters/:arn/nodes/storage',
+    update(
+      versioned.extend({
+        targetBrokerEBSVolumeInfo: z.tuple(
+          [
+            z.strictObject({
+              ...volume,
+              kafkaBrokerNodeId: z.string().regex(/^all$/i, 'must be All'),
+            }),
+          ],
+          'must have one entry, for all brokers',
+        ),
+      }),
+      ({ targetBrokerEBSVolumeInfo: [request] }, { settings }) => ({
+        type: 'UPDATE_BROKER_STORAGE',
+        target: volumeChange(settings, request),
+      }),
+    ),
+  ],
+  UpdateStorage: [
+    'PUT /v1/clusters/:arn/storage',
+    update(
+      versioned.extend({ ...volume, storageMode: storageMode.optional() }),
+      (request, { settings }) => ({
+        type: 'UPDATE_STORAGE',
+        target: volumeChange(settings, request),
+      }),
+    ),
+  ],
+  UpdateClusterConfiguration: [
+    'PUT /v1/clusters/:arn/configuration',
+    update(versioned.extend({ configurationInfo: fields.configurationInfo.unwrap() }), request => ({
+      type: 'UPDATE_CLUSTER_CONFIGURATION',
+      target: { configurationInfo: request.configurationInfo },
+    })),
+  ],
+  UpdateClusterKafkaVersion: [
+    'PUT /v1/clusters/:arn/version',
+    update(
+      versioned.extend({ targetKafkaVersion: text, configurationInfo: fields.configurationInfo }),
+      ({ targetKafkaVersion: kafkaVersion, configurationInfo }, { settings }) => {
+        checkUpgrade(settings.kafkaVersion, kafkaVersion)
+        const target = { kafkaVersion, ...(configurationInfo && { configurationInfo }) }
+        return { type: 'UPDATE_CLUSTER_KAFKA_VERSION', target }
+      },
+    ),
+  ],
+  UpdateMonitoring: [
+    'PUT /v1/clusters/:arn/monitoring',
+    update(versioned.extend(monitoring), ({ currentVersion: _, ...target }) => {
+      return { type: 'UPDATE_MONITORING', target }
+    }),
+  ],
+  UpdateSecurity: ['PATCH /v1/clusters/:arn/security', update(securityRequest, securityChange)],
+  UpdateConnectivity: [
+    'PUT /v1/clusters/:arn/connectivity',
+    update(
+      versioned.extend({
+        connectivityInfo: connectivityInfo.optional(),
+        zookeeperAccess: z.strictObject({ enabled: only(false, 'ZooKeeper') }).optional(),
+      }),
+      (request, { settings }) => ({
+        type: 'UPDATE_CONNECTIVITY',
+        target: { connectivityInfo: { ...settings.connectivityInfo, ...request.connectivityInfo } },
+      }),
+    ),
+  ],
+  RebootBroker: [
+    'PUT /v1/clusters/:arn/reboot-broker',
+    update(
+      z.strictObject({ brokerIds: z.tuple([text], 'must have exactly one broker id') }),
+      ({ brokerIds: [id] }, { brokers }) => {
+        const ids = brokers.map(({ brokerId }) => `${brokerId}`)
+        if (ids.includes(id)) return { type: 'REBOOT_NODE', target: {}, rebootBrokerId: Number(id) }
+        throw badRequest(
+          `brokerIds must be one of ${ids.join(', ')}, got ${quoted(id)}`,
+          'brokerIds',
+        )
+      },
+    ),
+  ],
+}
+
+function update<S extends z.ZodType<object>>(
+  schema: S,
+  changeOf: (request: z.output<S>, cluster: ClusterRecord) => Change,
+): Handler {
+  return async call => {
+    const { store, clusters, arn, nowMs, random } = call
+    const runner = clusters.runner(arn)
+    const request = parse(schema, call.body)
+    const operation = await store.update(draft => {
+      const cluster = clusterOf(draft, arn)
+      checkState(call, cluster, ['ACTIVE'])
+      if ('currentVersion' in request) checkVersion(cluster, `${request.currentVersion}`)
+      const begun = beginOperation(cluster, changeOf(request, cluster), nowMs, random)
+      checkSpec(call, draft, cluster)
+      return begun
+    })
+    void runner.reconcile()
+    return { clusterArn: arn, clusterOperationArn: operation.arn }
+  }
+}
+
+function unchanged(parameter: string, value: string | number) {
+  return badRequest(`${parameter} must differ from the current value, got ${value}`, parameter)
+}
+
+function countChange(cluster: ClusterRecord, count: number): Change {
+  const parameter = 'targetNumberOfBrokerNodes'
+  checkBrokerCount(count, cluster.zoneIds.length, parameter)
+  const added = count - cluster.settings.numberOfBrokerNodes
+  if (added === 0) throw unchanged(parameter, count)
+  if (cluster.highestBrokerId + added > maxBrokerId) {
+    throw badRequest(
+      `${added} more brokers would exceed the highest broker id, ${maxBrokerId}, because the ids ` +
+        'of removed brokers are not reused; create a new cluster',
+      parameter,
+    )
+  }
+  const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'
+  return { type, target: { numberOfBrokerNodes: count } }
+}
+
+function volumeChange(
+  settings: Settings,
+  request: z.output<z.ZodObject<typeof volume>>,
+): Change['target'] {
+  const { volumeSizeGB: volumeSize = settings.volumeSize, provisionedThroughput } = request
+  const isSame = volumeSize === settings.volumeSize && provisionedThroughput === undefined
+  if (volumeSize < settings.volumeSize || isSame) {
+    const rule = `must be greater than the current size, ${settings.volumeSize} GiB`
+    throw badRequest(`volumeSizeGB ${rule}, got ${volumeSize}`, 'volumeSizeGB')
+  }
+  return { volumeSize, ...(provisionedThroughput && { provisionedThroughput }) }
+}
+
+function checkUpgrade(current: string, target: string): void {
+  const upgrades = upgradesOf(current)
+  if (upgrades.includes(target)) return
+  const rule = `must be an upgrade of ${current} (${upgrades.join(', ') || 'there is none'})`
+  throw badRequest(`targetKafkaVersion ${rule}, got ${quoted(target)}`, 'targetKafkaVersion')
+}
+
+/** A way to connect that the request does not mention stays as it is. */
+function securityChange(
+  request: z.output<typeof securityRequest>,
+  { settings, inCluster }: ClusterRecord,
+): Change {
+  const inTransit = request.encryptionInfo?.encryptionInTransit
+  if ((inTransit?.inCluster ?? inCluster) !== inCluster) {
+    throw badRequest('inCluster cannot be changed after the cluster is created', 'inCluster')
+  }
+  const [before, given] = [settings.clientAuthentication, request.clientAuthentication]
+  const wasOpen = listenersOf(settings).some(name => name === 'PLAINTEXT' || name === 'TLS')
+  const sasl = (before?.sasl ?? given?.sasl) && { ...before?.sasl, ...given?.sasl }
+  const clientAuthentication = given && {
+    ...before,
+    unauthenticated: { enabled: wasOpen },
+    ...given,
+    sasl,
+  }
+  return {
+    type: 'UPDATE_SECURITY',
+    target: {
+      ...(clientAuthentication && { clientAuthentication }),
+      ...(inTransit?.clientBroker && { clientBroker: inTransit.clientBroker }),
+    },
+  }
+}

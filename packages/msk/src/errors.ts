@@ -1,0 +1,48 @@
+// The errors of the API. SDKs choose the exception class by name, and retry only 429 and 5xx.
+
+const statuses = {
+  BadRequestException: 400,
+  UnauthorizedException: 401,
+  ForbiddenException: 403,
+  NotFoundException: 404,
+  ConflictException: 409,
+  TopicExistsException: 409,
+  InternalServerErrorException: 500,
+  ServiceUnavailableException: 503,
+  // Application Auto Scaling.
+  ValidationException: 400,
+  InvalidNextTokenException: 400,
+  ObjectNotFoundException: 400,
+  LimitExceededException: 400,
+  ResourceNotFoundException: 404,
+} as const
+
+export class ApiError extends Error {
+  readonly type: keyof typeof statuses
+  /** The request field at fault. */
+  readonly invalidParameter: string | undefined
+
+  constructor(type: ApiError['type'], message: string, invalidParameter?: string) {
+    super(message)
+    this.type = type
+    this.invalidParameter = invalidParameter
+  }
+
+  get status(): number {
+    return statuses[this.type]
+  }
+}
+
+export function badRequest(message: string, invalidParameter?: string): ApiError {
+  return new ApiError('BadRequestException', message, invalidParameter)
+}
+
+/** `kind` is `cluster`, for example. */
+export function notFound(kind: string, name: string, parameter: string): ApiError {
+  return new ApiError('NotFoundException', `${kind} ${quoted(name)} does not exist`, parameter)
+}
+
+/** Text from a request, shortened for a message. */
+export function quoted(text: string): string {
+  return `'${text.length > 200 ? `${text.slice(0, 200)}...` : text}'`
+}

@@ -1,0 +1,112 @@
+// The secrets file, which stands in for AWS Secrets Manager: a YAML or JSON map from secret names
+// to `{ username, password }`. Errors never quote a value, and quote a key only if it is a secret
+// name.
+
+import { statSync } from 'node:fs'
+import { ConfigError, type Logger } from '@klamm/base/env'
+import { readTextFile } from '@klamm/base/node'
+import { parseYamlDocument, valuesOf } from '@klamm/cluster/provision-internal'
+import { z } from 'zod'
+
+export interface ScramUser {
+  readonly name: string
+  readonly password: string
+}
+
+/** MSK requires the prefix. The other characters are those of Secrets Manager. */
+const secretName = /^AmazonMSK_[\w/+=.@-]{0,500}$/
+
+const secretArn = /^arn:[\w-]+:secretsmanager:[\w-]+:\d*:secret:(.+)$/
+
+const secretSchema = z.strictObject({
+  username: z.string().trim().min(1),
+  password: z.string().min(1),
+})
+
+/** Invisible characters, which arrive with copied text and make a name impossible to type. */
+const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
+
+const example = 'AmazonMSK_alice: { username: alice, password: ... }'
+
+/** The users by secret name. Throws ConfigError. */
+export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
+  const schema = z.toJSONSchema(z.record(z.string(), secretSchema), { io: 'input' })
+  const values = valuesOf(parseYamlDocument(text), schema)
+  if (typeof values !== 'object' || values === null || Array.isArray(values)) {
+    throw new ConfigError(`the file must be a map of secrets, such as '${example}'`)
+  }
+  return new Map(
+    Object.entries(values).map(([key, value], i) => {
+      const name = secretArn.exec(key)?.[1] ?? key
+      if (!secretName.test(name)) {
+        const rule = `must be a secret name that begins with AmazonMSK_, as in '${example}'`
+        throw new ConfigError(`key ${i + 1} ${rule}`)
+      }
+      const { data } = secretSchema.safeParse(value)
+      if (data === undefined) {
+        throw new ConfigError(`${name} must have a username and a password, and no other keys`)
+      }
+      if (invisible.test(data.username)) {
+        throw new ConfigError(`${name}: the username has an invisible character; type it again`)
+      }
+      return [name, { name: data.username, password: data.password }]
+    }),
+  )
+}
+
+export class SecretsFile {
+  readonly #path: string
+  readonly #log: Logger
+  #version: string
+  #users: ReadonlyMap<string, ScramUser>
+
+  /** Throws ConfigError. */
+  constructor(path: string, log: Logger) {
+    this.#path = path
+    this.#log = log
+    this.#version = versionOf(path)
+    this.#users = this.#read()
+  }
+
+  /** Reads the file again if it has changed. If it is invalid now, the previous secrets stay. */
+  userOf(arn: string): ScramUser | undefined {
+    this.#reload()
+    const name = secretArn.exec(arn)?.[1] ?? ''
+    // Secrets Manager appends a hyphen and six random characters to the name in an ARN.
+    return this.#users.get(name) ?? this.#users.get(name.replace(/-[A-Za-z0-9]{6}$/, ''))
+  }
+
+  #reload(): void {
+    const version = versionOf(this.#path)
+    if (version === this.#version) return
+    this.#version = version
+    try {
+      this.#users = this.#read()
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      const reason = error.message
+      this.#log.warn('reloading the secrets file failed; the previous secrets stay', { reason })
+    }
+  }
+
+  #read(): ReadonlyMap<string, ScramUser> {
+    const onFallback = (warning: string): void => this.#log.warn(warning)
+    const text = readTextFile(this.#path, { fallback: 'windows-1252', onFallback })
+    try {
+      return parseSecrets(text)
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      throw new ConfigError(`${this.#path}: ${error.message}`, { cause: error })
+    }
+  }
+}
+
+/** Changes with the file's content. Constant for a pipe, which can be read only once. */
+function versionOf(path: string): string {
+  try {
+    const stats = statSync(path, { bigint: true })
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : 'not a file'
+  } catch {
+    return 'missing'
+  }
+}

@@ -1,0 +1,52 @@
+// The instance types and Kafka versions that MSK offers.
+
+import type { ProvisionSpec } from '@klamm/cluster/provision'
+
+type BrokerType = NonNullable<ProvisionSpec['brokerType']>
+
+/** Each size gets the broker type whose replica limit is the one that MSK recommends for it. */
+const sizes: Readonly<Record<string, BrokerType>> = {
+  large: 'medium',
+  xlarge: 'medium',
+  '2xlarge': 'large',
+  '4xlarge': 'xlarge',
+  '8xlarge': 'xlarge',
+  '12xlarge': 'xlarge',
+  '16xlarge': 'xlarge',
+}
+
+export const brokerTypeOf: ReadonlyMap<string, BrokerType> = new Map([
+  ['kafka.t3.small', 'small'],
+  ...['m5', 'm7g'].flatMap(family =>
+    Object.entries(sizes).map(([size, type]) => [`kafka.${family}.${size}`, type] as const),
+  ),
+  ['kafka.m5.24xlarge', 'xlarge'],
+])
+
+/** Oldest first. A version is only a label: the brokers are the same for all of them. */
+export const kafkaVersions = [
+  ...['2.8.1', '3.1.1', '3.2.0', '3.3.1', '3.3.2', '3.4.0', '3.5.1', '3.6.0'],
+  ...['3.7.x', '3.7.x.kraft', '3.8.x', '3.8.x.kraft', '3.9.x', '3.9.x.kraft'],
+  ...['4.0.x.kraft', '4.1.x.kraft'],
+]
+
+export function isDeprecated(version: string): boolean {
+  return kafkaVersions.indexOf(version) < kafkaVersions.indexOf('3.7.x')
+}
+
+/** Newer versions with the same kind of metadata store, ZooKeeper or KRaft. */
+export function upgradesOf(version: string): string[] {
+  const newer = kafkaVersions.slice(kafkaVersions.indexOf(version) + 1)
+  return newer.filter(each => each.endsWith('.kraft') === version.endsWith('.kraft'))
+}
+
+/**
+ * Availability zone ids in AWS's form: `euc1-az1` in eu-central-1, `apse2-az1` in ap-southeast-2.
+ */
+export function zoneIdsOf(region: string, count: number): string[] {
+  const [area = '', ...rest] = region.split('-')
+  const place = rest.map(word =>
+    (word.match(/north|south|east|west|central/g) ?? [word]).map(part => part.charAt(0)),
+  )
+  return Array.from({ length: count }, (_, i) => `${area}${place.flat().join('')}-az${i + 1}`)
+}

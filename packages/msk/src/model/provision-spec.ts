@@ -1,0 +1,82 @@
+// Translates an MSK cluster into the spec that the provisioner applies.
+
+import type { ProvisionSpec } from '@klamm/cluster/provision'
+import { brokerTypeOf } from './catalog.ts'
+import { desiredSettings } from './operations.ts'
+import { brokerHost, brokerPort, metricsPort } from './ports.ts'
+import { defaultConfigs, parseServerProperties } from './server-properties.ts'
+import { type Listener, listenersOf, type Settings } from './settings.ts'
+import { type ClusterRecord, revisionOf, type State } from './state.ts'
+
+type Access = NonNullable<ProvisionSpec['access']>
+
+/** What the brokers need from the server. */
+export interface BrokerInputs {
+  /** The PEM file with the brokers' key and certificate. */
+  readonly keystore: string
+  /** The access keys for IAM. Without it, brokers accept any key. */
+  readonly keysFile: string | undefined
+  readonly users: readonly { readonly name: string; readonly password: string }[]
+}
+
+const listenerKinds: Readonly<Record<Listener, Omit<Access['listeners'][number], 'port'>>> = {
+  PLAINTEXT: { protocol: 'PLAINTEXT' },
+  TLS: { protocol: 'SSL' },
+  SCRAM: { protocol: 'SASL_SSL', name: 'SCRAM', sasl: ['SCRAM-SHA-512'] },
+  IAM: { protocol: 'SASL_SSL', name: 'IAM', sasl: ['AWS_MSK_IAM', 'OAUTHBEARER'] },
+}
+
+/** Includes the changes of the active operation. Throws ApiError if the settings conflict. */
+export function provisionSpecOf(
+  state: State,
+  cluster: ClusterRecord,
+  inputs: BrokerInputs,
+): ProvisionSpec {
+  const { zoneIds, firstPort } = cluster
+  const settings = desiredSettings(cluster)
+  const listeners = listenersOf(settings)
+  const { jmxExporter, nodeExporter } = settings.openMonitoring?.prometheus ?? {}
+  const iam = inputs.keysFile === undefined ? { anyKey: true as const } : { keys: inputs.keysFile }
+  return {
+    name: cluster.id,
+    network: { subnets: Object.fromEntries(zoneIds.map(zone => [zone, `${brokerHost}/32`])) },
+    brokersPerZone: settings.numberOfBrokerNodes / zoneIds.length,
+    brokerType: brokerTypeOf.get(settings.instanceType),
+    storage: { size: `${settings.volumeSize}GiB`, autoExpand: autoExpandOf(cluster, settings) },
+    access: {
+      listeners: listeners.map(name => {
+        return { ...listenerKinds[name], port: brokerPort(firstPort, name, 1) }
+      }),
+      tls: settings.clientBroker === 'PLAINTEXT' ? undefined : { keystore: inputs.keystore },
+      iam: listeners.includes('IAM') ? iam : undefined,
+    },
+    monitoring: {
+      port: metricsPort(firstPort),
+      enabled: jmxExporter?.enabledInBroker === true || nodeExporter?.enabledInBroker === true,
+    },
+    config: { ...defaultConfigs(zoneIds.length), ...configsOf(state, settings) },
+    users: listeners.includes('SCRAM') ? [...inputs.users] : [],
+  }
+}
+
+function configsOf(state: State, { configurationInfo, provisionedThroughput }: Settings) {
+  const { enabled, volumeThroughput = 0 } = provisionedThroughput ?? {}
+  const revision =
+    configurationInfo && revisionOf(state, configurationInfo.arn, configurationInfo.revision)
+  return {
+    ...(revision && parseServerProperties(revision.properties)),
+    ...(enabled === true && { 'log.dir.max.write.bytes.per.second': volumeThroughput * 2 ** 20 }),
+  }
+}
+
+/** The provisioner's step, cooldown and check interval are those of MSK. */
+function autoExpandOf({ scaling }: ClusterRecord, { volumeSize }: Settings) {
+  if (scaling?.policy === undefined || scaling.maxCapacity <= volumeSize) return undefined
+  if (scaling.suspended.DynamicScalingOutSuspended === true) return undefined
+  const { TargetValue, ScaleOutCooldown = 0 } = scaling.policy.configuration
+  return {
+    targetUtilization: Math.round(TargetValue),
+    maximum: `${scaling.maxCapacity}GiB`,
+    cooldown: `${Math.max(ScaleOutCooldown, 6 * 3_600)}s`,
+  }
+}

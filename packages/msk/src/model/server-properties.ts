@@ -1,0 +1,70 @@
+// The `server.properties` of an MSK configuration, and the defaults that they override.
+
+import { Buffer } from 'node:buffer'
+import { ConfigError } from '@klamm/base/env'
+import { decodeText } from '@klamm/base/node'
+import { checkedConfig } from '@klamm/cluster/provision-internal'
+import { parseLines } from 'dot-properties'
+import { badRequest, quoted } from '../errors.ts'
+
+type Configs = Readonly<Record<string, string>>
+
+/**
+ * The configs that a configuration may set. As on MSK, the service manages listeners, security,
+ * directories and the limits of the instance type.
+ */
+const allowed = [
+  /^(?:allow\.everyone|auto|compression|default|delete|fetch|group|leader|message|min|num)\./,
+  /^(?:offsets?|producer|replica|share|socket|transaction|transactional|unclean)\./,
+  /^log\.(?:cleaner|cleanup|flush|index|message|retention|roll|segment)\./,
+  /^(?:connections\.max\.idle\.ms|max\.incremental\.fetch\.session\.cache\.slots)$/,
+]
+
+/** MSK accepts these for Kafka 3. Kafka 4 has removed them, and they have no effect. */
+const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
+
+/** Kafka 4 replaced this config with one for each direction (KIP-937). */
+const timestampDifference = 'log.message.timestamp.difference.max.ms'
+
+/** MSK's defaults, where they have an effect and differ from Klamm's. */
+export function defaultConfigs(zones: number): Configs {
+  const [replicas, inSync] = [`${zones}`, `${zones - 1}`]
+  return {
+    'allow.everyone.if.no.acl.found': 'true',
+    'auto.create.topics.enable': 'false',
+    'unclean.leader.election.enable': 'true',
+    'default.replication.factor': replicas,
+    'min.insync.replicas': inSync,
+    'transaction.state.log.replication.factor': replicas,
+    'transaction.state.log.min.isr': inSync,
+    'share.coordinator.state.topic.replication.factor': replicas,
+    'share.coordinator.state.topic.min.isr': inSync,
+  }
+}
+
+/** Parses and validates properties in base64. Throws ApiError. */
+export function parseServerProperties(base64: string): Configs {
+  const name = 'serverProperties'
+  try {
+    const text = decodeText(Buffer.from(base64, 'base64'), { name, fallback: 'latin1' })
+    const pairs = new Map(
+      parseLines(text).filter(line => Array.isArray(line)) as [string, string][],
+    )
+    const difference = pairs.get(timestampDifference)
+    pairs.delete(timestampDifference)
+    for (const side of ['before', 'after']) {
+      const key = `log.message.timestamp.${side}.max.ms`
+      if (difference !== undefined && !pairs.has(key)) pairs.set(key, difference)
+    }
+    const used = [...pairs].filter(([key]) => !obsolete.test(key))
+    const configs = Object.fromEntries(used.map(([key, value]) => [key, value.trim()]))
+    // First, because its message suggests a correction for a misspelled name.
+    checkedConfig(configs)
+    const [managed] = used.find(([key]) => !allowed.some(pattern => pattern.test(key))) ?? []
+    if (managed === undefined) return configs
+    throw new ConfigError(`${quoted(managed)} is managed by the service; remove it`)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw badRequest(`${name}: ${error.message.replace(/^config: /, '')}`, name)
+  }
+}

@@ -1,0 +1,144 @@
+// The settings of a cluster that updates can change, in the shapes of MSK's JSON. The schemas
+// accept only what Klamm can do, so a request for anything else fails with the reason.
+
+import { z } from 'zod'
+import { badRequest } from '../errors.ts'
+import { maxBrokers, maxVolumeGiB } from '../limits.ts'
+import { brokerTypeOf, kafkaVersions } from './catalog.ts'
+
+/** Accepts only `value`. */
+export function only<const T extends string | boolean>(value: T, feature: string) {
+  return z.literal(value, `must be ${value} (Klamm does not support ${feature})`)
+}
+
+export function absent(feature: string) {
+  return z.never(`must be omitted (Klamm does not support ${feature})`).optional()
+}
+
+export const text = z.string().max(1_024)
+
+const toggle = z.strictObject({ enabled: z.boolean().optional() })
+
+function off(feature: string) {
+  return z.strictObject({ enabled: only(false, feature).optional() })
+}
+
+export const clientAuthentication = z.strictObject({
+  sasl: z.strictObject({ scram: toggle.optional(), iam: toggle.optional() }).optional(),
+  tls: off('AWS Private CA')
+    .extend({
+      certificateAuthorityArnList: z
+        .array(text)
+        .max(0, 'must be empty (Klamm does not support AWS Private CA)')
+        .optional(),
+    })
+    .optional(),
+  unauthenticated: toggle.optional(),
+})
+
+export const clientBroker = z.enum(['TLS', 'TLS_PLAINTEXT', 'PLAINTEXT'])
+
+export const encryptionInfo = z.strictObject({
+  encryptionAtRest: absent('encryption at rest'),
+  encryptionInTransit: z
+    .strictObject({ clientBroker: clientBroker.optional(), inCluster: z.boolean().optional() })
+    .optional(),
+})
+
+const exporter = z.strictObject({ enabledInBroker: z.boolean() }).optional()
+
+const logDestinations = z.strictObject({
+  cloudWatchLogs: off('CloudWatch Logs').extend({ logGroup: text.optional() }).optional(),
+  firehose: off('Firehose').extend({ deliveryStream: text.optional() }).optional(),
+  s3: off('logs in S3').extend({ bucket: text.optional(), prefix: text.optional() }).optional(),
+})
+
+export const monitoring = {
+  enhancedMonitoring: z
+    .enum(['DEFAULT', 'PER_BROKER', 'PER_TOPIC_PER_BROKER', 'PER_TOPIC_PER_PARTITION'])
+    .optional(),
+  openMonitoring: z
+    .strictObject({ prometheus: z.strictObject({ jmxExporter: exporter, nodeExporter: exporter }) })
+    .optional(),
+  loggingInfo: z
+    .strictObject({ brokerLogs: logDestinations, authorizerLogs: logDestinations.optional() })
+    .optional(),
+}
+
+const privateLink = off('multi-VPC connectivity').optional()
+
+export const connectivityInfo = z.strictObject({
+  publicAccess: z.strictObject({ type: only('DISABLED', 'public access').optional() }).optional(),
+  vpcConnectivity: z
+    .strictObject({
+      clientAuthentication: z
+        .strictObject({
+          sasl: z.strictObject({ scram: privateLink, iam: privateLink }).optional(),
+          tls: privateLink,
+        })
+        .optional(),
+    })
+    .optional(),
+  networkType: only('IPV4', 'IPv6 listeners').optional(),
+})
+
+export const storageMode = only('LOCAL', 'tiered storage')
+
+export const provisionedThroughput = toggle
+  /** In MiB per second. */
+  .extend({ volumeThroughput: z.int().min(250).max(2_375).optional() })
+  .refine(
+    ({ enabled, volumeThroughput }) => enabled !== true || volumeThroughput !== undefined,
+    'must have a volumeThroughput when it is enabled',
+  )
+
+export const settingsSchema = z.strictObject({
+  numberOfBrokerNodes: z.int().min(1).max(maxBrokers),
+  instanceType: z.enum([...brokerTypeOf.keys()]),
+  kafkaVersion: z.enum(kafkaVersions),
+  /** In GiB. */
+  volumeSize: z.int().min(1).max(maxVolumeGiB),
+  provisionedThroughput: provisionedThroughput.optional(),
+  configurationInfo: z.strictObject({ arn: text, revision: z.int() }).optional(),
+  clientAuthentication: clientAuthentication.optional(),
+  clientBroker,
+  connectivityInfo: connectivityInfo.optional(),
+  ...monitoring,
+})
+
+export type Settings = z.output<typeof settingsSchema>
+
+export type Listener = 'PLAINTEXT' | 'TLS' | 'SCRAM' | 'IAM'
+
+/** Throws ApiError for a combination that leaves clients no way to connect, or an unsafe one. */
+export function listenersOf(
+  settings: Pick<Settings, 'clientAuthentication' | 'clientBroker'>,
+): Listener[] {
+  const { sasl, unauthenticated } = settings.clientAuthentication ?? {}
+  const hasTls = settings.clientBroker !== 'PLAINTEXT'
+  const [SCRAM, IAM] = [sasl?.scram?.enabled === true, sasl?.iam?.enabled === true]
+  if ((SCRAM || IAM) && !hasTls) {
+    const rule = "clientBroker must be TLS or TLS_PLAINTEXT for SASL, got 'PLAINTEXT'"
+    throw badRequest(rule, 'clientBroker')
+  }
+  const isOpen = unauthenticated?.enabled ?? !(SCRAM || IAM)
+  const isOn = {
+    PLAINTEXT: isOpen && settings.clientBroker !== 'TLS',
+    TLS: isOpen && hasTls,
+    SCRAM,
+    IAM,
+  }
+  const listeners = (['PLAINTEXT', 'TLS', 'SCRAM', 'IAM'] as const).filter(name => isOn[name])
+  if (listeners.length > 0) return listeners
+  throw badRequest(
+    'clientAuthentication must enable at least one of unauthenticated, sasl.scram and sasl.iam',
+    'clientAuthentication',
+  )
+}
+
+/** `parameter` is the request field that has the count. */
+export function checkBrokerCount(count: number, zones: number, parameter: string): void {
+  if (count % zones === 0) return
+  const rule = `must be a multiple of the number of client subnets (${zones}), got ${count}`
+  throw badRequest(`${parameter} ${rule}`, parameter)
+}

@@ -1,0 +1,126 @@
+// Everything that the server stores (msk.json), and look-ups in it. The provisioner stores the
+// clusters themselves. There are no passwords or keys in here.
+
+import { z } from 'zod'
+import { badRequest, notFound, quoted } from '../errors.ts'
+import { settingsSchema } from './settings.ts'
+
+export const formatVersion = 1
+
+const tags = z.record(z.string(), z.string())
+
+const operationSchema = z.strictObject({
+  arn: z.string(),
+  /** Counts up from 1 in each cluster. */
+  sequence: z.int(),
+  /** MSK's name, such as `UPDATE_BROKER_TYPE`. */
+  type: z.string(),
+  state: z.enum(['pending', 'running', 'complete', 'failed']),
+  createdMs: z.number(),
+  endedMs: z.number().optional(),
+  error: z.string().optional(),
+  /** The settings that change, before and after. */
+  source: settingsSchema.partial(),
+  target: settingsSchema.partial(),
+  rebootBrokerId: z.int().optional(),
+  /** Set if storage auto-scaling made the change. */
+  isAutomatic: z.boolean().optional(),
+})
+
+const scalingSchema = z.strictObject({
+  arn: z.string(),
+  createdMs: z.number(),
+  minCapacity: z.int(),
+  maxCapacity: z.int(),
+  roleArn: z.string(),
+  suspended: z.record(z.string(), z.boolean()),
+  tags,
+  policy: z
+    .strictObject({
+      arn: z.string(),
+      name: z.string(),
+      createdMs: z.number(),
+      configuration: z.looseObject({
+        TargetValue: z.number(),
+        ScaleOutCooldown: z.number().optional(),
+      }),
+    })
+    .optional(),
+})
+
+const clusterSchema = z.strictObject({
+  arn: z.string(),
+  name: z.string(),
+  /** The name of the provisioned cluster. It is short, because a socket's path includes it. */
+  id: z.string(),
+  createdMs: z.number(),
+  phase: z.enum(['CREATING', 'ACTIVE', 'FAILED', 'DELETING']),
+  /** The number of completed operations, from which `currentVersion` is derived. */
+  version: z.int(),
+  firstPort: z.int(),
+  clientSubnets: z.array(z.string()),
+  /** One per subnet. */
+  zoneIds: z.array(z.string()),
+  securityGroups: z.array(z.string()).optional(),
+  inCluster: z.boolean(),
+  /** Without the changes of an unfinished operation. */
+  settings: settingsSchema,
+  brokers: z.array(z.strictObject({ brokerId: z.int(), zone: z.string(), addedMs: z.number() })),
+  highestBrokerId: z.int(),
+  tags,
+  secretArns: z.array(z.string()),
+  /** The scalable target of Application Auto Scaling. */
+  scaling: scalingSchema.optional(),
+  /** Oldest first. Only the last one can be unfinished. */
+  operations: z.array(operationSchema),
+})
+
+const configurationSchema = z.strictObject({
+  arn: z.string(),
+  name: z.string(),
+  description: z.string().optional(),
+  kafkaVersions: z.array(z.string()),
+  createdMs: z.number(),
+  /** Revision n is at index n - 1. `properties` is in base64, as it was received. */
+  revisions: z.array(
+    z.strictObject({
+      createdMs: z.number(),
+      description: z.string().optional(),
+      properties: z.string(),
+    }),
+  ),
+})
+
+export const stateSchema = z.strictObject({
+  formatVersion: z.literal(formatVersion),
+  clusters: z.array(clusterSchema),
+  configurations: z.array(configurationSchema),
+})
+
+export type State = z.output<typeof stateSchema>
+export type ClusterRecord = z.output<typeof clusterSchema>
+export type OperationRecord = z.output<typeof operationSchema>
+export type ScalingRecord = z.output<typeof scalingSchema>
+export type ConfigurationRecord = z.output<typeof configurationSchema>
+
+/** Throws ApiError, as do the other look-ups. */
+export function clusterOf(state: State, arn: string): ClusterRecord {
+  const found = state.clusters.find(each => each.arn === arn)
+  if (found === undefined) throw notFound('cluster', arn, 'clusterArn')
+  return found
+}
+
+export function configurationOf(state: State, arn: string): ConfigurationRecord {
+  const found = state.configurations.find(each => each.arn === arn)
+  if (found !== undefined) return found
+  // As on MSK, this is not a 404. Terraform recognizes a deleted configuration by these words.
+  throw badRequest(`Configuration ARN does not exist: ${quoted(arn)}`, 'arn')
+}
+
+export function revisionOf(state: State, arn: string, revision: number) {
+  const { name, revisions } = configurationOf(state, arn)
+  const found = revisions[revision - 1]
+  if (found !== undefined) return found
+  const rule = `must be 1 to ${revisions.length} for configuration ${name}, got ${revision}`
+  throw badRequest(`revision ${rule}`, 'revision')
+}

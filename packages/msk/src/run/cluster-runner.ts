@@ -1,0 +1,210 @@
+// Keeps one provisioned cluster equal to its stored record. Each pass starts from the record and
+// the provisioner's status, and `apply` is idempotent, so a killed server or supervisor needs no
+// recovery of its own: the next pass repeats the unfinished work.
+
+import type { Random } from '@klamm/base'
+import { type Clock, type Logger, Notifier } from '@klamm/base/env'
+import type { ProvisionedCluster, ProvisionSpec, ProvisionStatus } from '@klamm/cluster/provision'
+import type { StateStore } from '../home/state-store.ts'
+import { activeOperation, beginOperation, endOperation, setBrokers } from '../model/operations.ts'
+import { type ClusterRecord, clusterOf, type State } from '../model/state.ts'
+
+export type Provisioned = Pick<
+  ProvisionedCluster,
+  'status' | 'apply' | 'restartBroker' | 'topicRequest' | 'stop' | 'destroy'
+>
+
+export interface RunnerContext {
+  readonly store: StateStore
+  readonly specOf: (state: State, cluster: ClusterRecord) => ProvisionSpec
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+}
+
+/** The interval between passes, in ms. It doubles with each failure, up to `maxRetryMs`. */
+const intervalMs = 1_000
+const maxRetryMs = 30_000
+
+/** An operation fails after this many attempts. Retries cover a supervisor that was killed. */
+const maxAttempts = 3
+
+export class ClusterRunner {
+  readonly provisioned: Provisioned
+  /** Whether all brokers run with the stored settings. */
+  isHealthy = false
+  /** The error of the last pass, if it failed. */
+  problem: string | undefined
+  readonly #arn: string
+  readonly #context: RunnerContext
+  readonly #notifier: Notifier
+  /** The spec that the cluster is known to match, as JSON. */
+  #applied: string | undefined
+  /** Set while a caller waits for the next pass. */
+  #next: PromiseWithResolvers<void> | undefined
+  #hasEnded = false
+  /** Failed attempts of the active operation. */
+  #attempts = 0
+
+  constructor(arn: string, provisioned: Provisioned, context: RunnerContext) {
+    this.#arn = arn
+    this.provisioned = provisioned
+    this.#context = context
+    this.#notifier = new Notifier(context.clock)
+  }
+
+  /** Starts a pass as soon as possible, and resolves when it has ended. Never rejects. */
+  async reconcile(): Promise<void> {
+    if (this.#hasEnded) return
+    this.#next ??= Promise.withResolvers()
+    this.#notifier.notify()
+    await this.#next.promise
+  }
+
+  /** Resolves when the cluster has been deleted. Rejects when `signal` aborts between passes. */
+  async run(signal: AbortSignal): Promise<void> {
+    try {
+      for (let failures = 0; this.#exists; ) {
+        const delayMs = Math.min(intervalMs * 2 ** failures, maxRetryMs)
+        if (this.#next === undefined) await this.#notifier.wait(delayMs, signal)
+        signal.throwIfAborted()
+        const waiting = this.#next
+        this.#next = undefined
+        failures = (await this.#tryPass()) ? 0 : failures + 1
+        waiting?.resolve()
+      }
+    } finally {
+      this.#hasEnded = true
+      this.#next?.resolve()
+    }
+  }
+
+  get #exists(): boolean {
+    return this.#context.store.state.clusters.some(({ arn }) => arn === this.#arn)
+  }
+
+  get #record(): ClusterRecord {
+    return clusterOf(this.#context.store.state, this.#arn)
+  }
+
+  async #tryPass(): Promise<boolean> {
+    try {
+      await this.#pass()
+      this.problem = undefined
+      return true
+    } catch (error) {
+      this.isHealthy = false
+      this.problem = messageOf(error)
+      this.#context.log.warn('provisioning failed', { cluster: this.#arn, reason: this.problem })
+      return false
+    }
+  }
+
+  async #pass(): Promise<void> {
+    const { phase } = this.#record
+    if (phase === 'DELETING') await this.#delete()
+    else if (phase === 'FAILED') await this.provisioned.stop()
+    else {
+      const status = await this.provisioned.status()
+      if (status?.pid === undefined || ['STOPPED', 'FAILED'].includes(status.state)) {
+        this.#applied = undefined
+        this.isHealthy = false
+      }
+      if (activeOperation(this.#record) === undefined) await this.#maintain(status)
+      else await this.#runOperation()
+    }
+  }
+
+  async #delete(): Promise<void> {
+    await this.provisioned.destroy()
+    await this.#context.store.update(draft => {
+      draft.clusters = draft.clusters.filter(({ arn }) => arn !== this.#arn)
+    })
+  }
+
+  /** Starts a stopped cluster, undoes a failed operation, and applies secrets and auto-scaling. */
+  async #maintain(status: ProvisionStatus | undefined): Promise<void> {
+    if (status !== undefined) await this.#adopt(status)
+    // An operation that has begun meanwhile is applied by the next pass, which counts its attempts.
+    if (activeOperation(this.#record) !== undefined) return
+    const hasApplied = await this.#apply()
+    this.isHealthy = hasApplied || status?.state !== 'HEALING'
+  }
+
+  async #runOperation(): Promise<void> {
+    const { state, rebootBrokerId } = activeOperation(this.#record) ?? {}
+    if (state === 'pending') {
+      await this.#update(cluster => {
+        const operation = activeOperation(cluster)
+        if (operation !== undefined) operation.state = 'running'
+      })
+    }
+    let status: ProvisionStatus | undefined
+    try {
+      await this.#apply()
+      if (rebootBrokerId !== undefined) await this.provisioned.restartBroker(rebootBrokerId)
+      status = await this.provisioned.status()
+    } catch (error) {
+      this.isHealthy = false
+      this.#attempts += 1
+      if (this.#attempts >= maxAttempts) {
+        await this.#update((cluster, nowMs) => endOperation(cluster, nowMs, messageOf(error)))
+        this.#attempts = 0
+      }
+      throw error
+    }
+    this.isHealthy = true
+    this.#attempts = 0
+    await this.#update((cluster, nowMs) => {
+      endOperation(cluster, nowMs)
+      if (status !== undefined && hasOtherBrokers(cluster, status)) {
+        setBrokers(cluster, status.brokers, nowMs)
+      }
+    })
+  }
+
+  /** Returns false if there was nothing to do. */
+  async #apply(): Promise<boolean> {
+    const spec = this.#context.specOf(this.#context.store.state, this.#record)
+    const json = JSON.stringify(spec)
+    if (json === this.#applied) return false
+    this.#applied = undefined
+    await this.provisioned.apply(spec)
+    this.#applied = json
+    return true
+  }
+
+  /** Stores what has changed without a completed operation. */
+  async #adopt(status: ProvisionStatus): Promise<void> {
+    const expanded = Math.ceil((status.expandedBytes ?? 0) / 2 ** 30)
+    // Volumes never shrink, so a failed operation may have left them larger.
+    const volumeSize = Math.max(expanded, Number.parseInt(status.spec?.storage.size ?? '0', 10))
+    const hasGrown = (cluster: ClusterRecord) => volumeSize > cluster.settings.volumeSize
+    if (!hasGrown(this.#record) && !hasOtherBrokers(this.#record, status)) return
+    await this.#update((cluster, nowMs) => {
+      if (activeOperation(cluster) !== undefined) return
+      if (hasOtherBrokers(cluster, status)) setBrokers(cluster, status.brokers, nowMs)
+      if (!hasGrown(cluster)) return
+      const isAutomatic = volumeSize === expanded
+      const change = { type: 'UPDATE_BROKER_STORAGE', target: { volumeSize }, isAutomatic }
+      beginOperation(cluster, change, nowMs, this.#context.random)
+      endOperation(cluster, nowMs)
+    })
+  }
+
+  #update(change: (cluster: ClusterRecord, nowMs: number) => void): Promise<void> {
+    const { store, clock } = this.#context
+    return store.update(draft => change(clusterOf(draft, this.#arn), clock.wallMs()))
+  }
+}
+
+/** The status lists only running brokers, so it is complete only if it has the expected number. */
+function hasOtherBrokers({ brokers, settings }: ClusterRecord, status: ProvisionStatus): boolean {
+  if (status.brokers.length !== settings.numberOfBrokerNodes) return false
+  const idsOf = (list: readonly { brokerId: number }[]) => list.map(each => each.brokerId).join()
+  return idsOf(brokers) !== idsOf(status.brokers)
+}
+
+function messageOf(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).slice(0, 1_000)
+}

@@ -1,0 +1,91 @@
+// The running side of all clusters: one runner and one block of ports for each stored cluster.
+
+import { TaskScope } from '@klamm/base/env'
+import { notFound } from '../errors.ts'
+import { stateOf } from '../model/operations.ts'
+import type { ClusterRecord, State } from '../model/state.ts'
+import { ClusterRunner, type Provisioned, type RunnerContext } from './cluster-runner.ts'
+import { PortBlocks } from './port-blocks.ts'
+
+export interface ClustersOptions extends RunnerContext {
+  /** The provisioned cluster with this name, whether or not it exists. */
+  readonly provisioned: (id: string) => Provisioned
+  readonly lowestPort: number
+}
+
+/** How long a start waits for the stored clusters, in ms. After that they show as HEALING. */
+const startWaitMs = 30_000
+
+export class Clusters implements AsyncDisposable {
+  readonly #options: ClustersOptions
+  readonly #ports: PortBlocks
+  readonly #tasks: TaskScope
+  readonly #runners = new Map<string, ClusterRunner>()
+
+  constructor(options: ClustersOptions) {
+    this.#options = options
+    this.#ports = new PortBlocks(options.lowestPort)
+    this.#tasks = new TaskScope((task, error) => options.log.error(task, { error }))
+  }
+
+  /** Resumes the stored clusters, and waits for the first attempt to start each of them. */
+  async start(): Promise<void> {
+    const { store, clock } = this.#options
+    const started = store.state.clusters.map(async cluster => {
+      void this.#ports.reserve(cluster.firstPort)
+      await this.#run(cluster).reconcile()
+    })
+    const late = Promise.withResolvers<void>()
+    const timer = clock.setTimer(startWaitMs, late.resolve)
+    await Promise.race([Promise.all(started), late.promise]).finally(() => timer.cancel())
+  }
+
+  /** `add` puts a record with the given ports into the state. Its provisioning then begins. */
+  async create(add: (draft: State, firstPort: number) => ClusterRecord): Promise<ClusterRecord> {
+    const firstPort = await this.#ports.allocate()
+    try {
+      const cluster = await this.#options.store.update(draft => add(draft, firstPort))
+      void this.#run(cluster).reconcile()
+      return cluster
+    } catch (error) {
+      await this.#ports.release(firstPort)
+      throw error
+    }
+  }
+
+  /** Throws ApiError. */
+  runner(arn: string): ClusterRunner {
+    const runner = this.#runners.get(arn)
+    if (runner === undefined) throw notFound('cluster', arn, 'clusterArn')
+    return runner
+  }
+
+  /** The state and, if the cluster has failed or cannot run, the reason. */
+  describe(cluster: ClusterRecord) {
+    const runner = this.#runners.get(cluster.arn)
+    const state = stateOf(cluster, runner?.isHealthy === true)
+    const message = state === 'FAILED' ? cluster.operations.at(-1)?.error : runner?.problem
+    const hasInfo = message !== undefined && state !== 'ACTIVE'
+    return { state, stateInfo: hasInfo ? { code: 'ProvisioningFailed', message } : undefined }
+  }
+
+  /** Lets running operations finish, then stops all brokers. Their data stays. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _ports = this.#ports
+    await this.#tasks[Symbol.asyncDispose]()
+    const stops = [...this.#runners.values()].map(({ provisioned }) => provisioned.stop())
+    for (const each of await Promise.allSettled(stops))
+      if (each.status === 'rejected') throw each.reason
+  }
+
+  #run({ arn, id, firstPort }: ClusterRecord): ClusterRunner {
+    const runner = new ClusterRunner(arn, this.#options.provisioned(id), this.#options)
+    this.#runners.set(arn, runner)
+    this.#tasks.spawn('running a cluster', async signal => {
+      await runner.run(signal)
+      this.#runners.delete(arn)
+      await this.#ports.release(firstPort)
+    })
+    return runner
+  }
+}

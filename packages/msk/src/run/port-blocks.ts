@@ -1,0 +1,76 @@
+// Finds and reserves a block of free ports for each cluster, see model/ports.ts.
+
+import { createServer, type Server } from 'node:net'
+import { badRequest } from '../errors.ts'
+import { brokerHost, portsPerCluster, reservationPort } from '../model/ports.ts'
+
+/** The number of blocks that are tried for a new cluster. */
+const maxBlocks = 60
+
+export class PortBlocks implements AsyncDisposable {
+  readonly #lowestPort: number
+  /** By first port. The value is undefined if another process has the reservation port. */
+  readonly #blocks = new Map<number, Promise<Server | undefined>>()
+
+  constructor(lowestPort: number) {
+    this.#lowestPort = lowestPort
+  }
+
+  /** Reserves the lowest free block and returns its first port. Throws ApiError. */
+  async allocate(): Promise<number> {
+    const end = Math.min(this.#lowestPort + maxBlocks * portsPerCluster, 65_536)
+    for (let first = this.#lowestPort; first + portsPerCluster <= end; first += portsPerCluster) {
+      if (this.#isTaken(first)) continue
+      if ((await this.reserve(first)) && (await isFree(first))) return first
+      await this.release(first)
+    }
+    throw badRequest(
+      `there are no ${portsPerCluster} consecutive free ports between ${this.#lowestPort} and ` +
+        `${end - 1}; start the server with another --broker-port`,
+    )
+  }
+
+  /** Resolves with false if another process has reserved the block. */
+  async reserve(firstPort: number): Promise<boolean> {
+    const server = listen(reservationPort(firstPort))
+    this.#blocks.set(firstPort, server)
+    return (await server) !== undefined
+  }
+
+  async release(firstPort: number): Promise<void> {
+    await close(await this.#blocks.get(firstPort))
+    this.#blocks.delete(firstPort)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#blocks.keys()].map(first => this.release(first)))
+  }
+
+  /** Stored clusters may have been created with another lowest port, so blocks can overlap. */
+  #isTaken(firstPort: number): boolean {
+    return [...this.#blocks.keys()].some(each => Math.abs(each - firstPort) < portsPerCluster)
+  }
+}
+
+async function isFree(firstPort: number): Promise<boolean> {
+  for (let port = firstPort; port < firstPort + portsPerCluster; port++) {
+    if (port === reservationPort(firstPort)) continue
+    const server = await listen(port)
+    if (server === undefined) return false
+    await close(server)
+  }
+  return true
+}
+
+/** Undefined if the port cannot be opened. */
+function listen(port: number): Promise<Server | undefined> {
+  return new Promise(resolve => {
+    const server = createServer(socket => socket.destroy()).unref()
+    server.on('error', () => resolve(undefined))
+    server.listen({ port, host: brokerHost, exclusive: true }, () => resolve(server))
+  })
+}
+
+async function close(server: Server | undefined): Promise<void> {
+  if (server !== undefined) await new Promise(resolve => server.close(resolve))
+}

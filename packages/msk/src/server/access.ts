@@ -1,0 +1,58 @@
+// Decides whether a request may use the API. With access keys its signature must be valid. Without
+// them any local program may, but no web page: a browser can reach loopback addresses too.
+
+import {
+  type AccessKeys,
+  readSignature,
+  type SignedRequest,
+  verifyRequest,
+} from '@klamm/cluster/iam'
+import { isLoopback } from '@klamm/cluster/provision-internal'
+import { ApiError, badRequest, quoted } from '../errors.ts'
+
+/** For unsigned requests. */
+const defaultRegion = 'us-east-1'
+
+export interface AccessOptions {
+  readonly keys: AccessKeys | undefined
+  /** The signing name of the operation's service. */
+  readonly service: string
+  readonly nowMs: number
+}
+
+/** Returns the region of the request. Throws ApiError. */
+export function checkAccess(
+  request: SignedRequest,
+  { keys, service, nowMs }: AccessOptions,
+): string {
+  if (keys === undefined) {
+    rejectWebPages(request)
+    const signature = readSignature(request)
+    return 'problem' in signature ? defaultRegion : checkedRegion(signature.region)
+  }
+  const result = verifyRequest(request, { keys, services: [service], nowMs })
+  if (result.isValid) return checkedRegion(result.region)
+  const type = result.problem === 'unsigned' ? 'UnauthorizedException' : 'ForbiddenException'
+  throw new ApiError(type, result.message)
+}
+
+function rejectWebPages({ headers }: SignedRequest): void {
+  if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) {
+    throw new ApiError('ForbiddenException', 'requests from web pages need a server with --keys')
+  }
+  // After DNS rebinding a page is same-origin, but it still sends its own host name.
+  const host = `${headers.host ?? ''}`
+  const name = host
+    .toLowerCase()
+    .replace(/:\d+$/, '')
+    .replace(/^\[(.*)\]$/, '$1')
+  if (isLoopback(name)) return
+  const rule = 'must be localhost or a loopback address, unless the server has --keys'
+  throw new ApiError('ForbiddenException', `the Host header ${rule}, got ${quoted(host)}`)
+}
+
+/** The region becomes part of ARNs and zone ids. */
+function checkedRegion(region: string): string {
+  if (/^[a-z][a-z0-9-]*$/.test(region)) return region
+  throw badRequest(`the region must be a name such as eu-central-1, got ${quoted(region)}`)
+}

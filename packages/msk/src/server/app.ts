@@ -1,0 +1,153 @@
+// The HTTP side of the API: MSK's REST routes, and Application Auto Scaling at `POST /`, where a
+// header names the operation. Both services share one endpoint.
+
+import { Buffer } from 'node:buffer'
+import type { IncomingMessage } from 'node:http'
+import type { HttpBindings } from '@hono/node-server'
+import type { Clock, Logger } from '@klamm/base/env'
+import type { AccessKeys } from '@klamm/cluster/iam'
+import { type Context, Hono } from 'hono'
+import { autoScalingHandlers } from '../api/auto-scaling.ts'
+import { routes } from '../api/index.ts'
+import type { Handler, Services } from '../api/route.ts'
+import { ApiError, badRequest, quoted } from '../errors.ts'
+import { maxBodyBytes } from '../limits.ts'
+import { newUuid } from '../model/arns.ts'
+import { checkAccess } from './access.ts'
+
+export interface AppOptions {
+  readonly services: Services
+  readonly keys: AccessKeys | undefined
+  readonly clock: Clock
+  readonly log: Logger
+}
+
+type Env = { Bindings: HttpBindings }
+
+interface Protocol {
+  /** The signing name. */
+  readonly service: string
+  readonly contentType: string
+  readonly errorOf: (error: ApiError) => { readonly type: string; readonly body: object }
+}
+
+const msk: Protocol = {
+  service: 'kafka',
+  contentType: 'application/json',
+  errorOf: ({ type, message, invalidParameter }) => ({ type, body: { message, invalidParameter } }),
+}
+
+const autoScaling: Protocol = {
+  service: 'application-autoscaling',
+  contentType: 'application/x-amz-json-1.1',
+  errorOf(error) {
+    const invalid = error.invalidParameter === 'nextToken' ? 'InvalidNextToken' : 'Validation'
+    const type = error.type === 'BadRequestException' ? `${invalid}Exception` : error.type
+    return { type, body: { __type: type, Message: error.message } }
+  },
+}
+
+const autoScalingTargets = new Map(
+  Object.entries(autoScalingHandlers).map(([name, handler]) => {
+    return [`AnyScaleFrontendService.${name}`, handler]
+  }),
+)
+
+export function newApp(options: AppOptions): Hono<Env> {
+  const app = new Hono<Env>()
+  for (const [route, handler] of Object.values(routes)) {
+    const [method = '', path = ''] = route.split(' ')
+    app.on(method, path, context => respond(context, msk, handler, options))
+  }
+  app.post('/', context => {
+    const target = context.req.header('x-amz-target') ?? ''
+    const handler = autoScalingTargets.get(target) ?? unsupported(target)
+    return respond(context, autoScaling, handler, options)
+  })
+  // Not 404, which callers take for a resource that does not exist.
+  app.notFound(context => {
+    const path = context.req.path.replaceAll(/arn%3A[^/]*/gi, '{arn}')
+    return respond(context, msk, unsupported(`${context.req.method} ${path}`), options)
+  })
+  return app
+}
+
+function unsupported(operation: string): Handler {
+  return () => {
+    throw badRequest(`Klamm does not support the operation ${quoted(operation)}; see docs/msk.md`)
+  }
+}
+
+async function respond(
+  context: Context<Env>,
+  protocol: Protocol,
+  handler: Handler,
+  { services, keys, clock, log }: AppOptions,
+): Promise<Response> {
+  const { incoming } = context.env
+  const headers = {
+    'content-type': protocol.contentType,
+    'x-amzn-requestid': newUuid(services.random),
+  }
+  try {
+    const { method = '', url: target = '', headersDistinct } = incoming
+    const body = await readBody(incoming)
+    const nowMs = clock.wallMs()
+    const signed = { method, target, headers: headersDistinct, body }
+    const region = checkAccess(signed, { keys, service: protocol.service, nowMs })
+    const { arn = '', item = '' } = context.req.param() as Record<string, string | undefined>
+    const query = new URL(context.req.url).searchParams
+    const result = await handler({
+      ...services,
+      region,
+      nowMs,
+      arn,
+      item,
+      query,
+      body: jsonOf(body),
+    })
+    if (result === undefined) return new Response(null, { status: 204, headers })
+    return new Response(JSON.stringify(result), { headers })
+  } catch (caught) {
+    if (!(caught instanceof ApiError)) log.error('an MSK request failed', { error: caught })
+    const error =
+      caught instanceof ApiError
+        ? caught
+        : new ApiError('InternalServerErrorException', "internal error; see the server's log")
+    const { type, body } = protocol.errorOf(error)
+    return new Response(JSON.stringify(body), {
+      status: error.status,
+      headers: { ...headers, 'x-amzn-errortype': type },
+    })
+  }
+}
+
+/** The raw bytes, which the signature covers. */
+async function readBody(incoming: IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let size = 0
+  try {
+    // The connection must stay open for the response.
+    for await (const chunk of incoming.iterator({ destroyOnReturn: false })) {
+      size += chunk.length
+      if (size > maxBodyBytes) break
+      chunks.push(chunk)
+    }
+  } catch {
+    throw badRequest('the connection closed before the end of the request body')
+  }
+  if (size <= maxBodyBytes) return Buffer.concat(chunks)
+  throw badRequest(`the request body must be at most ${maxBodyBytes} bytes`)
+}
+
+function jsonOf(body: Buffer): object {
+  if (body.length === 0) return {}
+  let value: unknown
+  try {
+    value = JSON.parse(body.toString())
+  } catch {
+    throw badRequest('the request body must be valid JSON')
+  }
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
+  throw badRequest('the request body must be a JSON object')
+}

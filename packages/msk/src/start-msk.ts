@@ -1,0 +1,152 @@
+// Starts the MSK API: locks its home directory, opens its port and resumes its clusters.
+//
+//    <home>/msk.json           clusters, operations and configurations, see model/state.ts
+//    <home>/ca.pem, broker.pem the CA for clients to trust; the brokers' key and certificate
+//    <home>/clusters/<id>/     one provisioned cluster
+
+import { mkdir } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { getRequestListener } from '@hono/node-server'
+import { type Clock, ConfigError, StorageError } from '@klamm/base/env'
+import {
+  createLogger,
+  lockDirectory,
+  nodeClock,
+  standardError,
+  systemRandom,
+} from '@klamm/base/node'
+import { openKeysFile } from '@klamm/cluster/iam'
+import { ProvisionedCluster } from '@klamm/cluster/provision'
+import { isLoopback, TemporaryDirectory, validationError } from '@klamm/cluster/provision-internal'
+import { z } from 'zod'
+import type { Services } from './api/route.ts'
+import { usersOf } from './api/secrets.ts'
+import { ensureCertificates } from './home/certificates.ts'
+import { SecretsFile } from './home/secrets-file.ts'
+import { StateStore } from './home/state-store.ts'
+import { portsPerCluster } from './model/ports.ts'
+import { provisionSpecOf } from './model/provision-spec.ts'
+import type { Provisioned } from './run/cluster-runner.ts'
+import { Clusters } from './run/clusters.ts'
+import { newApp } from './server/app.ts'
+import { listen } from './server/listen.ts'
+
+export interface MskOptions {
+  /** The port of the API. Default: 0, a free port. */
+  readonly port?: number | undefined
+  /** The address of the API. Default: 127.0.0.1. Any but a loopback address needs `keysFile`. */
+  readonly host?: string | undefined
+  /** Where clusters are stored. Default: a temporary directory, which `close` removes. */
+  readonly home?: string | undefined
+  /** The access keys that the API and IAM login accept. Default: any key, unverified. */
+  readonly keysFile?: string | undefined
+  /** The SCRAM secrets that clusters can be associated with, in YAML or JSON. */
+  readonly secretsFile?: string | undefined
+  /** Each cluster takes the first 200 free ports from here on. Default: 20000. */
+  readonly brokerPort?: number | undefined
+  /** The minimum level that the server logs to standard error. Default: `warn`. */
+  readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | 'silent' | undefined
+}
+
+export interface MskServer extends AsyncDisposable {
+  /** The `endpoint` for AWS's clients, such as `http://127.0.0.1:9400`. */
+  readonly endpoint: string
+  /** The path of the CA certificate that Kafka clients must trust, in PEM. */
+  readonly caFile: string
+  /** Closes the port, lets running operations finish and stops all brokers. */
+  close(): Promise<void>
+}
+
+const path = z
+  .string()
+  .min(1)
+  .transform(given => resolve(given))
+  .optional()
+
+const optionsSchema = z.strictObject({
+  port: z.int().min(0).max(65_535).default(0),
+  host: z.string().min(1).default('127.0.0.1'),
+  home: path,
+  keysFile: path,
+  secretsFile: path,
+  brokerPort: z
+    .int()
+    .min(1_024)
+    .max(65_536 - portsPerCluster)
+    .default(20_000),
+  logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('warn'),
+})
+
+/**
+ * Serves the API of Amazon MSK. Resolves when the stored clusters are running again, or after 30
+ * seconds. Rejects with ConfigError for an invalid option or file, or a port or home that is in
+ * use.
+ */
+export function startMsk(options: MskOptions = {}): Promise<MskServer> {
+  return startMskWith(options, nodeClock, (home, id) => {
+    const cluster = new ProvisionedCluster(home, id)
+    // Without a home, no later server could stop the brokers.
+    if (options.home === undefined) cluster.stopWithThisProcess()
+    return cluster
+  })
+}
+
+/** @internal `startMsk` with the caller's clock and provisioner. */
+export async function startMskWith(
+  options: MskOptions,
+  clock: Clock,
+  provisionedIn: (home: string, id: string) => Provisioned,
+): Promise<MskServer> {
+  const { port, host, keysFile, secretsFile, brokerPort, logLevel, ...rest } = checked(options)
+  const log = createLogger({ level: logLevel, destination: standardError })
+  const keys = keysFile === undefined ? undefined : openKeysFile(keysFile, log)
+  const secrets = secretsFile === undefined ? undefined : new SecretsFile(secretsFile, log)
+  await using stack = new AsyncDisposableStack()
+  const home = rest.home ?? join(stack.use(await TemporaryDirectory.create()).path, 'msk')
+  const provisioned = (id: string) => provisionedIn(join(home, 'clusters'), id)
+  // Throws now, not at the first CreateCluster, if the path is too long for a cluster's socket.
+  provisioned('0'.repeat(12))
+  stack.use(await lockHome(home))
+  const store = stack.use(await StateStore.open(join(home, 'msk.json')))
+  const { caFile, keystore } = await ensureCertificates(home, clock.wallMs())
+  const specOf: Services['specOf'] = (state, cluster) =>
+    provisionSpecOf(state, cluster, { keystore, keysFile, users: usersOf(cluster, secrets) })
+  const random = systemRandom()
+  const context = { store, specOf, clock, random, log }
+  const clusters = stack.use(new Clusters({ ...context, provisioned, lowestPort: brokerPort }))
+  const app = newApp({ services: { store, clusters, specOf, secrets, random }, keys, clock, log })
+  // By default the adapter would replace the application's global Request and Response.
+  const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false })
+  const { endpoint } = stack.use(await listen(host, port, listener))
+  await clusters.start()
+  const resources = stack.move()
+  let closed: Promise<void> | undefined
+  const close = (): Promise<void> => {
+    closed ??= resources.disposeAsync()
+    return closed
+  }
+  return { endpoint, caFile, close, [Symbol.asyncDispose]: close }
+}
+
+function checked(options: MskOptions): z.output<typeof optionsSchema> {
+  const { data, error } = optionsSchema.safeParse(options)
+  if (error !== undefined) {
+    throw validationError(error.issues, options, z.toJSONSchema(optionsSchema, { io: 'input' }))
+  }
+  if (data.keysFile !== undefined || isLoopback(data.host)) return data
+  throw new ConfigError(
+    `host must be a loopback address unless keysFile (--keys) is set, got '${data.host}': ` +
+      'any other machine could create and delete clusters',
+  )
+}
+
+async function lockHome(home: string): Promise<AsyncDisposable> {
+  await mkdir(home, { recursive: true, mode: 0o700 })
+  try {
+    return await lockDirectory(home)
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error
+    const inUse = `${home} is in use by another MSK server; stop it, or choose another --home`
+    throw new ConfigError(error.code === 'inUse' ? inUse : error.message, { cause: error })
+  }
+}
