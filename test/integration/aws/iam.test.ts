@@ -133,6 +133,23 @@ test.each([
   expect((await create()).err).toContain('needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY')
 })
 
+test('a missing keys file fails the start, and leaves the data directory unlocked', async () => {
+  const start = (keysFile: string) =>
+    testCluster({
+      zones: 1,
+      dataDirectory: path('data'),
+      config: {
+        listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+        'sasl.enabled.mechanisms': 'AWS_MSK_IAM',
+        'sasl.iam.allow.plaintext': true,
+        'sasl.iam.keys.location': keysFile,
+      },
+    })
+  await expect(start(path('missing'))).rejects.toThrow('missing: the file does not exist')
+  await using started = await start(aws.keysFile)
+  expect(started.bootstrapServers).toHaveLength(1)
+})
+
 async function firstValue(kafka: OurKafka, topic: string, part = ''): Promise<string> {
   await using consumer = kafka.consumer({ groupId: topic, topics: [topic], fromBeginning: true })
   for await (const { value } of consumer.messages()) {

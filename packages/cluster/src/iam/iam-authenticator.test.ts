@@ -60,6 +60,9 @@ test.each([
   const scope = { date: '20260102T000000Z', region: 'eu-west-1', service, signedHeaders: ['host'] }
   query.set('X-Amz-Signature', signatureOf(httpRequestOf(request), scope, key.secretAccessKey))
   expect(await checkToken?.(iamTokenOf(request), nowMs)).toEqual(expected)
+  const anyKey = new IamAuthenticator('any', silentLogger).checks()
+  const unverified = await anyKey.checkToken?.(iamTokenOf(request), nowMs)
+  expect(unverified?.validMs).toBe(expected?.validMs)
 })
 
 test('with any key allowed, the user is the access key id and signatures still expire', async () => {

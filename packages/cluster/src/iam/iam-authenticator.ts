@@ -20,6 +20,7 @@ import {
   type SignedRequest,
   type Verified,
   verifyRequest,
+  wrongService,
 } from './sigv4.ts'
 
 /** Several times the size of a request with the longest session tokens. */
@@ -51,7 +52,8 @@ export class IamAuthenticator {
     if (keys !== 'any') return verifyRequest(request, { keys, services: [connectService], nowMs })
     const signature = readSignature(request)
     if ('problem' in signature) return signature
-    const { accessKeyId, region } = signature
+    const { accessKeyId, region, service } = signature
+    if (service !== connectService) return wrongService([connectService])
     const validMs = remainingMs(signature, nowMs)
     if (typeof validMs !== 'number') return validMs
     return { isValid: true, accessKeyId, user: accessKeyId, region, validMs }

@@ -1,10 +1,11 @@
 // The keys file as people write it, its errors, and changes while it is in use.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { openKeysFile, parseKeysFile } from './keys-file.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
@@ -51,6 +52,24 @@ test.each([
   expect(parse).toThrow(ConfigError)
   expect(parse).toThrow(`keys: ${message}`)
   expect(parse).not.toThrow(secret)
+})
+
+test('a read that fails for a passing reason is repeated, and reported once', () => {
+  const { path, log, keys } = open(alice)
+  writeFileSync(path, '')
+  const restore = (): void => {
+    vi.restoreAllMocks()
+    syncBuiltinESMExports()
+  }
+  onTestFinished(restore)
+  vi.spyOn(fs, 'openSync').mockImplementation(() => {
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
+  })
+  syncBuiltinESMExports()
+  const meanwhile = [keys.get('KEY1'), keys.get('KEY1')]
+  restore()
+  expect([...meanwhile, keys.get('KEY1')]).toEqual([key, key, undefined])
+  expect(log.warn).toHaveBeenCalledTimes(1)
 })
 
 test('a file without keys is rejected at the start', () => {

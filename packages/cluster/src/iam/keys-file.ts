@@ -3,7 +3,7 @@
 
 import { statSync } from 'node:fs'
 import { ConfigError, type Logger } from '@klamm/base/env'
-import { readTextFile } from '@klamm/base/node'
+import { readTextFile, systemCode } from '@klamm/base/node'
 import type { AccessKey, AccessKeys } from './sigv4.ts'
 
 interface Section {
@@ -40,19 +40,27 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
         'aws_secret_access_key',
     )
   }
+  let reported: string | undefined
+  const reload = (current: string): void => {
+    try {
+      keys = read()
+      version = current
+      reported = undefined
+      log.info('reloaded the keys file', { path, keys: keys.size })
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      // An error of the system, such as EMFILE, can pass without a change of the file.
+      if (systemCode(error.cause) === undefined) version = current
+      if (reported === current) return
+      reported = current
+      const reason = error.message
+      log.warn('reloading the keys file failed; the previous keys stay in use', { reason })
+    }
+  }
   return {
     get(accessKeyId) {
       const current = versionOf(path)
-      if (current === version) return keys.get(accessKeyId)
-      version = current
-      try {
-        keys = read()
-        log.info('reloaded the keys file', { path, keys: keys.size })
-      } catch (error) {
-        if (!(error instanceof ConfigError)) throw error
-        const reason = error.message
-        log.warn('reloading the keys file failed; the previous keys stay in use', { reason })
-      }
+      if (current !== version) reload(current)
       return keys.get(accessKeyId)
     },
   }

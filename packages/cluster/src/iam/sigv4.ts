@@ -78,10 +78,7 @@ export function verifyRequest(request: SignedRequest, options: VerifyOptions): V
   const signature = readSignature(request)
   if ('problem' in signature) return signature
   const { accessKeyId, region, service } = signature
-  if (!options.services.includes(service)) {
-    const expected = options.services.join(' or ')
-    return rejected('malformed', `the credential must be scoped to the service ${expected}`)
-  }
+  if (!options.services.includes(service)) return wrongService(options.services)
   const key = options.keys.get(accessKeyId)
   // Computed for unknown keys too, so that the time taken does not reveal which keys exist.
   const expected = signatureOf(request, signature, key?.secretAccessKey ?? '')
@@ -170,6 +167,11 @@ export function signatureOf(
 
 export function rejected(problem: Rejected['problem'], message: string): Rejected {
   return { isValid: false, problem, message }
+}
+
+export function wrongService(services: readonly string[]): Rejected {
+  const expected = services.join(' or ')
+  return rejected('malformed', `the credential must be scoped to the service ${expected}`)
 }
 
 function fieldsOf(request: SignedRequest) {

@@ -92,6 +92,8 @@ async function open(
   const { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
   const { log = nodeLogger(options) } = env
   const config = new Map([...options.config, ...ownConfig(options)])
+  // Before the storage is opened, so that an error in a listener's files leaves it unlocked.
+  const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
   const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
     {
@@ -111,7 +113,7 @@ async function open(
       mayFormat: dataDirectory === undefined || isFirstStart(dataDirectory),
       voters,
       contacts: options.contacts,
-      listeners: await Promise.all(listeners.map(plan => listenerOf(plan, config, log))),
+      listeners: listenerOptions,
       inProcessNetwork: clients,
       runId: options.runId,
       firstUsers,
