@@ -401,8 +401,8 @@ export class Cluster implements AsyncDisposable {
       port: node.ports[i] ?? plan.port,
     }))
     this.#options.set(brokerId, { ...options, listeners })
-    const [{ host, port } = { host: '', port: 0 }] = listeners
-    this.#places.set(`${host}:${port}`, brokerId)
+    const advertised = this.brokers.find(each => each.brokerId === brokerId)
+    this.#places.set(`${advertised?.host}:${advertised?.port}`, brokerId)
     if (this.#nextOptions.get(brokerId) === options) this.#nextOptions.delete(brokerId)
     if (this.faults.areAny) await node.setFaults(this.faults.of(brokerId))
     this.#supervisor?.started(brokerId)

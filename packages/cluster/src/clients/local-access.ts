@@ -49,7 +49,7 @@ export function localAccessOf(nodes: readonly NodeOptions[]): LocalAccess {
 /** Connects to the addresses that the brokers are bound to, whichever they advertise. */
 function optionsFor(listeners: readonly ListenerPlan[]): PasswordLogin['options'] {
   const bound = listeners.map(({ host, port, advertised }) => ({
-    advertised: { host: advertised?.host ?? host, port: advertised?.port || port },
+    advertised: advertised ?? { host, port },
     local: {
       host: host === '::' ? '::1' : ['', '0.0.0.0'].includes(host) ? '127.0.0.1' : host,
       port,

@@ -140,3 +140,15 @@ test("a cluster with ACLs but no passwords gives the owner's access only on requ
   await using web = await testConsole({ cluster: other, login: false })
   expect(await web.get('/acls')).toMatchObject({ isEnforced: true })
 })
+
+test('in-process clients and logins do not depend on the advertised address', async () => {
+  await using other = await startTestCluster({
+    zones: 1,
+    users: [{ name: 'root', password: 'secret of root' }],
+    config: { ...config, 'advertised.listeners': 'SASL_PLAINTEXT://kafka.invalid:9092' },
+    topics: { seeded: { messages: ['a'] } },
+  })
+  await using web = await testConsole({ cluster: other })
+  await logIn(web, 'root')
+  expect(await web.get('/topics/seeded')).toMatchObject({ records: 1 })
+})
