@@ -43,7 +43,7 @@ export interface Broker {
   readonly state: 'up' | 'fenced' | 'unreachable'
   readonly leaders: number
   readonly replicas: number
-  /** Of the volumes of its log directories; null if the broker does not report them to the user. */
+  /** Of its volumes; null if they have no size, or the user may not see it. */
   readonly disk: { readonly totalBytes: number; readonly freeBytes: number } | null
 }
 

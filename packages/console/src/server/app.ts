@@ -1,6 +1,7 @@
 // The HTTP application: the order of the checks that every request passes, and the routes.
 
 import { Buffer } from 'node:buffer'
+import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import type { Logger } from '@klamm/base/env'
@@ -96,10 +97,13 @@ export class App {
 
   readonly #authenticate: MiddlewareHandler<AppEnv> = async (c, next) => {
     const user = this.#sessions.require(c).open()
+    const { signal } = c.req.raw
+    // Node 20 warns about a signal with more than ten concurrent calls.
+    setMaxListeners(0, signal)
     c.set('context', {
       ...user.context,
       isReadOnly: this.#settings.readOnly === true,
-      call: { signal: c.req.raw.signal, timeoutMs: callTimeoutMs },
+      call: { signal, timeoutMs: callTimeoutMs },
     })
     await next()
     // A failed change may have been applied in part.

@@ -36,6 +36,8 @@ const recordBytes = 32
 
 export class PartitionScan {
   readonly partition: number
+  /** The number of offsets that could not be read. */
+  leftOut = 0
   readonly #options: ScanOptions
   #start: number
   #end: number
@@ -91,13 +93,12 @@ export class PartitionScan {
   }
 
   receive({ batches, bytes, partialBatchBytes, problem, endOffset }: Fetched): void {
-    const { isBackwards, scanned, warn } = this.#options
+    const { isBackwards, scanned } = this.#options
     scanned.bytes += bytes
     const reached = batches.at(-1)?.nextOffset
     this.#fetchBytes = Math.max(this.#fetchBytes, partialBatchBytes)
     if (reached === undefined) {
-      if (problem !== undefined) warn(`partition ${this.partition} is unreadable: ${problem}`)
-      if (problem !== undefined) this.skipTo(this.#end)
+      if (problem !== undefined) this.giveUp(problem)
       // The log was truncated, or the new leader has not caught up yet.
       this.#end = Math.min(this.#end, endOffset < 0 ? this.#end : endOffset)
       return
@@ -117,6 +118,13 @@ export class PartitionScan {
   /** The log now starts at this offset. */
   skipTo(offset: number): void {
     this.#start = Math.max(this.#start, offset)
+  }
+
+  /** Leaves out the rest of the partition. */
+  giveUp(reason: string): void {
+    this.#options.warn(`partition ${this.partition} is left out: ${reason}`)
+    this.leftOut = this.#end - this.#start
+    this.#start = this.#end
   }
 
   decodeBatch(): void {

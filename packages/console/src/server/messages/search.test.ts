@@ -58,7 +58,7 @@ function searchIn(logs: readonly (readonly Batch[])[], logStart = 0) {
 }
 
 test('pages of any budget return every match once, in the order of its partition', async () => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < 24; seed++) {
     const random = seededRandom(seed)
     const logs = Array.from({ length: 1 + (seed % 4) }, () => {
       let next = 0

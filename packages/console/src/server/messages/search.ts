@@ -23,6 +23,8 @@ export interface Found {
   readonly records: readonly { readonly partition: number; readonly record: StoredRecord }[]
   readonly stoppedBy: Messages['stoppedBy']
   readonly remainders: readonly Remainder[]
+  /** The number of offsets that could not be read. */
+  readonly leftOut: number
   readonly scanned: Scanned
   readonly warnings: readonly string[]
 }
@@ -69,7 +71,7 @@ export async function search(options: Search): Promise<Found> {
       pauseAtMs = clock.monotonicMs() + sliceMs
     } else if (empty.length > 0) {
       const before = scanned.bytes
-      await refill(empty, options, warn)
+      await refill(empty, options)
       if (scanned.bytes === before && empty.some(scan => !scan.isDone)) await clock.sleep(100)
     } else {
       const scan = firstOf(scans, isBackwards)
@@ -81,7 +83,8 @@ export async function search(options: Search): Promise<Found> {
   const remainders = scans.filter(scan => !scan.isDone).map(scan => scan.remainder)
   const stoppedBy =
     remainders.length === 0 ? 'end' : records.length === limit ? 'limit' : (spent ?? 'time')
-  return { records, stoppedBy, remainders, scanned, warnings }
+  const leftOut = scans.reduce((sum, scan) => sum + scan.leftOut, 0)
+  return { records, stoppedBy, remainders, leftOut, scanned, warnings }
 }
 
 /** The scan whose next match is the oldest, or the newest when reading backwards. */
@@ -101,7 +104,6 @@ function firstOf(scans: readonly PartitionScan[], isBackwards: boolean): Partiti
 async function refill(
   scans: readonly PartitionScan[],
   { topic, fetchAll, startOf }: Search,
-  warn: (message: string) => void,
 ): Promise<void> {
   const fetches = scans.map(scan => ({
     topic,
@@ -116,8 +118,7 @@ async function refill(
     // Retention has deleted records since the search started.
     const start = error.code === 'OFFSET_OUT_OF_RANGE' ? await startOf(partition) : undefined
     if (start !== undefined && start > offset) return scan.skipTo(start)
-    warn(`partition ${partition} is left out: ${error.message}`)
-    scan.skipTo(Number.MAX_SAFE_INTEGER)
+    scan.giveUp(error.message)
   })
   await Promise.all(results)
 }

@@ -60,6 +60,7 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     items = found.records.map(each => messageOf(each.partition, each.record, view)).reverse()
     scanned.records += found.scanned.records
     scanned.bytes += found.scanned.bytes
+    skipped += found.leftOut
     for (const { start, end } of found.remainders) skipped += end - start
     // With very many partitions, polling takes at most half of the time.
     waitMs = Math.max(pollMs, Math.min(heartbeatMs, clock.monotonicMs() - startMs))

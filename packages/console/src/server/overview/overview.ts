@@ -117,12 +117,14 @@ function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
   for (const [brokerId, count] of [...counts].sort(([a], [b]) => a - b)) {
     const found = brokers.find(each => each.brokerId === brokerId)
     const { rack = null, disk } = found ?? {}
+    // In-memory and elastic file systems report the largest possible size.
+    const hasSize = disk !== undefined && disk.totalBytes < Number.MAX_SAFE_INTEGER
     const broker: Broker = {
       brokerId,
       address: found === undefined ? null : `${found.host}:${found.port}`,
       state: failure === undefined ? stateOf(found) : 'unreachable',
       ...count,
-      disk: disk === undefined ? null : { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes },
+      disk: hasSize ? { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes } : null,
     }
     zones.set(rack, [...(zones.get(rack) ?? []), broker])
   }
