@@ -90,6 +90,9 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../packages/cluster
+      '@klamm/console':
+        specifier: workspace:^
+        version: link:../packages/console
       '@klamm/protocol':
         specifier: workspace:^
         version: link:../packages/protocol
@@ -236,6 +239,9 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/console':
+        specifier: workspace:^
+        version: link:../console
       '@klamm/msk':
         specifier: workspace:^
         version: link:../msk
@@ -383,6 +389,9 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/console':
+        specifier: workspace:^
+        version: link:../console
       '@klamm/msk':
         specifier: workspace:^
         version: link:../msk

@@ -2,7 +2,7 @@
 // than it was on machines of the same class; `--keep` makes this run what others are measured by.
 //
 //   npm run bench -- [--json] [--quick] [--keep] [GROUP…]
-//   npm run bench -- endurance | schedule [--quick]
+//   npm run bench -- endurance | schedule [--quick] | console [--quick]
 //   npm run bench -- first-record [--quick] CHECKOUT
 //   npm run bench -- scale [--quick] [--sizes N,…] [--checkout DIRECTORY] [DIMENSION…]
 //   npm run bench -- client [--json] [--quick] [--brokers HOST:PORT,…] [LOAD…]
@@ -47,6 +47,12 @@ const { values, positionals } = parseArgs({
 if (positionals[0] === 'client') {
   const { benchClients } = await import('./clients/main.ts')
   await benchClients(positionals.slice(1), values)
+  process.exit()
+}
+
+if (positionals[0] === 'console') {
+  const { benchConsole } = await import('./console.ts')
+  await benchConsole(values.quick)
   process.exit()
 }
 

@@ -85,9 +85,13 @@ test('three brokers print their addresses and stop on SIGTERM, from source and i
     const out = await run.ready
     // On a busy machine a broker may log a warning while it starts.
     const lines = out.split('\n').filter(line => line !== '' && !line.startsWith('{"level":"warn"'))
-    expect(lines, out).toHaveLength(5)
+    expect(lines, out).toHaveLength(6)
     const metrics = /^metrics: (http:\/\/127\.0\.0\.1:\d+\/metrics)$/.exec(lines[3] ?? '')?.[1]
     expect(await (await fetch(metrics ?? '')).text()).toContain('kafka_brokers 3\n')
+    const web = new URL(/^console: (.*)$/.exec(lines[4] ?? '')?.[1] ?? '')
+    const headers = { authorization: `Bearer ${web.searchParams.get('token')}` }
+    const session = await fetch(new URL('api/v1/session', web), { headers })
+    expect(await session.json()).toMatchObject({ needs: null, canInjectFaults: true })
     expect(lines[0]).toContain(`broker 1 in zone-a: 127.0.0.1:${port}`)
     expect(lines.at(-1)).toBe(
       `ready: bootstrap servers 127.0.0.1:${port},127.0.0.1:${port + 1},127.0.0.1:${port + 2}`,

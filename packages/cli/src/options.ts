@@ -2,7 +2,7 @@
 
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
-import type { Admin, Kafka } from '@klamm/client'
+import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
 import { type Command, Option } from 'commander'
 import { positive } from './arguments.ts'
 
@@ -61,25 +61,28 @@ export function throttleOption(): Option {
   ).argParser(positive)
 }
 
+type ConnectionOptions = Pick<GlobalOptions, 'brokers' | 'commandConfig' | 'timeout'>
+
 /** Imports the client lazily, because starting a cluster does not need it. */
-async function kafkaOf({
-  brokers,
-  commandConfig,
-  timeout,
-}: Pick<GlobalOptions, 'brokers' | 'commandConfig' | 'timeout'>): Promise<Kafka> {
+async function kafkaOf(options: ConnectionOptions): Promise<Kafka> {
   const { Kafka } = await import('@klamm/client')
   collectByAllMemory()
+  return new Kafka(await clientOptionsOf(options))
+}
+
+export async function clientOptionsOf(options: ConnectionOptions): Promise<KafkaOptions> {
+  const { brokers, commandConfig, timeout } = options
   const login =
     commandConfig === undefined
       ? {}
       : (await import('./command-config.ts')).readCommandConfig(commandConfig)
-  return new Kafka({
+  return {
     ...login,
     brokers,
     clientId: 'klamm-cli',
     connectionTimeoutMs: 3_000,
     requestTimeoutMs: timeout * 1_000,
-  })
+  }
 }
 
 /** --timeout in ms, if the user gave it. Without it, long-running commands wait out an outage. */

@@ -15,6 +15,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['up', async () => (await import('./commands/up.ts')).upCommand()],
   ['broker', async () => (await import('./commands/broker.ts')).brokerCommand()],
   ['cluster', async () => (await import('./commands/cluster.ts')).clusterCommand()],
+  ['console', async () => (await import('./commands/console.ts')).consoleCommand()],
   ['topic', async () => (await import('./commands/topic.ts')).topicCommand(nowMs)],
   ['produce', async () => (await import('./commands/produce.ts')).produceCommand()],
   ['consume', async () => (await import('./commands/consume.ts')).consumeCommand(nowMs, stopped)],

@@ -4,6 +4,7 @@ import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
+import { type ConsoleServer, startConsole } from '@klamm/console'
 import { Command, Option } from 'commander'
 import { nonNegativeInteger, pair } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
@@ -21,6 +22,8 @@ interface UpOptions {
   readonly durability: 'fsync' | 'os' | 'memory'
   readonly logLevel: NonNullable<ClusterSpec['logLevel']>
   readonly metricsPort?: number
+  readonly console: boolean
+  readonly consolePort?: number
   readonly slowRequestMs: number
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
@@ -63,6 +66,12 @@ export function upCommand(): Command {
       'port of the metrics and health endpoints; 9404 by default, if it is free',
       nonNegativeInteger,
     )
+    .option(
+      '--console-port <port>',
+      'port of the web console; 9480, or a free one',
+      nonNegativeInteger,
+    )
+    .option('--no-console', 'do not serve the web console')
     .option(
       '--slow-request-ms <ms>',
       'requests that take longer are logged',
@@ -112,16 +121,34 @@ async function up(options: UpOptions): Promise<void> {
   collectByAllMemory()
   try {
     await cluster.serveMetrics(options.metricsPort)
+    await using web = await serveConsole(cluster, options)
     const ready = await Promise.race([cluster.ready().then(() => true), isStopping])
     if (ready === true) {
       await addInitialUsers(cluster, users)
-      announce(cluster, options)
+      announce(cluster, web, options)
       const loss = await Promise.race([isStopping, cluster.lost])
       if (loss instanceof Error) throw loss
     }
   } finally {
     await cluster.close()
   }
+}
+
+/** Faults are for development clusters: those that other hosts cannot reach. */
+async function serveConsole(
+  cluster: Cluster,
+  options: UpOptions,
+): Promise<ConsoleServer | undefined> {
+  const { isRestricted, isLoopbackOnly, login } = cluster.localAccess()
+  // The console must not bypass ACLs. `klamm console --command-config` serves such a cluster.
+  const isUnusable = isRestricted && login === undefined
+  if (!options.console || (isUnusable && options.consolePort === undefined)) return undefined
+  if (isUnusable) {
+    const advice = 'use `klamm console --command-config FILE`'
+    throw new ConfigError(`--console-port: no listener accepts passwords for a login; ${advice}`)
+  }
+  const port = options.consolePort
+  return await startConsole({ cluster, port, faults: isLoopbackOnly, logger: outputLogger() })
 }
 
 /** Without a super user, no client could create the first ACL. */
@@ -153,7 +180,11 @@ function readUsers(path: string): User[] {
   return [...users]
 }
 
-function announce(cluster: Cluster, { mode, durability, data }: UpOptions): void {
+function announce(
+  cluster: Cluster,
+  web: ConsoleServer | undefined,
+  { mode, durability, data }: UpOptions,
+): void {
   const kept = durability === 'memory' ? 'data is not persisted' : `data in ${data}`
   for (const { brokerId, zone, listeners } of cluster.brokers) {
     const isOne = listeners.length === 1
@@ -163,5 +194,6 @@ function announce(cluster: Cluster, { mode, durability, data }: UpOptions): void
     write(`broker ${brokerId} in ${zone}: ${places} (${mode}, ${durability}, ${kept})`)
   }
   if (cluster.metricsUrl !== undefined) write(`metrics: ${cluster.metricsUrl}/metrics`)
+  if (web !== undefined) write(`console: ${web.url}`)
   write(`ready: bootstrap servers ${cluster.bootstrapServers.join(',')}`)
 }

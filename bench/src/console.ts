@@ -1,0 +1,94 @@
+// Times the console's pages on a large cluster, which runs in a process of its own. Fails if the
+// median of a page is a second or more.
+
+import { setTimeout as pause } from 'node:timers/promises'
+import { textTable } from '@klamm/base'
+import { Kafka } from '@klamm/client'
+import { startConsole } from '@klamm/console'
+import { numberText, spreadOf } from './numbers.ts'
+import { MeasuredCluster } from './scale/measured-cluster.ts'
+
+const thorough = { topics: 2_000, groups: 1_000, rounds: 7 }
+const quick = { topics: 100, groups: 50, rounds: 1 }
+const partitionsPerTopic = 10
+const limitMs = 1_000
+const patiently = { timeoutMs: 120_000 }
+
+const value = JSON.stringify({ text: 'a'.repeat(100) })
+
+const paths = [
+  'overview',
+  'series',
+  'topics',
+  'topics?sort=-name&page=2',
+  'topics?search=topic-7',
+  'topics?pageSize=500',
+  'topics/topic-1/partitions',
+  'topics/topic-1/messages',
+  'groups',
+  'groups?sort=-lag',
+  'groups?topic=topic-1',
+  'group?groupId=group-1',
+  'queues',
+  'operations/reassignments',
+  'operations/transactions',
+]
+
+export async function benchConsole(isQuick: boolean): Promise<void> {
+  const { topics, groups, rounds } = isQuick ? quick : thorough
+  await using cluster = new MeasuredCluster('.', 1)
+  const kafka = { brokers: await cluster.bootstrapServers }
+  console.error(`creating ${topics} topics of ${partitionsPerTopic} partitions, ${groups} groups`)
+  await fill(new Kafka(kafka), topics, groups)
+  // Until the last records are committed everywhere, and checkpointed.
+  await pause(6_000)
+  const times = new Map(paths.map(path => [path, [] as number[]]))
+  for (let round = 0; round < rounds; round++) {
+    for (const path of paths) {
+      // A new console has no connections and nothing cached.
+      await using server = await startConsole({ kafka, port: 0, token: false })
+      const startMs = performance.now()
+      const response = await fetch(`${server.url}api/v1/${path}`)
+      const body = await response.text()
+      times.get(path)?.push(performance.now() - startMs)
+      // A page leaves out what it does not get in time, which must not count as being fast.
+      if (!response.ok || /"(?:records|lag|endOffset|clusterId)":null/.test(body)) {
+        throw new Error(`${path} is incomplete: ${response.status} ${body.slice(0, 300)}`)
+      }
+    }
+  }
+  const spreads = [...times].map(([path, all]) => ({ path, ...spreadOf(all), all }))
+  const rows = spreads.map(({ path, median, all }) => {
+    return [path, numberText(median), numberText(Math.max(...all))]
+  })
+  console.log(textTable(rows, ['GET /api/v1/', 'median ms', 'slowest ms']))
+  for (const { path, median } of spreads) {
+    if (median < limitMs) continue
+    console.error(`${path} took ${Math.round(median)} ms; the limit is ${limitMs} ms`)
+    process.exitCode = 1
+  }
+}
+
+/** Every partition has a record, and every group has offsets in all partitions of one topic. */
+async function fill(kafka: Kafka, topics: number, groups: number): Promise<void> {
+  await using admin = kafka.admin()
+  await using producer = kafka.producer()
+  const range = (length: number): number[] => Array.from({ length }, (_, i) => i)
+  const partitions = range(partitionsPerTopic)
+  const step = 50
+  for (let first = 0; first < topics; first += step) {
+    const names = range(step).map(i => `topic-${first + i}`)
+    const created = names.map(topic => ({ topic, numPartitions: partitionsPerTopic }))
+    await admin.createTopics({ topics: created }, patiently)
+    const messages = partitions.map(partition => ({ partition, value }))
+    await producer.sendBatch({ topicMessages: names.map(topic => ({ topic, messages })) })
+  }
+  const offsets = partitions.map(partition => ({ partition, offset: 0 }))
+  for (let first = 0; first < groups; first += step) {
+    const commits = range(step).map(i => {
+      const [groupId, topic] = [`group-${first + i}`, `topic-${first + i}`]
+      return admin.setOffsets({ groupId, topic, partitions: offsets }, patiently)
+    })
+    await Promise.all(commits)
+  }
+}

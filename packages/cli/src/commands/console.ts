@@ -1,0 +1,95 @@
+// klamm console: the web console for any Kafka cluster, until Ctrl-C or SIGTERM.
+
+import { ConfigError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+import { Kafka, KafkaError, type KafkaOptions, type PasswordSasl } from '@klamm/client'
+import { startConsole } from '@klamm/console'
+import { Command, Option } from 'commander'
+import { nonNegativeInteger } from '../arguments.ts'
+import { warn } from '../config-file.ts'
+import { connect } from '../connect.ts'
+import { clientOptionsOf, type GlobalOptions } from '../options.ts'
+import { write } from '../output.ts'
+import { stopSignal } from '../stop-signal.ts'
+
+interface ConsoleOptions extends GlobalOptions {
+  readonly host: string
+  readonly port?: number
+  readonly readOnly?: true
+  readonly login?: PasswordSasl['mechanism']
+  readonly token: boolean
+  readonly allowedHost?: readonly string[]
+  readonly metricsUrl?: readonly string[]
+}
+
+/** In order of preference. */
+const mechanisms = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
+
+export function consoleCommand(): Command {
+  const repeated = (text: string, others: readonly string[] = []) => [...others, text]
+  return new Command('console')
+    .description('serve the web console for a cluster and stay in the foreground')
+    .option('--host <address>', 'the address to listen on', '127.0.0.1')
+    .option('--port <port>', 'the port; 9480 by default, or a free one', nonNegativeInteger)
+    .option('--read-only', 'reject every change')
+    .addOption(
+      new Option(
+        '--login <mechanism>',
+        'users log in under their own names; the default if the cluster requires SASL and --command-config has no credentials',
+      ).choices(mechanisms),
+    )
+    .option('--no-token', 'with a login, do not require the random token or KLAMM_CONSOLE_TOKEN')
+    .option('--allowed-host <name>', 'a host name of the console; may be repeated', repeated)
+    .option(
+      '--metrics-url <url>',
+      'metrics of a Klamm cluster for the charts, with the token in KLAMM_METRICS_TOKEN; may be repeated',
+      repeated,
+    )
+    .action((_options, command: Command) => serve(command.optsWithGlobals<ConsoleOptions>()))
+}
+
+async function serve(options: ConsoleOptions): Promise<void> {
+  const { host, port, readOnly } = options
+  const kafka = { ...(await clientOptionsOf(options)), clientId: 'klamm-console' }
+  const required = await requiredLogin(kafka, options)
+  const login = options.login ?? required
+  if (!options.token && login === undefined) {
+    throw new ConfigError('--no-token needs --login: otherwise any visitor could use the cluster')
+  }
+  const isStopping = stopSignal(process, nodeClock.monotonicMs)
+  await using server = await startConsole({
+    kafka,
+    login,
+    host,
+    port,
+    readOnly,
+    token: options.token && (process.env.KLAMM_CONSOLE_TOKEN || undefined),
+    allowedHosts: options.allowedHost,
+    metricsUrls: options.metricsUrl,
+    metricsToken: process.env.KLAMM_METRICS_TOKEN || undefined,
+  })
+  if (!/^(?:localhost|::1|127\.[\d.]+)$/.test(host)) {
+    warn(`the console on ${host} has no TLS: put it behind a proxy that has, or use an SSH tunnel`)
+  }
+  write(`console: ${server.url}`)
+  await isStopping
+}
+
+/** Checks the connection. Resolves with a mechanism if the client lacks required credentials. */
+async function requiredLogin(
+  kafka: KafkaOptions,
+  options: GlobalOptions,
+): Promise<PasswordSasl['mechanism'] | undefined> {
+  await using admin = new Kafka(kafka).admin()
+  try {
+    await connect(admin, options)
+    return undefined
+  } catch (error) {
+    if (!KafkaError.is(error) || error.code !== 'SASL_AUTHENTICATION_FAILED') throw error
+    // The error lists the mechanisms that the broker offers.
+    const words = error.message.toLowerCase().split(/[\s:]/)
+    const offered = mechanisms.find(mechanism => words.includes(mechanism))
+    if (kafka.sasl !== undefined || offered === undefined) throw error
+    return offered
+  }
+}
