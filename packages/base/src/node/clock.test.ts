@@ -1,6 +1,7 @@
 // The real clock, as far as it can be tested without waiting for it.
 
-import { expect, test } from 'vitest'
+import { execFileSync } from 'node:child_process'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeClock } from './clock.ts'
 
 test('timers without delay run in the order they were set, after the present turn', async () => {
@@ -29,6 +30,28 @@ test('a wait longer than the platform can count does not end at once', async () 
   await done.promise
   long.cancel()
   expect(seen).toEqual(['short'])
+})
+
+test('cancelled timers with many different long delays hold no memory', () => {
+  const program = `
+    const { nodeClock } = await import('${new URL('clock.ts', import.meta.url)}')
+    const heapBytes = () => (gc(), process.memoryUsage().heapUsed)
+    const before = heapBytes()
+    for (let i = 0; i < 50_000; i++) nodeClock.setTimer(3_600_000 + i, () => {}).cancel()
+    process.stdout.write(String(heapBytes() - before))`
+  const flags = ['--expose-gc', '--input-type=module']
+  const printed = execFileSync(process.execPath, [...flags, '-e', program]).toString()
+  expect(Number.parseInt(printed, 10)).toBeLessThan(1_000_000)
+})
+
+test('a timer can be cancelled where setTimeout returns a number', async () => {
+  const real = setTimeout
+  vi.stubGlobal('setTimeout', (run: () => void, delayMs: number) => Number(real(run, delayMs)))
+  onTestFinished(() => void vi.unstubAllGlobals())
+  const run = vi.fn()
+  nodeClock.setTimer(1, run).cancel()
+  await nodeClock.sleep(5)
+  expect(run).not.toHaveBeenCalled()
 })
 
 test('a sleep takes at least its time and is ended by its signal', async () => {

@@ -5,6 +5,14 @@ import { type Clock, sleepOn, type Timer } from '../env/index.ts'
 /** The maximum delay of Node's timers; a longer one would fire immediately. */
 const maxDelayMs = 2 ** 31 - 1
 
+/**
+ * Node has a list of timers for each delay in whole ms. It discards the list when the last timer is
+ * cleared, unless that timer is unreferenced: then the list stays until its delay has passed. We
+ * keep the lists up to this delay for the next request. Clients choose the timeouts of requests, so
+ * without a limit each request could leave a list behind for weeks.
+ */
+const maxKeptDelayMs = 60_000
+
 class ImmediateTimer implements Timer {
   readonly #immediate: NodeJS.Immediate
 
@@ -19,15 +27,17 @@ class ImmediateTimer implements Timer {
 
 class TimeoutTimer implements Timer {
   readonly #timeout: NodeJS.Timeout
+  readonly #keepsList: boolean
 
   constructor(delayMs: number, run: () => void) {
     this.#timeout = setTimeout(run, Math.min(delayMs, maxDelayMs))
+    this.#keepsList = delayMs <= maxKeptDelayMs
   }
 
   cancel(): void {
-    // Node discards its list of timers with this delay when the last one is cleared, unless that
-    // timer is unreferenced. The next request would have to create the list again.
-    clearTimeout(this.#timeout.unref())
+    // Where `setTimeout` is the DOM's, as under jsdom, it returns a number.
+    if (this.#keepsList) this.#timeout.unref?.()
+    clearTimeout(this.#timeout)
   }
 }
 
