@@ -2,7 +2,7 @@
 // may answer there, answers that do not come, come late, or are none. What each error leads to
 // stands in the table.
 
-import { type ErrorName, Heartbeat } from '@klamm/protocol'
+import { type ErrorName, Heartbeat, LeaveGroup } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { ConsumerBench } from './testing/consumer-bench.ts'
 import { type RefusalName, refusals, refuse } from './testing/refusals.ts'
@@ -184,6 +184,29 @@ test.each([
   const [error = 'NONE'] = anywhere.ends
   expect(await life(refusing(name, [error]))).toMatchObject({ ended: error })
 })
+
+test.each([200, 60_000])(
+  'after a fatal error the consumer can run again, although leaving takes %d ms',
+  async leaveMs => {
+    await using bench = new ConsumerBench({ topics: { t: 1 } })
+    const { cluster } = bench
+    refusing('Heartbeat', forbidden)(bench)
+    cluster.once(LeaveGroup, (_, { sleep }) => sleep(leaveMs).then(() => undefined))
+    const consumer = bench.consumer({ rebalanceTimeoutMs: 10_000 })
+    const seen: unknown[] = []
+    const run = () =>
+      consumer
+        .run({ eachMessage: ({ value }) => void seen.push(value) })
+        .catch(e => seen.push(e.code))
+    await cluster.settle(run())
+    expect(cluster.requests(LeaveGroup)).toHaveLength(1)
+    await cluster.run(10)
+    bench.produce(0, ['a'])
+    void run()
+    await cluster.until(() => seen.length === 2, 120_000)
+    expect(seen).toEqual([...forbidden, 'a'])
+  },
+)
 
 const steps = Object.keys(outcomes).filter(name => !name.includes(',')) as RefusalName[]
 

@@ -1,10 +1,11 @@
 // The code shared by the drivers of both group protocols: passes inputs to a membership state
 // machine, runs its timer, and passes its partition-related effects to a `GroupListener`.
 
-import type { Timer } from '@klamm/base/env'
+import { Deadline, type Timer } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import type { KafkaError } from '../../errors.ts'
 import type { Partitions } from './assignors/partitions.ts'
+import { leaveTimeoutMs } from './coordinator-client.ts'
 import type { GroupEffect, MemberIdentity, NewAssignment } from './core/effects.ts'
 import type { GroupError } from './core/error-actions.ts'
 
@@ -167,8 +168,21 @@ export abstract class GroupDriver<E = unknown> {
         listener.onHeartbeat(effect.generationId)
         break
       default:
-        listener.onFailed(this.errorOf(effect))
+        this.#fail(this.errorOf(effect))
     }
+  }
+
+  /**
+   * Leaves before the failure is reported, because the application may then exit or start the
+   * consumer again, which it cannot while the consumer is still stopping.
+   */
+  #fail(error: KafkaError): void {
+    const { env, scope } = this.core
+    scope.spawn('leave after a failure', async signal => {
+      using deadline = new Deadline(env.clock, leaveTimeoutMs, 'leaving the group', signal)
+      await this.leave(deadline.signal)
+      this.#listener.onFailed(error)
+    })
   }
 
   #drive(): void {
