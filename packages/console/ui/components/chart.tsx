@@ -9,7 +9,7 @@ import { useStore } from '../lib/store.ts'
 import { theme } from '../lib/theme.ts'
 import { Card } from './layout.tsx'
 
-const height = 170
+const height = 150
 const colorCount = 6
 /** Lines beyond these are drawn, but not listed in the legend. */
 const maxLegendLines = 12
@@ -31,27 +31,27 @@ export function Chart(props: ChartProps) {
   const { title, description, times, lines, format } = props
   const [pointedAt, setPointedAt] = useState<number | undefined>(undefined)
   const index = pointedAt ?? times.length - 1
-  const legend = (
-    <div class="legend row">
-      {pointedAt !== undefined && <span class="muted">{timeOfDay(times[index] ?? 0)}</span>}
-      {lines.slice(0, maxLegendLines).map(({ label, values }, i) => (
-        <span key={label} class="nowrap">
-          <i style={{ background: `var(${colorOf(i)})` }} />
-          <span class="muted">{label}</span> {format(values[index])}
-        </span>
-      ))}
-    </div>
+  const pointedTime = pointedAt !== undefined && (
+    <span class="muted small">{timeOfDay(times[index] ?? 0)}</span>
   )
   const hasValues = lines.some(({ values }) => values.some(value => value !== null))
   return (
-    <Card title={title} aside={legend}>
+    <Card title={title} aside={pointedTime}>
       <figure class="chart">
+        <figcaption class="muted small">{description}</figcaption>
         {hasValues ? (
           <Plot {...props} onPoint={setPointedAt} />
         ) : (
           <p class="chart-blank">No measurements yet. Leave this page open to collect them.</p>
         )}
-        <figcaption class="muted small">{description}</figcaption>
+        <div class="legend row">
+          {lines.slice(0, maxLegendLines).map(({ label, values }, i) => (
+            <span key={label} class="nowrap">
+              <i style={{ background: `var(${colorOf(i)})` }} />
+              <span class="muted">{label}</span> {format(values[index])}
+            </span>
+          ))}
+        </div>
       </figure>
     </Card>
   )
@@ -113,10 +113,18 @@ function optionsFor(container: HTMLElement, latest: { current: PlotProps }): uPl
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: 'time' } },
     scales: { x: { range: timeRange }, y: { range: (_, _min, max) => [0, (max || 1) * 1.15] } },
     axes: [
-      { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, at) => at.map(timeOfDay) },
+      {
+        ...axis,
+        size: 30,
+        gap: 9,
+        space: 90,
+        grid: { show: false },
+        values: (_, at) => at.map(timeOfDay),
+      },
       {
         ...axis,
         size: 68,
+        space: 24,
         grid: { stroke: css('--line'), width: 1 },
         values: (_, at) => at.map(format),
         ...(isCount ? { incrs: countSteps } : {}),

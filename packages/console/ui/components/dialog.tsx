@@ -64,6 +64,10 @@ export function Dialog(props: DialogProps) {
     >
       <form
         onInput={onInput}
+        // A held Enter key must not confirm the step that it has just opened.
+        onKeyDown={event => {
+          if (event.repeat && event.key === 'Enter') event.preventDefault()
+        }}
         onSubmit={event => {
           event.preventDefault()
           if (!isBusy && canSubmit) void submit(new FormData(event.currentTarget))

@@ -56,7 +56,7 @@ export function ErrorNotice({ error, isStale = false, onRetry }: ErrorProps) {
       <p class="muted small">
         {advice.find(([pattern]) => pattern.test(code ?? ''))?.[1]}{' '}
         {isStale && 'The data below is from the last successful request. '}
-        {code !== undefined && <code>{code}</code>}
+        {code !== undefined && !error.message.includes(code) && <code>{code}</code>}
       </p>
     </Notice>
   )

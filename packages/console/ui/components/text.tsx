@@ -25,13 +25,24 @@ export function Plain({ text, maxLength = 300, isMultiline = false }: PlainProps
   )
 }
 
-export function CodeBlock({ text, label }: { text: string; label: string }) {
+interface BlockProps {
+  text: string
+  label: string
+  /** Colours keys, numbers and literals. */
+  isJson?: boolean
+}
+
+export function CodeBlock({ text, label, isJson = false }: BlockProps) {
   const [maxLength, setMaxLength] = useState(blockStep)
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <section class="code" tabIndex={0} aria-label={label}>
       <code>
-        <Plain text={text} maxLength={maxLength} isMultiline />
+        {isJson ? (
+          <Json text={shorten(text, maxLength)} />
+        ) : (
+          <Plain text={text} maxLength={maxLength} isMultiline />
+        )}
       </code>
       {text.length > maxLength && (
         <p>
@@ -46,6 +57,24 @@ export function CodeBlock({ text, label }: { text: string; label: string }) {
       )}
     </section>
   )
+}
+
+/** Splitting at it gives strings, numbers and literals at the odd indexes. */
+const jsonValue = /("[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+)/
+
+function Json({ text }: { text: string }) {
+  const parts = text.split(jsonValue).map((part, i, all) => {
+    const plain = part !== '' && <Plain text={part} maxLength={part.length} isMultiline />
+    if (i % 2 === 0) return plain
+    const isKey = all[i + 1]?.startsWith(':') === true
+    const look = isKey ? 'json-key' : part.startsWith('"') ? undefined : 'json-literal'
+    return (
+      <span key={i} class={look}>
+        {plain}
+      </span>
+    )
+  })
+  return <>{parts}</>
 }
 
 /** The reason why some numbers of a row are missing, below its name. */

@@ -20,7 +20,7 @@ test('invisible and reordering characters become escapes; emoji and scripts stay
 })
 
 test('a route survives any name and any parameter', () => {
-  const name = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('..', '.', 'a/b?c#d%'))
+  const name = fc.string({ unit: fc.constantFrom(...'a./\\?#%&=+ \n\0é😀', '..', '%2E') })
   fc.assert(
     fc.property(name, name, (group, search) => {
       const { hash } = new URL(href(['groups', group], { search }), 'http://127.0.0.1/')

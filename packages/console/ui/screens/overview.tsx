@@ -58,7 +58,7 @@ export function HealthNotice({ health: { status, reasons } }: { health: Health }
               <Plain text={message} maxLength={1_000} />
               {topics.map((topic, i) => (
                 <span key={topic}>
-                  {i === 0 ? ': ' : ', '}
+                  {i === 0 ? ' Affected topics include ' : ', '}
                   <NameLink to="topics" name={topic} />
                 </span>
               ))}
@@ -123,14 +123,14 @@ function BrokerTile({ broker, isController }: { broker: Broker; isController: bo
         <h3>Broker {brokerId}</h3>
         <Badge tone={state === 'up' ? 'good' : 'bad'}>{state}</Badge>
         {isController && <Badge tone="info">controller</Badge>}
-        {address !== null && (
-          <code class="muted push">
-            <Plain text={address} />
-          </code>
-        )}
       </div>
-      <p class="muted small">
-        Leads {count(leaders)} of its {plural(replicas, 'replica')}
+      <p class="row muted small">
+        Leads {count(leaders)} of {plural(replicas, 'replica')}
+        {address !== null && (
+          <span class="push">
+            <Plain text={address} />
+          </span>
+        )}
       </p>
       {disk !== null && disk.totalBytes > 0 && <DiskUse {...disk} />}
     </article>
@@ -143,7 +143,7 @@ function DiskUse({ totalBytes, freeBytes }: NonNullable<Broker['disk']>) {
   return (
     <p class="labelled-meter muted small">
       <Meter fraction={used} tone={tone} label="Disk used" />
-      {percent(used)} of {bytes(totalBytes)}
+      Disk: {percent(used)} of {bytes(totalBytes)}
     </p>
   )
 }

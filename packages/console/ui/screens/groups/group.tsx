@@ -49,6 +49,11 @@ export function GroupScreen({ groupId }: { groupId: string }) {
                 No consumer of this group is running, so its lag does not shrink. Start one.
               </Members>
             )}
+            {tab === 'members' && group.assignor !== '' && (
+              <p class="muted small">
+                Partitions are assigned by the <Plain text={group.assignor} /> assignor.
+              </p>
+            )}
           </>
         )}
       </Loaded>
@@ -68,14 +73,7 @@ function Summary({ group }: { group: GroupDetail }) {
         <Stat label="Total lag">{count(group.lag)}</Stat>
         <Stat label="Members">{count(group.members)}</Stat>
         <Stat label="Topics">{count(group.topics)}</Stat>
-        <Stat label="Type">
-          {group.type}{' '}
-          {group.assignor !== '' && (
-            <span class="muted small">
-              <Plain text={group.assignor} maxLength={40} />
-            </span>
-          )}
-        </Stat>
+        <Stat label="Type">{group.type}</Stat>
         <Stat label="State">
           <GroupState state={group.state} />
         </Stat>

@@ -118,8 +118,6 @@ const columns: readonly Column<PartitionReset>[] = [
 
 function Preview({ preview, onDiscard }: { preview: ResetPreview; onDiscard: () => void }) {
   const { members, partitions } = preview
-  const total = (sign: number): number =>
-    partitions.reduce((sum, { change }) => sum + Math.max(0, sign * (change ?? 0)), 0)
   const back = (
     <Button look="compact" onClick={onDiscard}>
       Back
@@ -132,9 +130,7 @@ function Preview({ preview, onDiscard }: { preview: ResetPreview; onDiscard: () 
           The group has {plural(members, 'member')}. Stop its consumers, then preview again.
         </Notice>
       ) : (
-        <Notice tone="warn">
-          The group will read {plural(total(-1), 'record')} again and skip {count(total(1))}.
-        </Notice>
+        <Notice tone="warn">{describeEffect(partitions)}</Notice>
       )}
       <div class="card">
         <Table
@@ -149,4 +145,14 @@ function Preview({ preview, onDiscard }: { preview: ResetPreview; onDiscard: () 
       )}
     </>
   )
+}
+
+function describeEffect(partitions: readonly PartitionReset[]): string {
+  const total = (sign: number): number =>
+    partitions.reduce((sum, { change }) => sum + Math.max(0, sign * (change ?? 0)), 0)
+  const effects = [
+    total(-1) > 0 && `read ${plural(total(-1), 'record')} again`,
+    total(1) > 0 && `skip ${plural(total(1), 'record')}`,
+  ].filter(effect => effect !== false)
+  return `The group will ${effects.join(' and ') || 'continue at the offsets below'}.`
 }

@@ -141,7 +141,7 @@ function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) 
           </a>
         </span>
       </div>
-      <CodeBlock label={label} text={laidOut} />
+      <CodeBlock label={label} text={laidOut} isJson={format === 'json' || format === 'msgpack'} />
     </div>
   )
 }

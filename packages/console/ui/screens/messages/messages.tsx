@@ -115,7 +115,7 @@ function StartForm({ from }: { from: 'offset' | 'time' }) {
   const local = given === null ? '' : dateTime(Number(given)).replace(' ', 'T')
   return (
     <form
-      key={from}
+      key={`${from} ${given}`}
       class="inline-form"
       onSubmit={event => {
         event.preventDefault()

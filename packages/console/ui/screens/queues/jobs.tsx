@@ -166,7 +166,13 @@ function JobDetail({ job }: { job: Job }) {
             </>
           )}
         </div>
-        {data !== null && <CodeBlock label="Payload" text={indentJson(data.text)} />}
+        {data !== null && (
+          <CodeBlock
+            label="Payload"
+            text={indentJson(data.text)}
+            isJson={/^[[{]/.test(data.text)}
+          />
+        )}
         <RowProblem error={dataError} />
       </div>
       <Facts

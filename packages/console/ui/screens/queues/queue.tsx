@@ -143,7 +143,7 @@ function Settings({ settings }: { settings: QueueSettings | null }) {
     ['Priorities', priorities ? 'High, normal and low' : 'None'],
     ['Partitions', count(settings.partitions)],
     ['Replication factor', count(settings.replicationFactor)],
-    ['Dead letters are kept', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
+    ['Dead-letter retention', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
   ] as const
   return (
     <Card>

@@ -76,7 +76,7 @@ function Value({ config: { name, value, isSensitive } }: { config: Config }) {
       <code>
         <Plain text={value} />
       </code>{' '}
-      {isWorthConverting && format && <span class="muted small nowrap">{format(number)}</span>}
+      {isWorthConverting && format && <span class="muted small nowrap">({format(number)})</span>}
     </>
   )
 }

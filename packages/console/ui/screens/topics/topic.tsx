@@ -86,22 +86,22 @@ function partitionColumns(topic: string): readonly Column<Partition>[] {
       ),
     },
     { title: 'Leader', sort: 'leader', cell: p => p.leader ?? <Badge tone="bad">offline</Badge> },
+    { title: 'Replicas', look: 'nowrap', cell: ({ replicas }) => replicas.join(', ') },
     {
-      title: 'Replicas',
+      title: 'In-sync replicas',
+      sort: 'inSync',
       cell: ({ replicas, isr }) => (
         <span class="chips">
-          {replicas.map(id => (
-            <Badge key={id} tone={isr.includes(id) ? 'neutral' : 'warn'}>
-              {isr.includes(id) ? id : `${id} out of sync`}
-            </Badge>
-          ))}
+          {replicas.filter(id => isr.includes(id)).join(', ')}
+          {replicas
+            .filter(id => !isr.includes(id))
+            .map(id => (
+              <Badge key={id} tone="warn">
+                without broker {id}
+              </Badge>
+            ))}
         </span>
       ),
-    },
-    {
-      title: 'In sync (ISR)',
-      sort: 'inSync',
-      cell: p => `${p.isr.length} of ${p.replicas.length}`,
     },
     { title: 'Start offset', look: 'number', cell: p => count(p.startOffset) },
     { title: 'End offset', look: 'number', cell: p => count(p.endOffset) },
