@@ -35,7 +35,7 @@ const actions: Readonly<Record<FaultAction, { label: string; done: string; warni
   },
   restart: { label: 'Restart', done: 'Restarted' },
   resume: { label: 'Resume', done: 'Resumed' },
-  heal: { label: 'Reconnect', done: 'Reconnected' },
+  heal: { label: 'Heal', done: 'Reconnected' },
 }
 
 const stateTones = { running: 'good', paused: 'warn', down: 'bad' } as const
