@@ -308,6 +308,17 @@ describe('a consumer group that is held up', () => {
 
 describe('a share group', () => {
   scenario(
+    'of a queue is healthy without its priority topics',
+    'plain',
+    ['ok healthy'],
+    async s => {
+      const queue = await s.kafka.queue(s.name)
+      queue.worker(() => {})
+      return s.explain('group')
+    },
+  )
+
+  scenario(
     'is slower than its producers',
     'shared',
     ['problem falling_behind', 'Add consumers'],

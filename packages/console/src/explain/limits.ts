@@ -10,9 +10,6 @@ export const maxWindowMs = 60_000
 /** The window is divided into this many intervals, with a sample at both ends of each. */
 export const intervals = 10
 
-/** A broker that does not respond delays each step by at most this long. */
-export const callTimeoutMs = 5_000
-
 /** The most partitions that are sampled, which is the most that a topic can have. */
 export const maxPartitions = 10_000
 

@@ -3,19 +3,18 @@
 import { KafkaError } from '@klamm/client'
 import { Admin, type ClientCore } from '@klamm/client/internal'
 import { orError } from '../inspect/or-error.ts'
+import { withShortTimeout } from '../inspect/short-timeout.ts'
 import type { UncheckedFact } from './core/observations.ts'
-import { callTimeoutMs, maxQuotedLength } from './limits.ts'
+import { maxQuotedLength } from './limits.ts'
 
 export class Observer {
-  /** The caller's connections, with a short default timeout. The caller closes them. */
   readonly core: ClientCore
   readonly admin: Admin
   readonly signal: AbortSignal | undefined
   readonly #unchecked = new Map<string, UncheckedFact>()
 
   constructor(core: ClientCore, signal: AbortSignal | undefined) {
-    const requestTimeoutMs = Math.min(core.options.requestTimeoutMs, callTimeoutMs)
-    this.core = { ...core, options: { ...core.options, requestTimeoutMs } }
+    this.core = withShortTimeout(core)
     this.admin = new Admin(this.core)
     this.signal = signal
   }

@@ -58,9 +58,9 @@ async function findGroupTopics(observer: Observer, groupId: string): Promise<Sub
     () => fetchPositions(admin, group),
     essential,
   )
-  const topics = new Set(positions?.map(({ topic }) => topic))
-  for (const { topics: subscribed = [], assignment = [] } of group.members) {
-    for (const topic of [...subscribed, ...assignment.map(each => each.topic)]) topics.add(topic)
-  }
+  const assigned = group.members.flatMap(({ assignment = [] }) => assignment)
+  const read = [...(positions ?? []), ...assigned].map(({ topic }) => topic)
+  // Members may subscribe to topics that do not exist, which matters only if they read no other.
+  const topics = new Set(read.length > 0 ? read : group.members.flatMap(each => each.topics ?? []))
   return { topics: [...topics].sort(), group }
 }

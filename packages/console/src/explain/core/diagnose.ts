@@ -143,7 +143,7 @@ function unknown(observed: Observations): Finding {
     summary: `No cause was found, but too little of ${subjectText(observed)} could be checked to call it healthy.`,
     evidence: [],
     nextStep:
-      'See what could not be checked. Grant the missing ACLs, or run `klamm cluster health` if brokers did not respond.',
+      'See what could not be checked and why. If brokers did not respond, run `klamm cluster health`.',
   }
 }
 

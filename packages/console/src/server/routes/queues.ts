@@ -16,6 +16,7 @@ import type {
 } from '../../api/queues.ts'
 import { countWorkers } from '../../inspect/groups.ts'
 import { orError } from '../../inspect/or-error.ts'
+import { withShortTimeout } from '../../inspect/short-timeout.ts'
 import { concurrently } from '../concurrently.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
@@ -53,7 +54,7 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     const items = await concurrently(page.items, parallelQueues, async name => {
       if (context.call.signal.aborted)
         throw new KafkaError('ERR_ABORTED', 'the browser has disconnected')
-      const queue = await orError(QueueInspector.open(context.core, name))
+      const queue = await orError(QueueInspector.open(withShortTimeout(context.core), name))
       if (!KafkaError.is(queue)) return await summaryOf(context, name, queue)
       return { name, counts: null, workers: null, error: queue.message }
     })
@@ -62,7 +63,7 @@ export const queueRoutes = new Hono<ConsoleEnv>()
   .get('/queues/:name', async c => {
     const { context } = c.var
     const name = c.req.param('name')
-    const queue = await QueueInspector.open(context.core, name)
+    const queue = await QueueInspector.open(withShortTimeout(context.core), name)
     const [summary, settings] = await Promise.all([
       summaryOf(context, name, queue),
       orError(queue.settings()),
