@@ -1,11 +1,13 @@
 // klamm group: consumer groups and share groups, their members, their lag and offset resets.
 
-import type {
-  Admin,
-  GroupDescription,
-  MemberDescription,
-  ShareGroupDescription,
-} from '@klamm/client'
+import type { Admin, MemberDescription, ShareGroupDescription } from '@klamm/client'
+import {
+  type AnyGroup,
+  fetchEndOffsets,
+  fetchPositions,
+  findGroup,
+  lagAt,
+} from '@klamm/console/inspect'
 import { Command, Option } from 'commander'
 import { integerList, place, places } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
@@ -72,9 +74,8 @@ function describe(): Command {
     .argument('<group>')
     .action((groupId: string, _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
-        const shareGroup = await findShareGroup(admin, groupId)
-        if (shareGroup !== undefined) return printShareGroup(globals, shareGroup)
-        const group = await existing(admin, groupId)
+        const group = existing(groupId, await findGroup(admin, groupId))
+        if (group.groupType === 'share') return printShareGroup(globals, group)
         if (!isHumanReadable(globals)) {
           const members = group.members.map(({ metadataBytes, assignmentBytes, ...rest }) => rest)
           return printJson({ ...group, members })
@@ -93,7 +94,7 @@ function printShareGroup(globals: GlobalOptions, group: ShareGroupDescription): 
   if (isHumanReadable(globals)) {
     printStatus(`${groupId}: ${state}, share group, group epoch ${groupEpoch}`)
     printRows(globals, members, memberColumns)
-  } else printJson({ ...group, groupType: 'share' })
+  } else printJson(group)
 }
 
 function lag(): Command {
@@ -102,8 +103,12 @@ function lag(): Command {
     .argument('<group>')
     .action((groupId: string, _options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
-        if (await findShareGroup(admin, groupId)) return printShareLag(admin, globals, groupId)
-        const { rows, total } = await lagOf(admin, groupId)
+        const group = await findGroup(admin, groupId)
+        if (group?.groupType === 'share') return printShareLag(admin, globals, group)
+        // Other types of group, such as `streams`, are not found, but have committed offsets.
+        const rows = await lagOf(admin, groupId)
+        if (rows.length === 0) existing(groupId, group)
+        const total = rows.reduce((sum, row) => sum + row.lag, 0)
         printRows(globals, rows, [
           { title: 'TOPIC', cell: row => row.topic },
           { title: 'PARTITION', cell: row => row.partition },
@@ -116,10 +121,11 @@ function lag(): Command {
     )
 }
 
-async function printShareLag(admin: Admin, globals: GlobalOptions, groupId: string): Promise<void> {
-  const topics = await admin.fetchShareOffsets({ groupId })
-  const rows = topics.flatMap(({ topic, partitions }) =>
-    partitions.map(({ partition, startOffset, lag }) => ({ topic, partition, startOffset, lag })),
+async function printShareLag(admin: Admin, globals: GlobalOptions, group: AnyGroup): Promise<void> {
+  const rows = (await fetchPositions(admin, group)).map(
+    ({ topic, partition, offset, shareLag }) => {
+      return { topic, partition, startOffset: offset, lag: shareLag }
+    },
   )
   printRows(globals, rows, [
     { title: 'TOPIC', cell: row => row.topic },
@@ -132,21 +138,14 @@ async function printShareLag(admin: Admin, globals: GlobalOptions, groupId: stri
 }
 
 async function lagOf(admin: Admin, groupId: string) {
-  const topics = await admin.fetchOffsets({ groupId })
-  if (topics.length === 0) await existing(admin, groupId)
-  const found = await Promise.all(
-    topics.map(async ({ topic, partitions }) => {
-      const ends = new Map(
-        (await admin.fetchTopicOffsets(topic)).map(({ partition, high }) => [partition, high]),
-      )
-      return partitions.flatMap(({ partition, offset: committed }) => {
-        const end = ends.get(partition) ?? committed
-        return committed < 0 ? [] : [{ topic, partition, committed, end, lag: end - committed }]
-      })
-    }),
-  )
-  const rows = found.flat()
-  return { rows, total: rows.reduce((sum, row) => sum + row.lag, 0) }
+  const positions = await fetchPositions(admin, { groupId, groupType: 'classic' })
+  const ends = await fetchEndOffsets(admin, positions)
+  if (ends.error !== undefined) throw ends.error
+  return positions.map(position => {
+    const { topic, partition, offset: committed } = position
+    const end = ends.of(position)
+    return { topic, partition, committed, end, lag: lagAt(position, end) ?? 0 }
+  })
 }
 
 interface SeekOptions {
@@ -172,7 +171,7 @@ function seek(nowMs: () => number): Command {
         const { topic, partitions, dryRun = false } = options
         const to = place(options.to, nowMs())
         const request = { groupId, topic, partitions, to, dryRun }
-        const isShare = options.share ?? (await findShareGroup(admin, groupId)) !== undefined
+        const isShare = options.share ?? (await findGroup(admin, groupId))?.groupType === 'share'
         const offsets = await (isShare
           ? admin.resetShareOffsets(request)
           : admin.resetOffsets(request))
@@ -197,21 +196,8 @@ function remove(): Command {
     )
 }
 
-/** Returns undefined if the group is not a share group, or the cluster has no share groups. */
-async function findShareGroup(
-  admin: Admin,
-  groupId: string,
-): Promise<ShareGroupDescription | undefined> {
-  const [result] = await admin.describeShareGroups([groupId], { failures: 'return' })
-  const absent = ['GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION', 'ERR_UNSUPPORTED_VERSION']
-  if (result?.error === undefined || absent.includes(result.error.code)) return result?.value
-  throw result.error
-}
-
-/** Brokers report a group that does not exist with the state Dead. */
-async function existing(admin: Admin, groupId: string): Promise<GroupDescription> {
-  const [group] = await admin.describeGroups([groupId])
-  if (group !== undefined && group.state !== 'Dead') return group
+function existing(groupId: string, group: AnyGroup | undefined): AnyGroup {
+  if (group !== undefined) return group
   printStatus(`there is no group ${groupId}`)
   throw new Exit('notFound')
 }

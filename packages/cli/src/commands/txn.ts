@@ -1,6 +1,7 @@
 // klamm txn: transactional ids, their transactions, and hanging transactions.
 
 import type { Admin } from '@klamm/client'
+import { abortOpenTransaction } from '@klamm/console/inspect'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger } from '../arguments.ts'
 import { withAdmin } from '../options.ts'
@@ -120,19 +121,12 @@ function abort(): Command {
     })
 }
 
-/**
- * Checks for an open transaction first, because fencing has side effects: it creates the
- * transactional id if it does not exist, and it stops a producer that is merely idle.
- */
 async function abortById(admin: Admin, id: string): Promise<void> {
-  const [found] = await admin.describeTransactions([id])
-  if (found?.state !== 'Ongoing') {
-    printStatus(`${id} has no open transaction (state ${found?.state}); nothing was changed`)
-    return
-  }
-  await admin.fenceProducers([id])
+  const { isFenced, state } = await abortOpenTransaction(admin, id)
   printStatus(
-    `fenced the producer of ${id}; its transaction is aborted unless it had just committed`,
+    isFenced
+      ? `fenced the producer of ${id}; its transaction is aborted unless it had just committed`
+      : `${id} has no open transaction (state ${state}); nothing was changed`,
   )
 }
 

@@ -3,6 +3,7 @@
 
 import type { Buffer } from 'node:buffer'
 import type { Admin, Kafka, QueueSettings, StoredJob } from '@klamm/client'
+import { countWorkers } from '@klamm/console/inspect'
 import { encoded } from '../consume/record-format.ts'
 import type { GlobalOptions } from '../options.ts'
 import { type Column, isHumanReadable, printFields, printJson, printRows } from '../output.ts'
@@ -47,14 +48,11 @@ export async function printQueue(
   nowMs: () => number,
 ): Promise<void> {
   const { name } = queue
-  const [counts, settings, [group]] = await Promise.all([
+  const [counts, settings, workers] = await Promise.all([
     queue.getJobCounts(),
     queue.getSettings(),
-    admin.describeShareGroups([name], { failures: 'return' }),
+    countWorkers(admin, name),
   ])
-  // The group exists once the first worker has joined.
-  if (group?.error !== undefined && group.error.code !== 'GROUP_ID_NOT_FOUND') throw group.error
-  const workers = group?.value?.members.length ?? 0
   if (!isHumanReadable(globals)) return printJson({ name, ...counts, workers, ...settings })
   const { oldestWaitingAt, ...numbers } = counts
   const { backoff, limiter } = settings

@@ -1,0 +1,82 @@
+// klamm explain: diagnoses why a group, queue or topic is stuck.
+
+import { styleText } from 'node:util'
+import {
+  defaultWindowMs,
+  type ExplainKind,
+  type Explanation,
+  explain,
+  type Finding,
+  maxWindowMs,
+  minWindowMs,
+} from '@klamm/console/inspect'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { duration } from '../arguments.ts'
+import { Exit } from '../exit-codes.ts'
+import { withAdmin } from '../options.ts'
+import { isHumanReadable, printable, printJson, printStatus, write } from '../output.ts'
+
+const descriptions: Readonly<Record<ExplainKind, string>> = {
+  group: 'diagnose why a consumer group or share group is stuck or behind',
+  queue: 'diagnose why the jobs of a queue do not finish',
+  topic: 'diagnose why clients cannot write to or read from a topic',
+}
+
+export function explainCommand(): Command {
+  return new Command('explain')
+    .description('diagnose a group, queue or topic; exit code 10 if it has a problem')
+    .addCommand(subcommand('group'))
+    .addCommand(subcommand('queue'))
+    .addCommand(subcommand('topic'))
+}
+
+function subcommand(kind: ExplainKind): Command {
+  return new Command(kind)
+    .description(descriptions[kind])
+    .argument(`<${kind}>`)
+    .addOption(
+      new Option('--window <duration>', 'how long to observe, from 1s to 60s')
+        .argParser(windowMs)
+        .default(defaultWindowMs, '10s'),
+    )
+    .action((name: string, { window }: { window: number }, command: Command) =>
+      withAdmin(command, async (_admin, globals, kafka) => {
+        if (isHumanReadable(globals))
+          printStatus(`observing ${kind} ${name} for ${window / 1_000} s`)
+        await using core = kafka.core()
+        const explanation = await explain(core, { kind, name, windowMs: window })
+        if (isHumanReadable(globals)) print(explanation)
+        else printJson(explanation)
+        const { severity } = explanation.diagnosis
+        if (severity === 'problem') throw new Exit('unhealthy')
+        if (severity === 'unknown') throw new Exit('failed')
+      }),
+    )
+}
+
+function windowMs(text: string): number {
+  const ms = duration(text)
+  if (ms >= minWindowMs && ms <= maxWindowMs) return ms
+  throw new InvalidArgumentError('must be from 1s to 60s')
+}
+
+function print({ diagnosis, others, unchecked }: Explanation): void {
+  printFinding(diagnosis, diagnosis.severity)
+  for (const finding of others) {
+    write('')
+    printFinding(finding, `also (${finding.severity})`)
+  }
+  if (unchecked.length > 0) write('')
+  for (const { what, reason } of unchecked) write(line(`could not check ${what}: ${reason}`))
+}
+
+function printFinding({ summary, evidence, nextStep }: Finding, label: string): void {
+  write(`${styleText('bold', `${label}:`)} ${line(summary)}`)
+  for (const fact of evidence) write(`  - ${line(fact)}`)
+  if (nextStep !== null) write(`${styleText('bold', 'next step:')} ${line(nextStep)}`)
+}
+
+/** A name with a line break must not pass for a line of the diagnosis. */
+function line(text: string): string {
+  return printable(text).replaceAll('\n', '\\n')
+}

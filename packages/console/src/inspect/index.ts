@@ -1,0 +1,14 @@
+// @klamm/console/inspect: the questions about a cluster that both the console and the CLI ask.
+
+export type { ExplainKind, Explanation, Finding } from '../api/explain.ts'
+export { explain } from '../explain/explain.ts'
+export { defaultWindowMs, maxWindowMs, minWindowMs } from '../explain/limits.ts'
+export {
+  type AnyGroup,
+  countWorkers,
+  fetchEndOffsets,
+  fetchPositions,
+  findGroup,
+  lagAt,
+} from './groups.ts'
+export { abortOpenTransaction } from './transactions.ts'
