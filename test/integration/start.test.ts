@@ -199,3 +199,25 @@ test('an unknown option is exit code 2', async () => {
   expect(err).toContain("unknown option '--nonsense'")
   expect(code).toBe(2)
 })
+
+test('--no-console serves none, and klamm console finds out that the cluster needs a login', async () => {
+  const users = join(newDirectory(), 'users.txt')
+  writeFileSync(users, 'alice:a secret\n')
+  const small = ['--zones', '1', '--mode', 'inline', '--durability', 'memory', '--port', '0']
+  const out = await start(...small, '--metrics-port', '0', '--users', users, '--no-console').ready
+  expect(out).not.toContain('console:')
+  const brokers = /bootstrap servers (\S+)/.exec(out)?.[1] ?? ''
+  const flags = ['-b', brokers, '--port', '0', '--no-token', '--read-only']
+  const child = spawn(process.execPath, [main, 'console', ...flags])
+  children.push(child)
+  const [line] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')])
+  expect(`${line}`).toMatch(/^console: http:\/\/127\.0\.0\.1:\d+\/\n$/)
+  const session = await fetch(`${`${line}`.slice('console: '.length, -1)}api/v1/session`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ username: 'alice', password: 'a secret' }),
+  })
+  expect(await session.json()).toMatchObject({ user: 'alice', isReadOnly: true })
+  child.kill('SIGTERM')
+  expect(await once(child, 'exit')).toEqual([0, null])
+})

@@ -211,6 +211,21 @@ describe('entry points', () => {
     expect(created).toMatchObject({ status: 201, body: { name: 'mounted' } })
   })
 
+  test('a console whose default port is in use takes another', async () => {
+    await using first = await startConsole({ cluster })
+    await using second = await startConsole({ cluster })
+    expect(new URL(second.url).port).not.toBe(new URL(first.url).port)
+    expect((await new TestBrowser(second.url).get('/session')).needs).toBe('token')
+  })
+
+  test('the page needs no session, and is revalidated by its ETag', async () => {
+    const browser = new TestBrowser(web.url)
+    const { status, headers } = await browser.fetch('')
+    expect([status, headers.get('content-type')]).toEqual([200, 'text/html; charset=utf-8'])
+    const again = await browser.fetch('', { headers: { 'if-none-match': headers.get('etag')! } })
+    expect(again.status).toBe(304)
+  })
+
   test('a given port that is in use and invalid options are errors', async () => {
     const port = Number(new URL(web.url).port)
     await expect(startConsole({ cluster, port })).rejects.toThrow(`${port}: the port is in use`)
