@@ -39,9 +39,10 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   const ClusterArn = await create(msk)
   await checkTopics(msk, ClusterArn)
   const { iam, scram } = await kafkaClients(msk, ClusterArn, server.caFile)
-  await using first = scram.producer()
-  await first.send({ topic: 'orders', messages: [{ value: 'before the restart' }] })
-  await first.close()
+  const sent = new Set<string>()
+  const failures: unknown[] = []
+  const stop = await startLoad('before the restart', scram, sent, failures)
+  await stop()
 
   // The next server is the command, in a process that can be killed.
   await server.close()
@@ -49,8 +50,6 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   ;({ msk } = clientsOf(command.endpoint))
   expect(await leaves(msk, ClusterArn, 'HEALING')).toMatchObject({ State: 'ACTIVE' })
   await using loads = new AsyncDisposableStack()
-  const sent = new Set(['before the restart'])
-  const failures: unknown[] = []
   for (const [name, kafka] of Object.entries({ iam, scram })) {
     loads.defer(await startLoad(name, kafka, sent, failures))
   }
@@ -94,6 +93,8 @@ test('a cluster survives restarts, a kill and updates under load without a faile
   })
   expect((await msk.listNodes({ ClusterArn })).NodeInfoList).toHaveLength(4)
   await checkBrokers(iam, sent.size)
+  await scaleStorage(server.endpoint, ClusterArn)
+  await expect.poll(() => readFileSync(journal, 'utf8')).toContain('"maximum": "20GiB"')
 
   await deleted(msk, ClusterArn)
   expect(readdirSync(join(home, 'clusters'))).toEqual([])
@@ -143,6 +144,22 @@ async function checkTopics(msk: Msk, ClusterArn: string): Promise<void> {
   const { NextToken } = await msk.describeTopicPartitions({ ...topic, MaxResults: 3 })
   const { Partitions } = await msk.describeTopicPartitions({ ...topic, NextToken })
   expect(Partitions).toMatchObject([{ Partition: 3, Isr: expect.arrayContaining([1, 2]) }])
+}
+
+/** This changes nothing on the brokers, but the provisioner must store it. */
+async function scaleStorage(endpoint: string, ResourceId: string): Promise<void> {
+  const { scaling } = clientsOf(endpoint)
+  const ScalableDimension = 'kafka:broker-storage:VolumeSize'
+  const scope = { ServiceNamespace: 'kafka', ScalableDimension, ResourceId } as const
+  await scaling.registerScalableTarget({ ...scope, MinCapacity: 1, MaxCapacity: 20 })
+  await scaling.putScalingPolicy({
+    ...scope,
+    PolicyName: 'grow',
+    TargetTrackingScalingPolicyConfiguration: {
+      TargetValue: 60,
+      PredefinedMetricSpecification: { PredefinedMetricType: 'KafkaBrokerStorageUtilization' },
+    },
+  })
 }
 
 async function kafkaClients(msk: Msk, ClusterArn: string, caFile: string) {
@@ -199,7 +216,7 @@ async function startLoad(name: string, kafka: Kafka, sent: Set<string>, failures
   const sends: Promise<unknown>[] = []
   const timer = setInterval(
     () => sends.push(send(count++).catch(error => failures.push(error))),
-    100,
+    200,
   )
   return async (): Promise<void> => {
     clearInterval(timer)

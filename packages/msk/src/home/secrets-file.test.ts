@@ -21,7 +21,8 @@ test.each([
   ['ada:hunter2', 'must be a map of secrets'],
   ['hunter2: x', 'key 1 must be a secret name that begins with AmazonMSK_'],
   ['AmazonMSK_ada: hunter2', 'AmazonMSK_ada must have a username and a password'],
-  ['AmazonMSK_ada: { username: ada, hunter2: x }', 'must have a username and a password'],
+  ['AmazonMSK_ada: { username: ada, hunter2: x }', 'AmazonMSK_ada: password must be set'],
+  ['// hunter2\n{}', 'line 1 is not YAML or JSON'],
   ['AmazonMSK_ada: { username: "a\u200bda", password: hunter2 }', 'invisible character'],
   ['AmazonMSK_ada: { username: ada, password: !hunter2 }', 'line 1, column 43'],
 ])('%j is rejected without quoting the password', (text, message) => {

@@ -30,6 +30,11 @@ const example = 'AmazonMSK_alice: { username: alice, password: ... }'
 
 /** The users by secret name. Throws ConfigError. */
 export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
+  // YAML would read such a line as text, and report a syntax error somewhere else.
+  const foreign = text.split('\n').findIndex(line => /^\s*(?:\/\/|```)/.test(line))
+  if (foreign >= 0) {
+    throw new ConfigError(`line ${foreign + 1} is not YAML or JSON; remove it, or begin it with #`)
+  }
   const schema = z.toJSONSchema(z.record(z.string(), secretSchema), { io: 'input' })
   const values = valuesOf(parseYamlDocument(text), schema)
   if (typeof values !== 'object' || values === null || Array.isArray(values)) {
@@ -42,9 +47,14 @@ export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
         const rule = `must be a secret name that begins with AmazonMSK_, as in '${example}'`
         throw new ConfigError(`key ${i + 1} ${rule}`)
       }
-      const { data } = secretSchema.safeParse(value)
+      const { data, error } = secretSchema.safeParse(value)
       if (data === undefined) {
-        throw new ConfigError(`${name} must have a username and a password, and no other keys`)
+        const [field] = error.issues[0]?.path ?? []
+        throw new ConfigError(
+          field === undefined
+            ? `${name} must have a username and a password, and no other keys`
+            : `${name}: ${String(field)} must be set, and must not be empty`,
+        )
       }
       if (invisible.test(data.username)) {
         throw new ConfigError(`${name}: the username has an invisible character; type it again`)

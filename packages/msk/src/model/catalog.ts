@@ -1,4 +1,5 @@
-// The instance types and Kafka versions that MSK offers.
+// The instance types and Kafka versions that MSK offers. Stored clusters name them, so an entry
+// must never be removed.
 
 import type { ProvisionSpec } from '@klamm/cluster/provision'
 

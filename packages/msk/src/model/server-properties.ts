@@ -26,7 +26,7 @@ const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
 /** Kafka 4 replaced this config with one for each direction (KIP-937). */
 const timestampDifference = 'log.message.timestamp.difference.max.ms'
 
-/** MSK's defaults, where they have an effect and differ from Klamm's. */
+/** MSK's defaults where they differ from Klamm's. Internal topics too get one replica per zone. */
 export function defaultConfigs(zones: number): Configs {
   const [replicas, inSync] = [`${zones}`, `${zones - 1}`]
   return {
@@ -35,6 +35,7 @@ export function defaultConfigs(zones: number): Configs {
     'unclean.leader.election.enable': 'true',
     'default.replication.factor': replicas,
     'min.insync.replicas': inSync,
+    'offsets.topic.replication.factor': replicas,
     'transaction.state.log.replication.factor': replicas,
     'transaction.state.log.min.isr': inSync,
     'share.coordinator.state.topic.replication.factor': replicas,
