@@ -25,7 +25,7 @@ export interface Package {
   readonly programs: Inputs
   /** Other modules that are loaded by path. */
   readonly modules: Inputs
-  /** Not bundled, because they contain binaries or start threads from their own files. */
+  /** Not bundled, because they contain binaries, start threads, or are read as files. */
   readonly dependencies: readonly string[]
 }
 
@@ -45,12 +45,13 @@ export const klamm: Package = {
   },
   modules: {
     client: 'packages/client/src/index.ts',
+    'bench-thread': 'packages/cli/src/bench/bench-thread.ts',
     cleaner: 'packages/broker/src/compaction/cleaner.ts',
     'record-tasks': 'packages/broker/src/records/record-tasks.ts',
     'compiled-code': 'packages/base/src/node/compiled-code.ts',
     ...jobThread,
   },
-  dependencies: [...codecs, 'fs-native-extensions', 'lmdb', 'piscina'],
+  dependencies: [...codecs, 'fs-native-extensions', 'lmdb', 'piscina', 'uplot'],
 }
 
 export const client: Package = {

@@ -3,6 +3,8 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { nodeClock } from '@klamm/base/node'
+import { type LoadSettings, runLoad, Totals } from '@klamm/cli/bench'
 import { Kafka } from '@klamm/client'
 import type { Measurement } from './metrics.ts'
 import { untilQuiet } from './quiet.ts'
@@ -10,6 +12,7 @@ import type { Session } from './session.ts'
 import type { RunningCluster } from './systems/running.ts'
 
 const partitions = 12
+const allPartitions = Array.from({ length: partitions }, (_, partition) => partition)
 
 /** Creates the topic unless it exists. Resolves when every partition has a leader. */
 export async function createTopic(
@@ -42,7 +45,7 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
       return (performance.now() - cluster.startedMs) / 1_000
     } catch (error) {
       cluster.check()
-      if (performance.now() - cluster.startedMs > 120_000) throw error
+      if (performance.now() - cluster.startedMs > 300_000) throw error
       await sleep(10)
     }
   }
@@ -56,44 +59,38 @@ async function knock(address: string): Promise<void> {
   socket.destroy()
 }
 
-/** Latency from `send` to a consumer's handler, at a low rate. */
+/** The load of `klamm bench latency --rate 200`. */
 export async function latency({ cluster, timing }: Session): Promise<Measurement> {
-  const [perSecond, seconds, warmUpSeconds] = [
-    200,
-    (3 * timing.stepMs) / 1_000,
-    timing.stepMs / 1_000,
-  ]
   const topic = 'latency'
   await createTopic(cluster, topic)
   await untilQuiet(timing)
-  const kafka = new Kafka({ brokers: cluster.bootstrapServers, clientId: topic })
-  const timesMs: number[] = []
-  const consumer = kafka.consumer({ topics: [topic], partitions: 'all', fromBeginning: true })
-  const running = consumer.run({
-    eachMessage: ({ value }) => {
-      timesMs.push(performance.now() - Number(value?.subarray(0, 20)))
-    },
-  })
-  await consumer.joined()
-  await using producer = kafka.producer()
-  const filler = ' '.repeat(1_000)
-  const sends: Promise<unknown>[] = []
-  const startMs = performance.now()
-  for (let sent = 0; sent < perSecond * seconds; ) {
-    const due = ((performance.now() - startMs) / 1_000) * perSecond
-    for (; sent < due; sent++) {
-      const value = `${performance.now()}`.padEnd(20) + filler
-      sends.push(producer.send({ topic, messages: [{ value, partition: sent % partitions }] }))
-    }
-    await sleep(1)
+  const totals = new Totals(1)
+  const settings: LoadSettings = {
+    workload: 'latency',
+    name: topic,
+    partitions: allPartitions,
+    id: topic,
+    recordBytes: 1_024,
+    rate: 200,
+    maxInFlight: 1_000,
+    warmUpMs: timing.stepMs,
+    durationMs: 2 * timing.stepMs,
+    timeoutMs: 60_000,
+    acks: 'all',
+    compression: 'none',
   }
-  await Promise.all(sends)
-  while (timesMs.length < sends.length) await sleep(10)
-  await consumer.close()
-  await running
-  const sorted = timesMs.slice(perSecond * warmUpSeconds).sort((a, b) => a - b)
-  const at = (share: number): number => sorted[Math.floor(share * sorted.length)] ?? Number.NaN
-  return { 'p50 ms': at(0.5), 'p99 ms': at(0.99) }
+  await runLoad(settings, {
+    kafka: new Kafka({ brokers: cluster.bootstrapServers }),
+    clock: nodeClock,
+    signal: cluster.signal,
+    ready: async () => {},
+    onInterval: interval => totals.add(interval),
+  })
+  const { latencyMs, errors } = totals.result()
+  if (latencyMs === undefined || errors.length > 0) {
+    throw new Error(`not all records arrived: ${JSON.stringify(errors)}`)
+  }
+  return { 'p50 ms': latencyMs.p50, 'p99 ms': latencyMs.p99 }
 }
 
 /** The longest time that any partition has no acknowledgement after a broker stops. */
@@ -106,10 +103,9 @@ export async function failOver(
   await using producer = new Kafka({ brokers: cluster.bootstrapServers }).producer()
   const send = (partition: number) =>
     producer.send({ topic, messages: [{ value: 'x', partition }] })
-  const all = Array.from({ length: partitions }, (_, partition) => partition)
-  await Promise.all(all.map(send))
+  await Promise.all(allPartitions.map(send))
   let [gapMs, isDone] = [0, false]
-  const sending = all.map(async partition => {
+  const sending = allPartitions.map(async partition => {
     for (let ackedMs = performance.now(); !isDone; await sleep(5)) {
       await send(partition)
       gapMs = Math.max(gapMs, performance.now() - ackedMs)
@@ -121,7 +117,7 @@ export async function failOver(
     gapMs = 0
     await cluster.endLast(signal)
     // Continue until every partition has recovered, and a little longer.
-    await Promise.all(all.map(send))
+    await Promise.all(allPartitions.map(send))
     await sleep(timing.stepMs / 4)
   }
   const stopped = stopping().finally(() => {

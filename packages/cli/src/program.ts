@@ -31,6 +31,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['user', async () => (await import('./commands/user.ts')).userCommand()],
   ['reassign', async () => (await import('./commands/reassign.ts')).reassignCommand()],
   ['leader', async () => (await import('./commands/leader.ts')).leaderCommand()],
+  ['bench', async () => (await import('./commands/bench.ts')).benchCommand(stopped)],
   ['log', async () => (await import('./commands/log.ts')).logCommand()],
 ])
 

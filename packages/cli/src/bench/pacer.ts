@@ -1,0 +1,161 @@
+// Sends records on a fixed schedule and measures each from its intended send time, so that a stall
+// counts against every record that it delays: no coordinated omission. Records that are overdue
+// exist only as a range of sequence numbers, so a slow cluster costs no memory.
+
+import { type Clock, NextTurn, type Timer } from '@klamm/base/env'
+import { KafkaError } from '@klamm/client'
+import type { Meter } from './meter.ts'
+import type { LoadSettings } from './settings.ts'
+
+export interface Sink {
+  /** Whether a record is complete when `arrived` reports it, instead of when `send` resolves. */
+  readonly isEndToEnd: boolean
+  /** Sends the records with the sequence numbers from `first`. */
+  send(first: number, count: number): Promise<unknown>
+}
+
+interface Pending {
+  readonly count: number
+  readonly sentMs: number
+}
+
+type PacerSettings = Pick<LoadSettings, 'rate' | 'maxInFlight' | 'recordBytes'>
+
+/**
+ * Timers have a resolution of 1 ms. A record leaves up to that much early and is measured from
+ * then, so that the timer's delay is not added to every latency.
+ */
+const earlyMs = 1
+/** Larger sends save no more time per record. */
+const maxSend = { records: 1_000, bytes: 256 * 1_024 }
+/** A longer range of records is recorded as this many groups of equal latency. */
+const maxGroups = 10_000
+
+export class Pacer {
+  readonly #clock: Clock
+  readonly #settings: PacerSettings
+  readonly #meter: Meter
+  readonly #sink: Sink
+  readonly #nextTurn: NextTurn
+  /** By first sequence number: each send, or each record if they complete end to end. */
+  readonly #pending = new Map<number, Pending>()
+  #inFlight = 0
+  #next = 0
+  #startMs = 0
+  #isRunning = false
+  #timer: Timer | undefined
+
+  constructor(clock: Clock, settings: PacerSettings, meter: Meter, sink: Sink) {
+    this.#clock = clock
+    this.#settings = settings
+    this.#meter = meter
+    this.#sink = sink
+    this.#nextTurn = new NextTurn(clock, () => this.#sendDue())
+  }
+
+  get inFlight(): number {
+    return this.#inFlight
+  }
+
+  start(): void {
+    this.#startMs = this.#clock.monotonicMs()
+    this.#isRunning = true
+    this.#sendDue()
+  }
+
+  /** Sends no more. Overdue records enter the latencies with the time that they have waited. */
+  stop(): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#sendDue()
+    this.#isRunning = false
+    this.#timer?.cancel()
+    if (this.#settings.rate === undefined) return
+    const count = Math.max(0, this.#dueBy(nowMs) - this.#next)
+    this.#meter.unsent(count)
+    this.#recordLatencies(this.#next, { count, sentMs: nowMs })
+  }
+
+  /** Ends the wait for the records in flight; they too count with their time so far. */
+  abandon(message: string | undefined): void {
+    if (message !== undefined && this.#inFlight > 0) {
+      this.#meter.failed(new KafkaError('ERR_DELIVERY_TIMEOUT', message), this.#inFlight)
+    }
+    for (const [first, pending] of this.#pending) {
+      this.#remove(first)
+      this.#recordLatencies(first, pending)
+    }
+  }
+
+  /** Completes a record or a send. A redelivery is ignored. */
+  arrived(sequence: number): void {
+    const pending = this.#remove(sequence)
+    if (pending === undefined) return
+    this.#meter.completed(pending.count, pending.count * this.#settings.recordBytes)
+    this.#recordLatencies(sequence, pending)
+  }
+
+  #sendDue(): void {
+    this.#timer?.cancel()
+    if (!this.#isRunning) return
+    const { maxInFlight, recordBytes } = this.#settings
+    const perSend = Math.min(maxSend.records, Math.ceil(maxSend.bytes / recordBytes))
+    const nowMs = this.#clock.monotonicMs()
+    const due = this.#dueBy(nowMs + earlyMs)
+    while (this.#next < due && this.#inFlight < maxInFlight) {
+      this.#send(Math.min(perSend, due - this.#next, maxInFlight - this.#inFlight))
+    }
+    // Otherwise the next record that completes continues.
+    if (this.#inFlight === maxInFlight) return
+    const waitMs = Math.floor(this.#dueMs(this.#next) - this.#clock.monotonicMs())
+    this.#timer = this.#clock.setTimer(Math.max(1, waitMs), () => this.#sendDue())
+  }
+
+  #send(count: number): void {
+    const { isEndToEnd } = this.#sink
+    const first = this.#next
+    const pending = { count: isEndToEnd ? 1 : count, sentMs: this.#clock.monotonicMs() }
+    for (let i = 0; i < count; i += pending.count) this.#pending.set(first + i, pending)
+    this.#next += count
+    this.#inFlight += count
+    this.#sink.send(first, count).then(
+      () => {
+        if (!isEndToEnd) this.arrived(first)
+      },
+      (error: unknown) => {
+        for (let i = 0; i < count; i += pending.count) {
+          if (this.#remove(first + i) !== undefined) this.#meter.failed(error, pending.count)
+        }
+      },
+    )
+  }
+
+  #remove(first: number): Pending | undefined {
+    const pending = this.#pending.get(first)
+    if (pending === undefined) return undefined
+    if (this.#inFlight === this.#settings.maxInFlight) this.#nextTurn.schedule()
+    this.#pending.delete(first)
+    this.#inFlight -= pending.count
+    return pending
+  }
+
+  #recordLatencies(first: number, { count, sentMs }: Pending): void {
+    const nowMs = this.#clock.monotonicMs()
+    const perGroup = this.#settings.rate === undefined ? count : Math.ceil(count / maxGroups)
+    for (let i = 0; i < count; i += perGroup) {
+      const fromMs = Math.min(sentMs, this.#dueMs(first + i))
+      this.#meter.latency(nowMs - fromMs, Math.min(perGroup, count - i))
+    }
+  }
+
+  /** Without a rate there is no schedule: a record is measured from when it is sent. */
+  #dueMs(sequence: number): number {
+    const { rate } = this.#settings
+    return rate === undefined ? Number.POSITIVE_INFINITY : this.#startMs + (1_000 * sequence) / rate
+  }
+
+  /** The number of records that are due before this time. */
+  #dueBy(ms: number): number {
+    const { rate = Number.POSITIVE_INFINITY } = this.#settings
+    return Math.ceil(((ms - this.#startMs) * rate) / 1_000)
+  }
+}

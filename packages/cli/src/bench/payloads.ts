@@ -1,0 +1,26 @@
+// Record values: JSON-like text that compresses about as well as typical events.
+
+import { Buffer } from 'node:buffer'
+import { seededRandom } from '@klamm/base'
+
+/** Several times a batch, so that a codec finds no repeated values. */
+const poolBytes = 4 * 2 ** 20
+
+const fields = 'order customer item total paid shipped street city zone price tax note'.split(' ')
+
+/** Returns the value for each sequence number, as a view of one buffer. */
+export function payloads(recordBytes: number): (sequence: number) => Buffer {
+  const random = seededRandom('bench')
+  const count = Math.ceil(poolBytes / recordBytes)
+  const pool = Buffer.alloc(count * recordBytes)
+  const names = fields.map(field => Buffer.from(`","${field}":"`))
+  for (let at = 0; at < pool.length; ) {
+    for (const byte of random.pick(names)) pool[at++] = byte
+    // Six lower-case letters.
+    for (let bits = random.u32(), i = 0; i < 6; i++, bits >>>= 5) pool[at++] = 97 + (bits % 26)
+  }
+  return sequence => {
+    const at = (sequence % count) * recordBytes
+    return pool.subarray(at, at + recordBytes)
+  }
+}

@@ -1,0 +1,70 @@
+// Runs one thread's load through its warm-up, its measurement and the wait for its last records.
+
+import type { Clock } from '@klamm/base/env'
+import type { Kafka } from '@klamm/client'
+import { Meter } from './meter.ts'
+import type { Interval, LoadSettings } from './settings.ts'
+import { type Load, workloads } from './workloads.ts'
+
+export interface LoadHost {
+  readonly kafka: Kafka
+  readonly clock: Clock
+  /** Ends the run early. */
+  readonly signal: AbortSignal
+  /** Called when the load is connected; it starts when this resolves. */
+  ready(): Promise<void>
+  onInterval(interval: Interval): void
+}
+
+const intervalMs = 1_000
+/** How long an interrupted run waits for its records in flight. */
+const interruptedDrainMs = 500
+const drainPollMs = 10
+
+/** Rejects if the load cannot start or a client stops. Errors of single records are counted. */
+export async function runLoad(settings: LoadSettings, host: LoadHost): Promise<void> {
+  const { kafka, clock } = host
+  const failure = new AbortController()
+  const signal = AbortSignal.any([host.signal, failure.signal])
+  const meter = new Meter()
+  await using stack = new AsyncDisposableStack()
+  const fail = (error: unknown): void => failure.abort(error)
+  const context = { kafka, clock, settings, meter, stack, signal, fail }
+  const load = await workloads[settings.workload](context).catch((error: unknown) => {
+    if (!signal.aborted) throw error
+  })
+  if (load !== undefined) await host.ready()
+  if (load !== undefined && !signal.aborted)
+    await measure(load, meter, settings, { ...host, signal })
+  failure.signal.throwIfAborted()
+}
+
+async function measure(
+  load: Load,
+  meter: Meter,
+  { warmUpMs, durationMs, timeoutMs }: LoadSettings,
+  { clock, signal, onInterval }: LoadHost,
+): Promise<void> {
+  const startMs = clock.monotonicMs()
+  const elapsedMs = (): number => clock.monotonicMs() - startMs
+  let [endMs, takenMs] = [0, 0]
+  const take = (phase: Interval['phase']): void => {
+    const lengthMs = elapsedMs() - takenMs
+    takenMs += lengthMs
+    onInterval(meter.take({ phase, endMs, lengthMs }))
+  }
+  load.start()
+  while (endMs < warmUpMs + durationMs && !signal.aborted) {
+    const isWarm = endMs >= warmUpMs
+    endMs = Math.min(endMs + intervalMs, isWarm ? warmUpMs + durationMs : warmUpMs)
+    // It rejects only when the signal aborts.
+    await clock.sleep(endMs - elapsedMs(), signal).catch(() => {})
+    take(isWarm ? 'measured' : 'warm-up')
+  }
+  load.stop()
+  const limitMs = (): number => takenMs + (signal.aborted ? interruptedDrainMs : timeoutMs)
+  while (load.inFlight > 0 && elapsedMs() < limitMs()) await clock.sleep(drainPollMs)
+  const late = `not complete ${timeoutMs / 1_000} s after the end of the run (--timeout)`
+  load.abandon(signal.aborted ? undefined : late)
+  take('drain')
+}

@@ -1,0 +1,50 @@
+// What one thread of `klamm bench` does, and what it reports. Both are copied between threads.
+
+export type Workload = 'produce' | 'consume' | 'latency' | 'queue'
+
+export interface LoadSettings {
+  readonly workload: Workload
+  /** The topic or queue. */
+  readonly name: string
+  /** The partitions of a topic that this thread reads or writes. */
+  readonly partitions: readonly number[]
+  /** Distinguishes this thread's records from all others. */
+  readonly id: string
+  readonly recordBytes: number
+  /** Records per second. Undefined: as many as `maxInFlight` allows. */
+  readonly rate: number | undefined
+  readonly maxInFlight: number
+  readonly warmUpMs: number
+  readonly durationMs: number
+  /** How long to wait for the first record, and for the records in flight at the end. */
+  readonly timeoutMs: number
+  readonly acks: 'all' | 1 | 0
+  readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
+  /** For `queue`: the jobs that the worker runs at a time. */
+  readonly concurrency?: number | undefined
+  /** For `consume`: the records to write first. */
+  readonly fillRecords?: number
+}
+
+export interface ErrorCount {
+  readonly code: string
+  readonly count: number
+  /** The message of the first error with this code. */
+  readonly message: string
+}
+
+/** At most a second of one thread's run. */
+export interface Interval {
+  /** `drain` follows the measurement: the wait for the records still in flight. */
+  readonly phase: 'warm-up' | 'measured' | 'drain'
+  /** Since the start of the warm-up, as scheduled; the same in all threads. */
+  readonly endMs: number
+  readonly lengthMs: number
+  readonly records: number
+  readonly bytes: number
+  /** Records that were due by the rate, but not sent before the end. */
+  readonly unsent: number
+  readonly errors: readonly ErrorCount[]
+  /** An HdrHistogram of microseconds, in its compressed base64 format. */
+  readonly latencies: string
+}

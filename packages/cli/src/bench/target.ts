@@ -1,0 +1,96 @@
+// The topic or queues of a run. What the run creates has a random id in its name, and only that is
+// deleted afterwards.
+
+import { type Admin, type Kafka, KafkaError } from '@klamm/client'
+import { InvalidArgumentError } from 'commander'
+import { Exit } from '../exit-codes.ts'
+import { printStatus } from '../output.ts'
+import type { BenchOptions } from './bench-options.ts'
+
+export interface Target {
+  /** The topic or queue of each thread. */
+  readonly names: readonly string[]
+  readonly partitions: number
+  readonly replicas: number
+}
+
+/** Keeps a long run from filling the brokers' disks. */
+const defaultConfigs = { 'retention.bytes': `${2 ** 30}` }
+
+export class Targets {
+  readonly #kafka: Kafka
+  readonly #admin: Admin
+  readonly #name: string
+  readonly #queues: { delete(): Promise<void>; close(): Promise<void> }[] = []
+  #mayHaveCreated = false
+
+  constructor(kafka: Kafka, admin: Admin, id: string) {
+    this.#kafka = kafka
+    this.#admin = admin
+    this.#name = `klamm-bench-${id}`
+  }
+
+  async open(options: BenchOptions): Promise<Target> {
+    const { workload, threads, topic } = options
+    this.#mayHaveCreated = topic === undefined
+    const names =
+      workload === 'queue'
+        ? await this.#createQueues(options)
+        : new Array<string>(threads).fill(topic ?? (await this.#createTopic(options)))
+    const [described] = await this.#admin.describeTopics(names.slice(0, 1))
+    const partitions = described?.partitions ?? []
+    if (topic !== undefined) await this.#checkExisting(topic, partitions.length, options)
+    return { names, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }
+  }
+
+  /** Resolves to false, after printing what is left, if the cluster did not delete everything. */
+  async remove(): Promise<boolean> {
+    if (!this.#mayHaveCreated) return true
+    try {
+      for (const queue of this.#queues) await queue.delete()
+      // This also finds what a failed request has created.
+      const topics = (await this.#admin.listTopics()).filter(name => name.includes(this.#name))
+      if (topics.length > 0) await this.#admin.deleteTopics({ topics })
+      return true
+    } catch (error) {
+      if (!KafkaError.is(error)) throw error
+      await Promise.all(this.#queues.map(queue => queue.close()))
+      printStatus(`klamm: cannot clean up: ${error.message}`)
+      printStatus(`klamm: delete the topics and groups with ${this.#name} in their name`)
+      return false
+    }
+  }
+
+  async #createTopic({ partitions, replicas, config }: BenchOptions): Promise<string> {
+    const topic = {
+      topic: this.#name,
+      numPartitions: partitions,
+      ...(replicas === undefined ? {} : { replicationFactor: replicas }),
+      configs: { ...defaultConfigs, ...config },
+    }
+    await this.#admin.createTopics({ topics: [topic] })
+    return this.#name
+  }
+
+  /** A queue per thread, so that a thread's worker gets the jobs that this thread has added. */
+  async #createQueues({ threads, partitions, replicas }: BenchOptions): Promise<string[]> {
+    const names = Array.from({ length: threads }, (_, i) => `${this.#name}-${i + 1}`)
+    for (const name of names) {
+      this.#queues.push(await this.#kafka.queue(name, { partitions, replicationFactor: replicas }))
+    }
+    return names
+  }
+
+  async #checkExisting(topic: string, partitions: number, options: BenchOptions): Promise<void> {
+    const { workload, threads } = options
+    if (workload !== 'produce' && threads > partitions) {
+      const limit = `the number of partitions of ${topic} (${partitions})`
+      throw new InvalidArgumentError(`--threads must be at most ${limit}, got ${threads}`)
+    }
+    if (workload !== 'consume') return
+    const offsets = await this.#admin.fetchTopicOffsets(topic)
+    if (offsets.some(({ low, high }) => high > low)) return
+    printStatus(`klamm: ${topic} has no records to read; without --topic, the run fills its own`)
+    throw new Exit('failed')
+  }
+}

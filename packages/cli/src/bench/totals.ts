@@ -1,0 +1,122 @@
+// Combines the intervals of all threads into the result of a run.
+
+import { decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
+import { latencyMs, newHistogram, type Percentiles, percentilesOf } from './latencies.ts'
+import { addErrors } from './meter.ts'
+import type { ErrorCount, Interval } from './settings.ts'
+
+/** One interval of all threads. */
+export interface TimelinePoint {
+  /** The end of the interval, counted from the start of the warm-up. */
+  readonly seconds: number
+  readonly isWarmUp: boolean
+  readonly recordsPerSecond: number
+  readonly mbPerSecond: number
+  readonly errors: number
+  readonly latencyMs: Percentiles | undefined
+}
+
+export interface BenchResult {
+  /** The measured time, and the records completed in it. */
+  readonly seconds: number
+  readonly records: number
+  readonly recordsPerSecond: number
+  /** Counts the bytes of values, before compression. */
+  readonly mbPerSecond: number
+  readonly latencyMs: Percentiles | undefined
+  /** Records that were due by the rate, but not sent before the end. */
+  readonly unsent: number
+  /** Includes the errors during the warm-up. */
+  readonly errors: readonly ErrorCount[]
+  readonly timeline: readonly TimelinePoint[]
+  /** All latencies in µs, in HdrHistogram's compressed base64 format. */
+  readonly histogram: string
+}
+
+export class Totals {
+  readonly #threads: number
+  readonly #latencies = newHistogram()
+  readonly #errors = new Map<string, ErrorCount>()
+  readonly #timeline: TimelinePoint[] = []
+  /** By end time: the intervals that not all threads have reported yet. */
+  readonly #incomplete = new Map<number, Interval[]>()
+  /** Sums over all threads. */
+  readonly #measured = { ms: 0, records: 0, bytes: 0, unsent: 0 }
+
+  constructor(threads: number) {
+    this.#threads = threads
+  }
+
+  /** Returns the point of the timeline that this interval completes, if any. */
+  add(interval: Interval): TimelinePoint | undefined {
+    const { phase, endMs } = interval
+    const measured = this.#measured
+    for (const error of interval.errors) addErrors(this.#errors, error)
+    if (phase === 'measured') {
+      measured.ms += interval.lengthMs
+      measured.records += interval.records
+      measured.bytes += interval.bytes
+    }
+    if (phase !== 'warm-up' && measured.ms > 0) {
+      measured.unsent += interval.unsent
+      this.#latencies.add(decode(interval))
+    }
+    if (phase === 'drain') return undefined
+    const intervals = [...(this.#incomplete.get(endMs) ?? []), interval]
+    this.#incomplete.set(endMs, intervals)
+    if (intervals.length < this.#threads) return undefined
+    this.#incomplete.delete(endMs)
+    const point = pointOf(interval, intervals)
+    this.#timeline.push(point)
+    return point
+  }
+
+  result(): BenchResult {
+    const { ms, records, bytes, unsent } = this.#measured
+    const seconds = ms / this.#threads / 1_000
+    return {
+      seconds: rounded(seconds),
+      records,
+      ...speeds(records, bytes, seconds),
+      latencyMs: percentilesOf(this.#latencies),
+      unsent,
+      errors: [...this.#errors.values()],
+      timeline: this.#timeline,
+      histogram: encodeIntoCompressedBase64(this.#latencies),
+    }
+  }
+
+  /** The latency at each of the percentiles. */
+  latenciesMs(percentiles: readonly number[]): number[] {
+    return percentiles.map(percentile => latencyMs(this.#latencies, percentile))
+  }
+}
+
+function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): TimelinePoint {
+  const sum = (of: (interval: Interval) => number): number =>
+    intervals.reduce((total, each) => total + of(each), 0)
+  const latencies = newHistogram()
+  for (const each of intervals) latencies.add(decode(each))
+  const seconds = sum(({ lengthMs }) => lengthMs) / intervals.length / 1_000
+  const [records, bytes] = [sum(each => each.records), sum(each => each.bytes)]
+  return {
+    seconds: endMs / 1_000,
+    isWarmUp: phase === 'warm-up',
+    ...speeds(records, bytes, seconds),
+    errors: sum(({ errors }) => errors.reduce((total, { count }) => total + count, 0)),
+    latencyMs: percentilesOf(latencies),
+  }
+}
+
+function decode({ latencies }: Interval) {
+  return decodeFromCompressedBase64(latencies, 64)
+}
+
+function speeds(records: number, bytes: number, seconds: number) {
+  const perSecond = (amount: number): number => (seconds > 0 ? rounded(amount / seconds) : 0)
+  return { recordsPerSecond: perSecond(records), mbPerSecond: perSecond(bytes / 1e6) }
+}
+
+function rounded(value: number): number {
+  return Math.round(value * 1_000) / 1_000
+}

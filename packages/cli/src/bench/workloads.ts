@@ -1,0 +1,196 @@
+// The four loads. Each connects its clients, proves with one record that it can work, and returns
+// what the run starts and stops.
+
+import type { Buffer } from 'node:buffer'
+import { type Clock, Deadline, TimeoutError } from '@klamm/base/env'
+import { bytes, type Kafka, KafkaError } from '@klamm/client'
+import type { Meter } from './meter.ts'
+import { Pacer } from './pacer.ts'
+import { payloads } from './payloads.ts'
+import type { LoadSettings, Workload } from './settings.ts'
+
+export interface LoadContext {
+  readonly kafka: Kafka
+  readonly clock: Clock
+  readonly settings: LoadSettings
+  readonly meter: Meter
+  /** Closes the clients. */
+  readonly stack: AsyncDisposableStack
+  /** Aborted when the run is interrupted or has failed. */
+  readonly signal: AbortSignal
+  /** Ends the run, because a client has stopped. */
+  readonly fail: (error: unknown) => void
+}
+
+export type Load = Pick<Pacer, 'start' | 'stop' | 'inFlight' | 'abandon'>
+
+export const workloads: Readonly<Record<Workload, (context: LoadContext) => Promise<Load>>> = {
+  produce,
+  consume,
+  latency,
+  queue,
+}
+
+/** Records that are still in flight after the run have been counted already. */
+const immediately = { timeoutMs: 0 }
+/** `consume` fills its topic with batches like those of a busy producer. */
+const [fillBatchBytes, fillBatchesPerSend] = [128 * 1_024, 12]
+
+async function produce(context: LoadContext): Promise<Load> {
+  const { clock, settings, meter } = context
+  const producer = openProducer(context)
+  const value = payloads(settings.recordBytes)
+  const send = (first: number, count: number, signal?: AbortSignal) => {
+    const messages = range(first, count).map(sequence => ({ value: value(sequence) }))
+    return producer.send({ topic: settings.name, messages }, { signal })
+  }
+  await inTime(context, 'sending the first record', signal => send(0, 1, signal))
+  return new Pacer(clock, settings, meter, { isEndToEnd: false, send })
+}
+
+/** Reads this thread's partitions to their end, again and again. */
+async function consume(context: LoadContext): Promise<Load> {
+  const { settings, meter, signal, fail } = context
+  if (settings.fillRecords) await fill(context, settings.fillRecords)
+  // At the end of a partition a fetch waits, and the next pass would wait for it.
+  const consumer = openConsumer(context, { fromBeginning: true, maxWaitMs: 5 })
+  await inTime(context, 'connecting', limit => consumer.connect({ signal: limit }))
+  let isRunning = true
+  const repeat = async (): Promise<void> => {
+    while (isRunning) {
+      await consumer.caughtUp({ signal })
+      for (const each of consumer.assignment()) consumer.seek({ ...each, offset: 'beginning' })
+    }
+  }
+  const eachBatch = ({ messages }: { messages: readonly { value: Buffer | null }[] }): void => {
+    const size = messages.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+    meter.completed(messages.length, size)
+  }
+  return {
+    inFlight: 0,
+    abandon() {},
+    start() {
+      consumer.run({ eachBatch }).catch(fail)
+      repeat().catch(error => isRunning && !signal.aborted && fail(error))
+    },
+    stop() {
+      isRunning = false
+    },
+  }
+}
+
+async function fill(context: LoadContext, fillRecords: number): Promise<void> {
+  const { name: topic, partitions, recordBytes } = context.settings
+  const producer = openProducer(context)
+  const value = payloads(recordBytes)
+  const perBatch = Math.min(Math.ceil(fillBatchBytes / recordBytes), 1_000)
+  const perSend = recordBytes > fillBatchBytes ? 1 : fillBatchesPerSend * perBatch
+  for (let first = 0; first < fillRecords; first += perSend) {
+    const messages = range(first, Math.min(perSend, fillRecords - first)).map(sequence => ({
+      partition: partitions[Math.floor(sequence / perBatch) % partitions.length],
+      value: value(sequence),
+    }))
+    await inTime(context, 'filling the topic', signal =>
+      producer.send({ topic, messages }, { signal }),
+    )
+  }
+}
+
+/** From `send` to a consumer's handler. A record's key identifies it. */
+async function latency(context: LoadContext): Promise<Load> {
+  const { clock, settings, meter, fail } = context
+  const { name: topic, partitions } = settings
+  const producer = openProducer(context)
+  const consumer = openConsumer(context, {})
+  const value = payloads(settings.recordBytes)
+  const prefix = `${settings.id}:`
+  const send = (first: number, count: number) => {
+    const messages = range(first, count).map(sequence => ({
+      key: `${prefix}${sequence}`,
+      value: value(sequence),
+      partition: partitions[sequence % partitions.length],
+    }))
+    return producer.send({ topic, messages })
+  }
+  const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
+  const eachBatch = ({ messages }: { messages: readonly { key: Buffer | null }[] }): void => {
+    for (const message of messages) {
+      const key = message.key?.toString('latin1')
+      if (key?.startsWith(prefix)) pacer.arrived(Number(key.slice(prefix.length)))
+    }
+  }
+  consumer.run({ eachBatch }).catch(fail)
+  await inTime(context, 'sending the first record', async signal => {
+    await consumer.joined({ signal })
+    const messages = [{ key: settings.id, value: value(0), partition: partitions[0] }]
+    await producer.send({ topic, messages }, { signal })
+  })
+  return pacer
+}
+
+/** From `add` to the start of an empty handler. A job's name identifies it. */
+async function queue(context: LoadContext): Promise<Load> {
+  const { kafka, clock, settings, meter, stack, signal, fail } = context
+  const jobs = await kafka.queue(settings.name, { create: false, data: bytes(), signal })
+  stack.defer(() => jobs.close(immediately))
+  const value = payloads(settings.recordBytes)
+  const send = (first: number, count: number) =>
+    jobs.addBulk(range(first, count).map(each => ({ name: `${each}`, data: value(each) })))
+  const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
+  const firstJob = Promise.withResolvers<void>()
+  const worker = jobs.worker(
+    async ({ name }) => (name === 'first' ? firstJob.resolve() : pacer.arrived(Number(name))),
+    { concurrency: settings.concurrency },
+  )
+  // A worker that has not left its group would prevent the deletion of the queue.
+  stack.defer(() => worker.close({ timeoutMs: 1_000 }))
+  worker.on('error', error => {
+    if (KafkaError.is(error) && error.fatal) fail(error)
+    else meter.failed(error, 1)
+  })
+  await inTime(context, 'running the first job', async limit => {
+    limit.addEventListener('abort', () => firstJob.reject(limit.reason))
+    await Promise.all([firstJob.promise, jobs.add('first', value(0), { signal: limit })])
+  })
+  return pacer
+}
+
+function openProducer({ kafka, settings: { acks, compression }, stack }: LoadContext) {
+  const producer = kafka.producer({ acks, compression, allowAutoTopicCreation: false })
+  stack.defer(() => producer.close(immediately))
+  return producer
+}
+
+/** Without a group, so that the run leaves no offsets in the cluster. */
+function openConsumer(
+  { kafka, settings, stack }: LoadContext,
+  options: { readonly fromBeginning?: boolean; readonly maxWaitMs?: number },
+) {
+  const partitions = settings.partitions.map(partition => ({ topic: settings.name, partition }))
+  const consumer = kafka.consumer({ ...options, partitions })
+  stack.defer(() => consumer.close(immediately))
+  return consumer
+}
+
+async function inTime(
+  { clock, settings, signal }: LoadContext,
+  what: string,
+  work: (signal: AbortSignal) => Promise<unknown>,
+): Promise<void> {
+  using deadline = new Deadline(clock, settings.timeoutMs, what, signal)
+  signal.throwIfAborted()
+  try {
+    await work(deadline.signal)
+  } catch (error) {
+    const { reason } = deadline.signal
+    if (!(reason instanceof TimeoutError)) throw error
+    const message = `${settings.name}: ${reason.message} (--timeout); check \`klamm cluster health\``
+    throw new KafkaError('ERR_REQUEST_TIMEOUT', message)
+  }
+}
+
+function range(first: number, count: number): number[] {
+  const numbers = new Array<number>(count)
+  for (let i = 0; i < count; i++) numbers[i] = first + i
+  return numbers
+}

@@ -1,0 +1,160 @@
+// klamm bench: load generators for any Kafka cluster.
+
+import { durationMs } from '@klamm/base'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { pair } from '../arguments.ts'
+import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
+import type { Workload } from '../bench/settings.ts'
+import { withAdmin } from '../options.ts'
+
+/** The result has a point for every second. */
+const maxDurationMs = 24 * 3_600_000
+const maxRecordBytes = 16 * 2 ** 20
+/** The limit of a job's data. */
+const maxJobBytes = 1_000_000
+
+export function benchCommand(stopped: () => AbortSignal): Command {
+  const subcommand = (workload: Workload, description: string, options: readonly Option[]) => {
+    const command = new Command(workload).description(description)
+    for (const option of [...options, ...runOptions()]) command.addOption(option)
+    return command.action(async (flags: BenchFlags) => {
+      const checked = benchOptions(workload, flags)
+      const { runBench } = await import('../bench/run-bench.ts')
+      await withAdmin(command, (admin, globals, kafka) =>
+        runBench(checked, { kafka, admin, globals }, stopped()),
+      )
+    })
+  }
+  const commands = [
+    subcommand('produce', 'send records; measure throughput and the time to the acknowledgement', [
+      ...paceOptions(),
+      ...producerOptions(),
+      ...topicOptions('write to this existing topic'),
+    ]),
+    subcommand('consume', 'read a topic from its beginning, repeatedly; measure throughput', [
+      new Option('--fill <bytes>', 'how much to write to the new topic first')
+        .argParser(byteSize(2 ** 40))
+        .default(100e6, '100MB')
+        .conflicts('topic'),
+      sizeOption(maxRecordBytes).conflicts('topic'),
+      compressionOption().conflicts('topic'),
+      ...topicOptions('read this existing topic'),
+    ]),
+    subcommand('latency', "measure the time from send to a consumer's handler", [
+      ...paceOptions(1_000),
+      ...producerOptions(),
+      ...topicOptions('write to and read this existing topic'),
+    ]),
+    subcommand('queue', 'add jobs and run them; measure throughput and the time to the handler', [
+      ...paceOptions(),
+      sizeOption(maxJobBytes),
+      new Option('--concurrency <jobs>', 'jobs at a time in the worker of each thread')
+        .argParser(upTo(100_000))
+        .default(100),
+      ...placementOptions("each thread's queue", 1),
+    ]),
+  ]
+  const bench = new Command('bench').description('measure the throughput and latency of a cluster')
+  for (const command of commands) bench.addCommand(command)
+  return bench
+}
+
+function runOptions(): Option[] {
+  return [
+    new Option('-d, --duration <duration>', 'how long to measure, such as 30s or 5m')
+      .argParser(time(1))
+      .default(30_000, '30s'),
+    new Option('--warm-up <duration>', 'how long to run the load before measuring; may be 0')
+      .argParser(time(0))
+      .default(5_000, '5s'),
+    new Option('--threads <count>', 'threads that share the load, each with its own connections')
+      .argParser(upTo(64))
+      .default(1),
+    new Option('--chart <file>', 'also write the result and its charts to this HTML file'),
+  ]
+}
+
+function paceOptions(defaultRate?: number): Option[] {
+  const without = defaultRate === undefined ? '; by default as fast as possible' : ''
+  return [
+    new Option('--rate <count>', `records per second, for all threads together${without}`)
+      .argParser(upTo(100_000_000))
+      .default(defaultRate),
+    new Option(
+      '--in-flight <count>',
+      'the limit on incomplete records; by default enough for full speed',
+    ).argParser(upTo(1_000_000)),
+  ]
+}
+
+function producerOptions(): Option[] {
+  return [
+    sizeOption(maxRecordBytes),
+    new Option('--acks <acks>', 'wait for all in-sync replicas, for the leader, or not at all')
+      .choices(['all', '-1', '1', '0'])
+      .default('all'),
+    compressionOption(),
+  ]
+}
+
+function sizeOption(maxBytes: number): Option {
+  return new Option('-s, --size <bytes>', 'the size of a value, such as 100 or 10KiB')
+    .argParser(byteSize(maxBytes))
+    .default(1_024)
+}
+
+function compressionOption(): Option {
+  return new Option('-z, --compression <codec>', "the producer's codec")
+    .choices(['none', 'gzip', 'snappy', 'lz4', 'zstd'])
+    .default('none')
+}
+
+function topicOptions(use: string): Option[] {
+  return [
+    new Option(
+      '-t, --topic <topic>',
+      `${use}; by default a new one is created and then deleted`,
+    ).conflicts(['partitions', 'replicas', 'config']),
+    ...placementOptions('the new topic', 12),
+    new Option('-c, --config <name=value>', 'a config of the new topic; may be repeated').argParser(
+      pair,
+    ),
+  ]
+}
+
+function placementOptions(of: string, partitions: number): Option[] {
+  return [
+    new Option('-p, --partitions <count>', `partitions of ${of}`)
+      .argParser(upTo(10_000))
+      .default(partitions),
+    new Option(
+      '-r, --replicas <count>',
+      'the replication factor; chosen by the brokers by default',
+    ).argParser(upTo(2 ** 15 - 1)),
+  ]
+}
+
+function upTo(max: number): (text: string) => number {
+  return text => {
+    if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
+    throw new InvalidArgumentError(`must be an integer from 1 to ${max}`)
+  }
+}
+
+function time(minMs: number): (text: string) => number {
+  return text => {
+    const ms = text === '0' ? 0 : durationMs(text)
+    if (ms !== undefined && ms >= minMs && ms <= maxDurationMs) return ms
+    throw new InvalidArgumentError(`must be a duration from ${minMs}ms to 24h, such as 30s or 5m`)
+  }
+}
+
+function byteSize(maxBytes: number): (text: string) => number {
+  return text => {
+    const [, count, prefix = '', binary] = /^(\d+) ?(?:([kmg])(i)?b|b)?$/i.exec(text) ?? []
+    const power = ['', 'k', 'm', 'g'].indexOf(prefix.toLowerCase())
+    const bytes = Number(count) * (binary === undefined ? 1_000 : 1_024) ** power
+    if (bytes >= 1 && bytes <= maxBytes) return bytes
+    throw new InvalidArgumentError(`must be from 1 to ${maxBytes} bytes, such as 100, 10KiB or 1MB`)
+  }
+}

@@ -1,0 +1,116 @@
+// The load generator of `klamm bench` against a broker that stalls, in virtual time.
+
+import { addressText } from '@klamm/base/env'
+import { Kafka } from '@klamm/client'
+import { SimWorld } from '@klamm/sim'
+import { expect, test } from 'vitest'
+import { runLoad } from '../../packages/cli/src/bench/run-load.ts'
+import type { LoadSettings } from '../../packages/cli/src/bench/settings.ts'
+import { type BenchResult, Totals } from '../../packages/cli/src/bench/totals.ts'
+import { defaultConfig } from '../../packages/cluster/src/config/config-defaults.ts'
+import { SimCluster } from '../../packages/cluster/src/simulation/sim-cluster.ts'
+
+/** Ten seconds at 20 records a second, one record at a time. */
+const usual: LoadSettings = {
+  workload: 'produce',
+  name: 'load',
+  partitions: [0],
+  id: 'thread',
+  recordBytes: 100,
+  rate: 20,
+  maxInFlight: 1,
+  warmUpMs: 0,
+  durationMs: 10_000,
+  timeoutMs: 3_000,
+  acks: 'all',
+  compression: 'none',
+}
+
+interface Events {
+  /** The broker's process is frozen in this interval, counted from the start of the load. */
+  readonly stall?: readonly [fromMs: number, toMs: number]
+  readonly interruptAtMs?: number
+}
+
+async function bench(more: Partial<LoadSettings>, events: Events = {}): Promise<BenchResult> {
+  const world = new SimWorld({ seed: 1 })
+  const cluster = new SimCluster({ world, brokerIds: [1], config: new Map(defaultConfig(1)) })
+  cluster.start(1)
+  await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
+  const env = world.node('bench').start()
+  const { clock } = env
+  const kafka = new Kafka({ brokers: [addressText(cluster.address(1))], env })
+  const totals = new Totals(1)
+  const interrupt = new AbortController()
+  const ready = async (): Promise<void> => {
+    const { stall, interruptAtMs } = events
+    if (stall) clock.setTimer(stall[0], () => cluster.node(1).freeze(stall[1] - stall[0]))
+    if (interruptAtMs) clock.setTimer(interruptAtMs, () => interrupt.abort())
+  }
+  const run = async (): Promise<void> => {
+    await using admin = kafka.admin()
+    await admin.createTopics({ topics: [{ topic: usual.name, numPartitions: 1 }] })
+    const host = { kafka, clock, signal: interrupt.signal, ready }
+    await runLoad({ ...usual, ...more }, { ...host, onInterval: each => totals.add(each) })
+  }
+  await world.scheduler.settle(run())
+  for (const node of world.nodes) node.crash()
+  return totals.result()
+}
+
+function expectAbout(actual: number | undefined, expected: number): void {
+  expect(actual).toBeGreaterThan(0.9 * expected)
+  expect(actual).toBeLessThan(1.1 * expected)
+}
+
+test.each(['produce', 'latency'] as const)(
+  '%s: a stall counts against every record that was due during it',
+  async workload => {
+    // A fifth of the records wait between 0 and 2 s. Measured from its send, only one would.
+    const { latencyMs, records, unsent, errors } = await bench({ workload }, { stall: [3e3, 5e3] })
+    expect({ records, unsent, errors }).toEqual({ records: 200, unsent: 0, errors: [] })
+    expect(latencyMs?.p50).toBeLessThan(20)
+    expectAbout(latencyMs?.p90, 1_000)
+    expectAbout(latencyMs?.max, 2_000)
+  },
+)
+
+test('a stall that outlasts the run counts too, and the record in flight is an error', async () => {
+  const { latencyMs, records, unsent, errors } = await bench({}, { stall: [5_990, 60_000] })
+  expect({ records, unsent }).toEqual({ records: 120, unsent: 79 })
+  expect(errors).toMatchObject([{ code: 'ERR_DELIVERY_TIMEOUT', count: 1 }])
+  // The last two fifths of the records have waited between 0 and 4 s.
+  expectAbout(latencyMs?.p90, 3_000)
+  expectAbout(latencyMs?.max, 7_000)
+})
+
+test('a stall during the warm-up is in the timeline, but not in the result', async () => {
+  const settings = { warmUpMs: 2_500, durationMs: 1_000 }
+  const { latencyMs, records, timeline } = await bench(settings, { stall: [500, 1_500] })
+  expect(records).toBe(20)
+  expect(latencyMs?.max).toBeLessThan(20)
+  expect(timeline.map(({ seconds }) => seconds)).toEqual([1, 2, 2.5, 3.5])
+  expectAbout(timeline[1]?.latencyMs?.max, 1_000)
+})
+
+test('at a rate far beyond the cluster, only the records in flight are ever created', async () => {
+  const settings = { rate: 100_000_000, maxInFlight: 50, durationMs: 60_000 }
+  const { unsent, errors, latencyMs } = await bench(settings, { stall: [0, 100_000] })
+  expect(errors).toMatchObject([{ count: 50 }])
+  expectAbout(unsent, 6e9)
+  expectAbout(latencyMs?.p50, 30_000)
+})
+
+test('consume fills its topic, and reads it again and again', async () => {
+  const settings = { workload: 'consume', fillRecords: 30, durationMs: 100 } as const
+  const { records, mbPerSecond, errors } = await bench(settings)
+  expect(errors).toEqual([])
+  expect(records).toBeGreaterThan(2 * 30)
+  expect(mbPerSecond).toBeCloseTo((records * 100) / 1e6 / 0.1)
+})
+
+test('an interrupted run has the result so far, even while the broker stalls', async () => {
+  const result = await bench({}, { stall: [1_990, 60_000], interruptAtMs: 2_500 })
+  expect(result).toMatchObject({ seconds: 2.5, records: 40, errors: [] })
+  expectAbout(result.latencyMs?.max, 1_000)
+})
