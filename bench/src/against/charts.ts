@@ -1,6 +1,7 @@
 // Draws the ratios of a run, and the throughput during its warm-ups, as SVG.
 
 import { type EChartsOption, init } from 'echarts'
+import { numberText } from '../numbers.ts'
 import type { Run } from './metrics.ts'
 import { type Summary, wins } from './report.ts'
 
@@ -11,7 +12,7 @@ export function ratioChart(summaries: readonly Summary[], other: string): string
   return svgOf(110 + rowHeight * summaries.length, {
     title: { text: `Klamm ÷ ${other}`, subtext: 'green: Klamm is better' },
     grid: { left: 270, right: 60, top: 80, bottom: 25 },
-    xAxis: { type: 'log', logBase: 2 },
+    xAxis: { type: 'log', logBase: 2, axisLabel: { formatter: numberText } },
     yAxis: {
       type: 'category',
       inverse: true,
