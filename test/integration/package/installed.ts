@@ -116,7 +116,10 @@ async function lock(directory: string): Promise<Disposable> {
 }
 
 function sourceHash(): string {
-  const sources = filesBelow(['packages', 'scripts'], ['.ts', '.json'])
+  const sources = filesBelow(
+    ['packages', 'scripts'],
+    ['.ts', '.tsx', '.json', '.css', '.html', '.svg'],
+  )
   const hash = createHash('sha256')
   for (const path of [...sources, 'package.json', 'pnpm-lock.yaml']) {
     if (!path.endsWith('.test.ts')) hash.update(path).update(readFile(path))

@@ -1,8 +1,9 @@
 // The installed package on each supported version of Node, and on an older one.
 
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import { buildUi } from '../../../packages/console/src/server/ui-build.ts'
 import { buildTimeoutMs, installedApplication, installedCommand } from './installed.ts'
 import { applicationDirectory, hasOtherNodes, nodeOf, oldestNode, run } from './workplace.ts'
 
@@ -37,6 +38,36 @@ test.each(['18.20.8', '20.18.3', '21.7.3'])('Node %s gets one sentence', async v
   expect(await old(await installedCommand())).toEqual({ status: 1, stdout: '', stderr: sentence })
   const library = `try { require('klamm') } catch (error) { console.log(error.stack) }`
   expect((await old('-e', library)).stdout).toBe(sentence)
+})
+
+test("the package serves the console's page, and has the licenses of its libraries", async () => {
+  const program = `async function main(names) {
+      const cluster = await require('klamm').startCluster({ mode: 'inline', zones: 1 })
+      const web = require('klamm/console').createConsole({ cluster })
+      const get = async name => {
+        const request = new Request('http://localhost/' + name, { headers: { host: 'localhost' } })
+        return [name, await (await web.fetch(request)).text()]
+      }
+      console.log(JSON.stringify(await Promise.all(names.map(get))))
+      await web.close()
+      await cluster.close()
+    }
+    main(process.argv.slice(1))`
+  const { files } = await buildUi()
+  const node = hasOtherNodes ? await nodeOf(oldestNode) : process.execPath
+  const { stdout, stderr } = await run(
+    await applicationDirectory(),
+    node,
+    '-e',
+    program,
+    ...files.keys(),
+  )
+  expect(stderr).toBe('')
+  expect(new Map(JSON.parse(stdout))).toEqual(files)
+  const notices = readFileSync(join(await installedCommand(), '..', 'THIRD-PARTY.txt'), 'utf8')
+  for (const name of ['preact', 'uplot']) {
+    expect(notices).toMatch(new RegExp(`^${name} [\\d.]+\\n\\nThe MIT License`, 'm'))
+  }
 })
 
 test('with --enable-source-maps, a stack trace names the source file and line', async () => {

@@ -42,7 +42,9 @@ export function Chart(props: ChartProps) {
         {hasValues ? (
           <Plot {...props} onPoint={setPointedAt} />
         ) : (
-          <p class="chart-blank">No measurements yet. Leave this page open to collect them.</p>
+          <p class="chart-blank">
+            No measurements yet. They appear while this page is open and clients are active.
+          </p>
         )}
         <div class="legend row">
           {lines.slice(0, maxLegendLines).map(({ label, values }, i) => (
@@ -100,9 +102,10 @@ function optionsFor(container: HTMLElement, latest: { current: PlotProps }): uPl
   const css = (name: string): string => style.getPropertyValue(name)
   const { lines, format, isCount = false } = latest.current
   const axis = { stroke: css('--muted'), font: `11px ${css('--sans')}`, ticks: { show: false } }
-  const timeRange = (_: uPlot, first: number, last: number): uPlot.Range.MinMax => {
-    const end = Math.max(last, latest.current.events?.at(-1)?.time ?? last)
-    return [Math.min(first, end - minSpanMs), end]
+  const timeRange = (): uPlot.Range.MinMax => {
+    const { times, events } = latest.current
+    const end = Math.max(times.at(-1) ?? 0, events?.at(-1)?.time ?? 0)
+    return [Math.min(times[0] ?? end, end - minSpanMs), end]
   }
   return {
     width: container.clientWidth,
@@ -141,28 +144,45 @@ function optionsFor(container: HTMLElement, latest: { current: PlotProps }): uPl
     ],
     hooks: {
       setCursor: [plot => latest.current.onPoint(plot.cursor.idx ?? undefined)],
-      draw: [plot => drawEvents(plot, latest.current.events ?? [], css('--bad'), css('--sans'))],
+      draw: [plot => drawEvents(plot, latest.current.events ?? [], css)],
     },
   }
 }
 
-function drawEvents(plot: uPlot, events: readonly ChartEvent[], color: string, font: string): void {
+function drawEvents(
+  plot: uPlot,
+  events: readonly ChartEvent[],
+  css: (name: string) => string,
+): void {
   const { ctx, bbox } = plot
   const scale = uPlot.pxRatio
+  const marks = events
+    .map(({ time, label }) => ({ x: Math.round(plot.valToPos(time, 'x', true)), label }))
+    .filter(({ x }) => x >= bbox.left)
   ctx.save()
-  Object.assign(ctx, { strokeStyle: color, fillStyle: color, lineWidth: scale })
-  Object.assign(ctx, { font: `${11 * scale}px ${font}`, textAlign: 'left', textBaseline: 'top' })
+  Object.assign(ctx, { strokeStyle: css('--bad'), lineWidth: scale })
+  Object.assign(ctx, {
+    font: `${11 * scale}px ${css('--sans')}`,
+    textAlign: 'left',
+    textBaseline: 'top',
+  })
   ctx.setLineDash([4 * scale, 3 * scale])
-  events.forEach(({ time, label }, i) => {
-    const x = Math.round(plot.valToPos(time, 'x', true))
-    if (x < bbox.left) return
-    ctx.beginPath()
+  ctx.beginPath()
+  for (const { x } of marks) {
     ctx.moveTo(x, bbox.top)
     ctx.lineTo(x, bbox.top + bbox.height)
-    ctx.stroke()
-    // Labels take turns in four rows, to the left of their line if there is space.
-    const left = x - ctx.measureText(label).width - 4 * scale
-    ctx.fillText(label, left < bbox.left ? x + 4 * scale : left, bbox.top + (i % 4) * 13 * scale)
+  }
+  ctx.stroke()
+  // Labels cycle through four rows, to the left of their line if there is space, and cover lines.
+  marks.forEach(({ x, label }, i) => {
+    const { width } = ctx.measureText(label)
+    const gap = 4 * scale
+    const left = x - gap - width < bbox.left ? x + gap : x - gap - width
+    const top = bbox.top + (i % 4) * 13 * scale
+    ctx.fillStyle = css('--surface')
+    ctx.fillRect(left - scale, top - scale, width + 2 * scale, 13 * scale)
+    ctx.fillStyle = css('--bad')
+    ctx.fillText(label, left, top)
   })
   ctx.restore()
 }

@@ -58,7 +58,7 @@ export function HealthNotice({ health: { status, reasons } }: { health: Health }
               <Plain text={message} maxLength={1_000} />
               {topics.map((topic, i) => (
                 <span key={topic}>
-                  {i === 0 ? ' Affected topics include ' : ', '}
+                  {i === 0 ? ' See ' : ', '}
                   <NameLink to="topics" name={topic} />
                 </span>
               ))}
