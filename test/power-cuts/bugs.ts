@@ -9,17 +9,22 @@ import { IndexPages } from '../../packages/broker/src/storage/segments/index-pag
 import { SegmentFlusher } from '../../packages/broker/src/storage/segments/segment-flusher.ts'
 import { Segments } from '../../packages/broker/src/storage/segments/segments.ts'
 import { settled } from '../../packages/broker/src/testing/turns.ts'
-import { type Mutation, method, together } from '../simulation/mutations/mutation.ts'
+import type { Mutation } from '../simulation/mutations/mutation.ts'
+import { method, together } from '../simulation/mutations/patching.ts'
+import type { DiskEvent } from './recording.ts'
 
 export interface Bug extends Mutation {
   /** Under which it shows; 'fsync' by default. */
   readonly durability?: 'os'
+  /** It shows only shortly after an event of this kind. */
+  readonly cutAfter?: DiskEvent['kind']
 }
 
 export const bugs: readonly Bug[] = [
   {
     name: 'sto-drops-before-durable',
     what: 'a segment without live data is removed before its replacement is durable',
+    cutAfter: 'remove',
     apply: () => {
       let checkpointed = 0
       let dropped = Promise.withResolvers<void>()

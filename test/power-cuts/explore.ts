@@ -12,7 +12,7 @@ import { RecordedDisk } from './disk.ts'
 import type { Question, Verdict } from './judge.ts'
 import { heard, noPromises, type Promises } from './promises.ts'
 import { compileRecorder, type DiskEvent, record } from './recording.ts'
-import { saidFile } from './written.ts'
+import { maxOpenFiles, saidFile } from './written.ts'
 
 export interface ExploreOptions {
   readonly seed: number
@@ -25,6 +25,8 @@ export interface ExploreOptions {
   readonly lies?: number
   /** The name of one that the process has: see bugs.ts. */
   readonly bug?: string
+  /** Cuts the power only right after events of this kind. */
+  readonly cutAfter?: DiskEvent['kind'] | undefined
   /** A module that every process with stores loads first. */
   readonly preload?: URL
   /** Ends when so many states were wrong. */
@@ -92,16 +94,15 @@ async function recorded(
 
 async function* cuts(
   events: readonly DiskEvent[],
-  { seed, count, lies = 0, durability }: ExploreOptions & { readonly count: number },
+  { seed, count, lies = 0, durability, cutAfter }: ExploreOptions & { readonly count: number },
   judge: Judge,
   directory: string,
 ): AsyncGenerator<Finding | undefined> {
   const random = seededRandom(`cuts ${seed}`)
   const disk = new RecordedDisk()
   const promises = noPromises()
-  const points = Array.from({ length: count }, () => random.below(events.length)).sort(
-    (a, b) => a - b,
-  )
+  const allowed = [...events.keys()].filter(i => !cutAfter || events[i - 1]?.kind === cutAfter)
+  const points = Array.from({ length: count }, () => random.pick(allowed)).sort((a, b) => a - b)
   let next = 0
   for (const point of points) {
     for (; next < point; next++) happen(events[next] as DiskEvent, disk, promises, random, lies)
@@ -109,7 +110,9 @@ async function* cuts(
     lay(root, disk.survivors(random))
     // The operator may change the durability at this very restart.
     const reopenAs = durability === 'os' && point % 2 === 0 ? 'os' : 'fsync'
-    const problem = await judge.ask({ directory: root, promises, durability: reopenAs })
+    // With the writer's limit, reading all logs reopens files all the time, which is slow.
+    const limit = { maxOpenFiles: point % 5 === 0 ? maxOpenFiles : 100 }
+    const problem = await judge.ask({ directory: root, promises, durability: reopenAs, ...limit })
     rmSync(root, { recursive: true })
     yield problem === undefined ? undefined : { seed, event: point, problem }
   }
@@ -156,7 +159,7 @@ class Judge {
   }
 
   async ask(question: Question): Promise<string | undefined> {
-    const execArgv = [...process.execArgv, ...this.#nodeOptions]
+    const execArgv = [...this.#nodeOptions]
     this.#process ??= fork(fileURLToPath(new URL('./judge.ts', import.meta.url)), { execArgv })
     const judge = this.#process
     const settled = new AbortController()

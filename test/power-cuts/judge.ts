@@ -15,12 +15,13 @@ import { raftHistory } from '../../packages/broker/src/storage/testing/raft-writ
 import { RebuildLog } from '../../packages/broker/src/storage/testing/rebuild-log.ts'
 import { checkCompacted } from './compacted-records.ts'
 import type { LogPromise, Promises } from './promises.ts'
-import { batchAt, keyedBatchAt, maxOpenFiles, storeOptions } from './written.ts'
+import { batchAt, keyedBatchAt, storeOptions } from './written.ts'
 
 export interface Question {
   readonly directory: string
   readonly promises: Promises
   readonly durability: 'fsync' | 'os'
+  readonly maxOpenFiles: number
 }
 
 export interface Verdict {
@@ -34,7 +35,7 @@ process.on('message', async (question: Question) => {
 })
 
 async function problemWith(question: Question): Promise<string | undefined> {
-  const { directory, promises, durability } = question
+  const { directory, promises, durability, maxOpenFiles } = question
   try {
     const engine = openLmdbEngine({ directory, durability, maxOpenFiles })
     try {
@@ -125,6 +126,18 @@ function checkLog(store: SegmentStore, id: string, promise: LogPromise): void {
   }
 }
 
+/** The states of one recording have mostly the same batches. */
+const appended = new Map<string, Uint8Array>()
+const maxAppended = 10_000
+
+function appendedAt(id: string, baseOffset: number, epoch: number): Uint8Array {
+  const key = `${id} ${baseOffset} ${epoch}`
+  const bytes = appended.get(key) ?? batchAt(id, baseOffset, epoch).bytes
+  if (appended.size >= maxAppended) appended.clear()
+  appended.set(key, bytes)
+  return bytes
+}
+
 /** Reads all of it and compares it with what was appended. */
 function* read(log: PartitionLog): Generator<{ baseOffset: number; epoch: number }> {
   let offset = log.logStartOffset
@@ -133,7 +146,7 @@ function* read(log: PartitionLog): Generator<{ baseOffset: number; epoch: number
     if (info === undefined) throw new Error(`${log.id} has a gap at ${offset}`)
     const { baseOffset, partitionLeaderEpoch: epoch } = info
     const { chunks, nextOffset } = log.read(offset, 1, log.logEndOffset, true)
-    const { bytes } = batchAt(log.id, baseOffset, epoch)
+    const bytes = appendedAt(log.id, baseOffset, epoch)
     if (chunks.length !== 1 || Buffer.compare(chunks[0] as Uint8Array, bytes) !== 0) {
       throw new Error(`${log.id} has something else at ${baseOffset} than was appended`)
     }

@@ -27,10 +27,10 @@ test.runIf(canRecord)('a disk that ignores flushes is caught', async () => {
 
 test.runIf(canRecord).each(bugs)(
   'a power cut shows the bug $name',
-  async ({ name, durability }) => {
+  async ({ name, durability, cutAfter }) => {
     // One state in ten, or more, is wrong.
-    const findings = await explore({ seed: 1, states: 250, bug: name, durability, maxFindings: 1 })
-    expect(findings).toHaveLength(1)
+    const options = { seed: 1, states: 250, statesPerRecording: 50, maxFindings: 1 }
+    expect(await explore({ ...options, bug: name, durability, cutAfter })).toHaveLength(1)
   },
 )
 

@@ -24,7 +24,6 @@ import { batchAt, logIds, maxOpenFiles, saidFile, storeOptions } from './written
 
 const [, , directory = '', seed = '1', rounds = '100', durability = 'fsync', bug = ''] =
   process.argv
-// With the bugs comes the whole simulation.
 if (bug !== '') (await import('./bugs.ts')).bugNamed(bug).apply()
 const said = openSync(join(directory, saidFile), 'a')
 const sayNow = (line: string): number => writeSync(said, `${line}\n`)
