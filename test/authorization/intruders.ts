@@ -169,11 +169,12 @@ class Intruder {
     this.#options = options
   }
 
+  /** Stops early once any intruder has found a violation. */
   async ask(count: number): Promise<void> {
-    const { world, cluster, random } = this.#options
+    const { world, cluster, random, tally } = this.#options
     const env = world.node(this.#host).start()
     const never = new AbortController().signal
-    for (let asked = 0; asked < count; ) {
+    for (let asked = 0; asked < count && tally.violations.length === 0; ) {
       const brokerId = random.pick(brokerIds)
       this.#principal = random.chance(0.5) ? 'User:alice' : 'User:ANONYMOUS'
       const isUser = this.#principal === 'User:alice'

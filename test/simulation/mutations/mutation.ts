@@ -26,8 +26,8 @@ export interface Search {
   readonly seedCount: number
   /** Simulated time with faults, per seed. */
   readonly faultsMs: number
-  /** Seeds known to pass without a bug. A search adds to it, so searches can share that work. */
-  readonly passingSeeds?: Set<number>
+  /** Runs known to pass without a bug. A search adds to it, so searches can share that work. */
+  readonly passingRuns?: Set<string>
 }
 
 export interface Find {
@@ -42,15 +42,14 @@ export interface Find {
 export async function search(mutation: Mutation, options: Search): Promise<Find | undefined> {
   const find = await firstFind(mutation, options)
   if (find === undefined || mutation.hunt !== undefined) return find
-  const { faultsMs } = options
-  const passingSeeds =
-    mutation.needsTransactions || mutation.needsLoad ? undefined : options.passingSeeds
-  if (passingSeeds?.has(find.seed)) return find
+  const { faultsMs, passingRuns } = options
+  const run = `${find.seed} ${mutation.needsLoad} ${mutation.needsTransactions}`
+  if (passingRuns?.has(run)) return find
   const cause = await found(mutation, find.seed, faultsMs)
   if (cause !== undefined) {
     throw new Error(`SEED=${find.seed} fails without ${mutation.name} as well`, { cause })
   }
-  passingSeeds?.add(find.seed)
+  passingRuns?.add(run)
   return find
 }
 

@@ -61,10 +61,10 @@ test('README.md lists every known bug', async () => {
   await expect(page).toMatchFileSnapshot('README.md')
 })
 
-const passingSeeds = new Set<number>()
+const passingRuns = new Set<string>()
 
 test.each(quick)('the bug $name is caught', async mutation => {
-  expect(await search(mutation, { ...limits, passingSeeds })).toBeDefined()
+  expect(await search(mutation, { ...limits, passingRuns })).toBeDefined()
 })
 
 test('a seed that fails without the bug as well does not count for it', async () => {

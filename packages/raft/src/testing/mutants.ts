@@ -15,7 +15,7 @@ export interface Mutant {
   readonly about: string
   readonly rules?: Partial<Rules>
   readonly habits?: DriverHabits
-  /** Rare: the search begins at this seed. */
+  /** The search starts at this seed, which showed the bug when it was recorded. */
   readonly fromSeed?: number
 }
 
@@ -41,6 +41,7 @@ export const mutants = {
         return { ...disk.state, hardState: { term, votedFor: undefined } }
       },
     },
+    fromSeed: 34,
   },
   'raft-votes-twice': {
     about: 'grants more than one vote per term',
@@ -53,6 +54,7 @@ export const mutants = {
   'raft-votes-by-length': {
     about: 'compares logs by length only, not by term',
     rules: { isUpToDate: (candidate, own) => candidate.index >= own.index },
+    fromSeed: 43,
   },
   'raft-own-vote-not-durable': {
     about: 'a candidate counts its own vote before it is durable',
@@ -91,6 +93,7 @@ export const mutants = {
   'raft-heartbeat-commits-all': {
     about: 'a heartbeat carries the commit index to followers whose logs differ',
     rules: { heartbeatCommit: commitIndex => commitIndex },
+    fromSeed: 18,
   },
   'raft-late-answers-count': {
     about: 'responses from an earlier term are counted in the current term',
@@ -100,6 +103,7 @@ export const mutants = {
   'raft-config-not-reverted': {
     about: 'a truncated configuration stays in effect (NATS)',
     rules: { revertsConfiguration: () => false },
+    fromSeed: 14,
   },
   'raft-config-at-commit': {
     about: 'counts the voters of the committed configuration instead of the latest one',
@@ -112,6 +116,7 @@ export const mutants = {
   'raft-configs-overlap': {
     about: 'a second membership change starts before the first is committed',
     rules: { mayChangeConfiguration: hasCommitted => hasCommitted },
+    fromSeed: 11,
   },
   'raft-leader-never-retires': {
     about: 'a leader that was removed from the voters does not step down',
@@ -131,7 +136,7 @@ export const mutants = {
   'raft-reads-with-earlier-round': {
     about: 'a read is confirmed by a round that started before the read arrived',
     rules: { isReadConfirmed: (readRound, quorumRound) => readRound - 1 <= quorumRound },
-    fromSeed: 75,
+    fromSeed: 154,
   },
   'raft-reads-before-own-term': {
     about: 'a new leader serves reads before it has committed an entry in its own term',
