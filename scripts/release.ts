@@ -19,6 +19,8 @@ export interface Release {
   readonly aliases: readonly string[]
 }
 
+const aliasNames = ['cluster', 'client']
+
 /** Builds all packages in `output`, each as a directory and as a tarball. */
 export async function buildRelease(output: string): Promise<Release> {
   const emitted = emptyDirectory(join(output, 'declarations'))
@@ -32,7 +34,7 @@ export async function buildRelease(output: string): Promise<Release> {
   rmSync(emitted, { recursive: true })
   const [klammTarball = '', clientTarball = ''] = pack(directories, output)
   const aliases = emptyDirectory(join(output, 'aliases'))
-  const aliasDirectories = ['cluster', 'client'].map(name => writeAlias(name, aliases))
+  const aliasDirectories = aliasNames.map(name => writeAlias(name, aliases))
   return { klamm: klammTarball, client: clientTarball, aliases: pack(aliasDirectories, aliases) }
 }
 
@@ -41,6 +43,12 @@ export async function installRelease(prefix: string): Promise<string> {
   const tarballs = pack([(await writeCode(klamm, prefix)).directory], prefix)
   npm('install', ...tarballs, '--prefix', prefix, '--prefer-offline', '--no-save')
   return join(prefix, 'node_modules', 'klamm', 'klamm.js')
+}
+
+/** Writes `klamm` and its aliases, without types or dependencies, to a node_modules directory. */
+export async function writeModules(modules: string): Promise<void> {
+  await writeCode(klamm, modules)
+  for (const name of aliasNames) writeAlias(name, join(modules, '@klamm'))
 }
 
 /** Writes everything but the declarations. Resolves with the directory and each entry's exports. */

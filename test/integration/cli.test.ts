@@ -6,14 +6,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { eventually } from './eventually.ts'
 import { klamm as klammCommand } from './klamm-command.ts'
+import { bundledCommand } from './package/bundled.ts'
 import { testCluster } from './test-cluster.ts'
-
-const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 
 const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-cli-'))
 
@@ -103,7 +101,7 @@ test('the oldest records of a topic are deleted, by time or all', async () => {
 
 test('consume exits when its standard output is closed', async () => {
   const args = ['-b', cluster.bootstrapServers.join(','), 'consume', 'letters', '--from', 'start']
-  const child = spawn(process.execPath, [main, ...args])
+  const child = spawn(process.execPath, [bundledCommand, ...args])
   child.stdout.destroy()
   const ended = new Promise(resolve => child.on('close', resolve))
   expect(await text(child.stderr)).toBe('')
@@ -112,7 +110,7 @@ test('consume exits when its standard output is closed', async () => {
 
 test('produce exits at a rejected record, although its input is still open', async () => {
   const args = ['-b', cluster.bootstrapServers.join(','), 'produce', 'letters', '-p', '7']
-  const child = spawn(process.execPath, [main, ...args])
+  const child = spawn(process.execPath, [bundledCommand, ...args])
   child.stdin.write('a\n')
   const ended = new Promise(resolve => child.on('exit', resolve))
   expect(await text(child.stderr)).toBe(

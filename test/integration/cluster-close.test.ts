@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { Kafka as KafkaJs, logLevel } from '@klamm/client/kafkajs'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
+import { bundledApplication } from './package/bundled.ts'
 
 const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 }
 const closed = expect.objectContaining({ code: 'ERR_CLOSED' })
@@ -72,7 +73,7 @@ test.each(['inline', 'worker', 'process'])('a program with open clients exits: %
     await cluster.close()
     console.log(JSON.stringify(await Promise.all(ends)))`
   const args = ['--input-type=module', '--eval', program]
-  const options = { cwd: import.meta.dirname, timeout: 60_000 }
+  const options = { cwd: bundledApplication, timeout: 60_000 }
   const { stdout } = await promisify(execFile)(process.execPath, args, options)
   expect(stdout).toBe('[null,{"done":true}]\n')
 })

@@ -11,7 +11,8 @@ import { promisify } from 'node:util'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
-import { buildTimeoutMs, linkInstalledPackages } from './package/installed.ts'
+import { linkPackages } from './package/cached-directory.ts'
+import { buildTimeoutMs, installedApplication } from './package/installed.ts'
 import { testCluster } from './test-cluster.ts'
 
 const run = promisify(execFile)
@@ -36,7 +37,7 @@ beforeAll(async () => {
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   for (const { file, code } of programs) writeFileSync(file, code)
-  await linkInstalledPackages(folder)
+  linkPackages(await installedApplication(), folder)
   cluster = await testCluster({ durability: 'memory' })
 }, buildTimeoutMs)
 

@@ -1,9 +1,11 @@
 // A service that embeds a cluster and a consumer, sends the consumer's assignment to its parent
 // process, and runs until it is killed.
 
-import { startCluster } from '@klamm/cluster'
+import { createRequire } from 'node:module'
+import type * as Klamm from '@klamm/cluster'
 
-const { spec, options } = JSON.parse(process.argv[2] ?? '')
+const { application, spec, options } = JSON.parse(process.argv[2] ?? '')
+const { startCluster } = createRequire(`${application}/`)('klamm') as typeof Klamm
 const cluster = await startCluster(spec)
 await cluster.ready()
 const kafka = cluster.client()

@@ -10,7 +10,8 @@ import { fileURLToPath } from 'node:url'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
-import { linkInstalledPackages } from './package/installed.ts'
+import { bundledApplication } from './package/bundled.ts'
+import { linkPackages } from './package/cached-directory.ts'
 
 const running: Program[] = []
 
@@ -53,6 +54,19 @@ class Program {
     this.child.kill('SIGTERM')
     expect([await this.ended, this.err]).toEqual([0, ''])
   }
+}
+
+/** Copies an example that starts many brokers, so that it runs on the bundled code. */
+function bundled(example: string): string {
+  const original = fileURLToPath(new URL(`../../examples/${example}/`, import.meta.url))
+  const copy = join(original, '.cache')
+  rmSync(copy, { recursive: true, force: true })
+  onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
+  for (const entry of readdirSync(original, { withFileTypes: true })) {
+    if (entry.isFile()) cpSync(join(original, entry.name), join(copy, entry.name))
+  }
+  linkPackages(bundledApplication, copy)
+  return `${example}/.cache`
 }
 
 interface Receiver extends AsyncDisposable {
@@ -106,7 +120,7 @@ test('background tasks: a webhook is delivered, retried, rejected or abandoned',
     if (path === '/late') return count < 3 ? 503 : 200
     return { '/well': 200, '/gone': 410 }[path] ?? 500
   })
-  const program = new Program('background-tasks')
+  const program = new Program(bundled('background-tasks'))
   const service = await program.printed(/^service: (.*)$/)
   const nonsense = await fetch(service, { method: 'POST', body: '{"url":"ftp://x"}' })
   expect(nonsense.status).toBe(400)
@@ -126,7 +140,7 @@ test('background tasks: a webhook is delivered, retried, rejected or abandoned',
 test('background tasks: service and workers are killed while busy, and nothing is lost', async () => {
   const isOpen = Promise.withResolvers<number>()
   await using receiver = await startReceiver(() => isOpen.promise)
-  const program = new Program('background-tasks')
+  const program = new Program(bundled('background-tasks'))
   const before = await program.printed(/^service: (.*)$/)
   const orders = Array.from({ length: 20 }, () => order(before, receiver.url))
   const places = await Promise.all(orders)
@@ -168,15 +182,7 @@ test('msk-shaped: the output matches its README, and no record is lost', { timeo
     }
     rmSync(TMPDIR, { recursive: true })
   })
-  // It starts brokers about twenty times, so a copy runs on the installed package.
-  const original = fileURLToPath(new URL('../../examples/msk-shaped/', import.meta.url))
-  const copy = join(original, '.cache')
-  rmSync(copy, { recursive: true, force: true })
-  onTestFinished(() => rmSync(copy, { recursive: true, force: true }))
-  for (const name of ['main.ts', 'certificate.ts', 'cluster.yaml'])
-    cpSync(join(original, name), join(copy, name))
-  await linkInstalledPackages(copy)
-  const program = new Program('msk-shaped/.cache', { TMPDIR })
+  const program = new Program(bundled('msk-shaped'), { TMPDIR })
   // KafkaJS has Node warn of its timers.
   expect([
     await program.ended,
@@ -203,8 +209,9 @@ async function* entries(book: string, last?: number): AsyncGenerator<string> {
 
 test('embedded: the guest book keeps everything when it is stopped, and when it is killed', async () => {
   const DATA = mkdtempSync(join(tmpdir(), 'klamm-guest-book-'))
+  const example = bundled('embedded')
   const start = async (): Promise<{ program: Program; book: string }> => {
-    const program = new Program('embedded', { DATA })
+    const program = new Program(example, { DATA })
     return { program, book: await program.printed(/^guest book: (.*)$/) }
   }
   const write = async (book: string, text: string): Promise<void> => {

@@ -10,6 +10,7 @@ import { Kafka } from '@klamm/client'
 import { type Cluster, startCluster } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
+import { bundledApplication } from './package/bundled.ts'
 
 const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 }
 const session = { sessionTimeoutMs: 600_000, rebalanceTimeoutMs: 600_000 }
@@ -49,7 +50,7 @@ test.each(['inline', 'worker', 'process'] as const)(
     const options = { ...member, groupId: 'g' }
     for (let run = 0; run < 2; run++) {
       const service = fork(new URL('./embedding-service.ts', import.meta.url), [
-        JSON.stringify({ spec, options }),
+        JSON.stringify({ application: bundledApplication, spec, options }),
       ])
       onTestFinished(() => void service.kill('SIGKILL'))
       const exited = once(service, 'exit')

@@ -6,15 +6,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
-import { fileURLToPath } from 'node:url'
 import { Kafka } from '@klamm/client'
 import { afterAll, expect, test } from 'vitest'
 import { greetingFrame } from '../../packages/cluster/src/hosts/handshake.ts'
 import { authority, type Certificate, signed } from './certificates.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
+import { bundledCommand } from './package/bundled.ts'
 
-const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'klamm-hosts-'))
 const running = new Map<number, ChildProcess>()
 
@@ -54,7 +53,7 @@ logLevel: error
 config: { broker.session.timeout.ms: 2000, broker.heartbeat.interval.ms: 200 }
 `,
   )
-  const child = spawn(process.execPath, [main, 'broker', '--config', file])
+  const child = spawn(process.execPath, [bundledCommand, 'broker', '--config', file])
   running.set(id, child)
   let said = ''
   child.stderr.on('data', chunk => {

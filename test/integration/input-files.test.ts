@@ -5,13 +5,12 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Kafka } from '@klamm/client'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { klamm } from './klamm-command.ts'
+import { bundledCommand } from './package/bundled.ts'
 
-const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'klamm-files-'))
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
@@ -24,7 +23,13 @@ function file(name: string, text: string, encoding: BufferEncoding): string {
 test('the first user after a comment is the super user, and every user can authenticate', async () => {
   const users = file('users.txt', '\uFEFF# name:password\n\nalice:a secret\nbob: Müller \n', 'utf8')
   const options = '--mode inline --zones 1 --durability memory --port 0 --metrics-port 0'
-  const up = spawn(process.execPath, [main, 'up', '--users', users, ...options.split(' ')])
+  const up = spawn(process.execPath, [
+    bundledCommand,
+    'up',
+    '--users',
+    users,
+    ...options.split(' '),
+  ])
   onTestFinished(async () => {
     if (up.kill()) await once(up, 'close')
   })
@@ -60,7 +65,7 @@ test('the first user after a comment is the super user, and every user can authe
     'utf8',
   )
   const args = ['user', 'create', 'carol', '-b', brokers, '--command-config', config]
-  const create = spawn(process.execPath, [main, ...args])
+  const create = spawn(process.execPath, [bundledCommand, ...args])
   create.stdin.end(Buffer.from('\uFEFFsécret\r\n', 'utf16le'))
   expect(await once(create, 'close')).toEqual([0, null])
   await using carol = adminOf('carol', 'sécret')

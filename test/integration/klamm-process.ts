@@ -2,10 +2,10 @@
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import { onTestFinished } from 'vitest'
+import { bundledCommand } from './package/bundled.ts'
 
-export const klammMain = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
+export const klammMain = bundledCommand
 
 export interface Started {
   readonly child: ChildProcessWithoutNullStreams

@@ -11,6 +11,8 @@ import type { Kafka, Producer } from '@klamm/client'
 import type { Cluster, ClusterMode } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { eventually } from './eventually.ts'
+// Bundles now, so that `startedDuring` does not see the bundler's process.
+import './package/bundled.ts'
 import { testCluster } from './test-cluster.ts'
 
 const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
@@ -146,11 +148,12 @@ test.each(modes)('%s: a broker that ends by itself comes back by itself', async 
   const kafka = await withLetters(cluster)
   await using producer = kafka.producer()
   await write(producer, 'a')
+  const health = async () => (await fetch(`${cluster.metricsUrl}/healthz`)).text()
+  expect(await health()).not.toContain('it crashed')
   end()
   await eventually(async () => cluster.failures.length === 1 || undefined, 'a broker ends')
   expect(cluster.brokers).toHaveLength(2)
-  const health = await (await fetch(`${cluster.metricsUrl}/healthz`)).text()
-  expect(health).toContain('it crashed and is restarting')
+  expect(await health()).toContain('it crashed and is restarting')
   await write(producer, 'b')
   await eventually(async () => cluster.brokers.length === 3 || undefined, 'it is started again')
   await cluster.ready()

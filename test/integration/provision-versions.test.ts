@@ -2,27 +2,25 @@
 // writes. One whose brokers cannot serve changes nothing.
 
 import { execFile } from 'node:child_process'
-import { appendFileSync, cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Kafka } from '@klamm/client'
-import { ProvisionedCluster, parseProvision } from '@klamm/cluster/provision'
+import type * as Provision from '@klamm/cluster/provision'
 import { expect, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
+import { bundledApplication, requireBundled } from './package/bundled.ts'
 
 const sendPauseMs = 20
-const root = new URL('../..', import.meta.url).pathname
+const { ProvisionedCluster, parseProvision } = requireBundled('klamm/provision') as typeof Provision
 
-/** The same code in another place is another version. */
+/** The same code in another place is another version. Returns the directory of the package. */
 function copyTo(place: string): string {
-  cpSync(join(root, 'packages'), join(place, 'packages'), {
-    recursive: true,
-    verbatimSymlinks: true,
-  })
-  symlinkSync(join(root, 'node_modules'), join(place, 'node_modules'))
-  return join(place, 'packages')
+  const modules = join(place, 'node_modules')
+  cpSync(join(bundledApplication, 'node_modules'), modules, { recursive: true })
+  return join(modules, 'klamm')
 }
 
 test('a rolling upgrade restarts each broker, and rolls back if the new version cannot start', async () => {
@@ -41,11 +39,11 @@ topics: [{ name: orders, partitions: 3 }]`
   await cluster.apply(parseProvision(text))
   const before = await cluster.status()
 
-  const packages = copyTo(home)
+  const copy = copyTo(home)
   writeFileSync(join(home, 'cluster.yaml'), text)
   const apply = () => {
     const options = ['--home', home, '-f', join(home, 'cluster.yaml'), '--format', 'json']
-    const command = [join(packages, 'cli/src/main.ts'), 'provision', 'apply', ...options]
+    const command = [join(copy, 'klamm.js'), 'provision', 'apply', ...options]
     return promisify(execFile)(process.execPath, command)
   }
 
@@ -59,13 +57,14 @@ topics: [{ name: orders, partitions: 3 }]`
     }
   })()
 
-  const main = join(packages, 'cluster/src/launch/process-main.ts')
+  const main = join(copy, 'process-main.js')
+  const working = readFileSync(main)
   appendFileSync(main, `\nthrow new Error('it has started, and that is all')\n`)
   await expect(apply()).rejects.toThrow('the broker process exited')
   const between = await cluster.status()
   expect(between).toMatchObject({ state: 'ACTIVE', brokers: before?.brokers })
 
-  cpSync(join(root, 'packages/cluster/src/launch/process-main.ts'), main)
+  writeFileSync(main, working)
   await apply()
   const after = await cluster.status()
   expect(after).toMatchObject({ state: 'ACTIVE', brokers: before?.brokers })

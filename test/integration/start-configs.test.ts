@@ -18,6 +18,7 @@ import {
 } from '@klamm/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
+import { bundledApplication } from './package/bundled.ts'
 import { RawClient } from './raw-client.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -166,7 +167,7 @@ test('a cluster of three brokers logs one warning about configs without effect',
     await (await startCluster({ mode: 'inline', config })).close()`
   const args = ['--input-type=module', '-e', program]
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
-    cwd: import.meta.dirname,
+    cwd: bundledApplication,
   })
   expect(stdout).toBe('')
   const warnings = stderr.split('\n').filter(line => line.includes('no effect'))

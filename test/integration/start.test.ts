@@ -5,20 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterEach, beforeAll, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { freePorts, listen } from './free-ports.ts'
-import { buildTimeoutMs, installedCommand } from './package/installed.ts'
+import { bundledCommand as main } from './package/bundled.ts'
 
 const source = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
 const directories: string[] = []
 const children: ChildProcess[] = []
-
-/** The installed command, which starts several times faster than the source. */
-let main: string
-
-beforeAll(async () => {
-  main = await installedCommand()
-}, buildTimeoutMs)
 
 afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL')
@@ -77,7 +70,7 @@ test('a closed output pipe ends a command silently, like Ctrl-C', async () => {
   expect({ signal, said }).toEqual({ signal: 'SIGINT', said: '' })
 })
 
-test('three brokers print their addresses and stop on SIGTERM, from source and installed', async () => {
+test('three brokers print their addresses and stop on SIGTERM, from source and bundled', async () => {
   const data = newDirectory()
   const port = await freePorts(3)
   for (const program of [source, main]) {

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { bundledApplication } from './package/bundled.ts'
 
 const TMPDIR = mkdtempSync(join(tmpdir(), 'klamm-'))
 
@@ -23,7 +24,7 @@ function start(spec: object, end: string) {
     const cluster = await startCluster(${JSON.stringify(spec)})
     await cluster.ready()
     ${end}`
-  const options = { cwd: import.meta.dirname, env: { ...process.env, TMPDIR } }
+  const options = { cwd: bundledApplication, env: { ...process.env, TMPDIR } }
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program], options)
   onTestFinished(() => void child.kill('SIGKILL'))
   return child

@@ -1,6 +1,6 @@
 // A cluster for tests with real clients: three brokers in three zones, on free ports. They run
 // inline unless the spec sets a mode, because each thread or process loads and compiles the broker
-// again.
+// again. Threads and processes run the bundled code.
 
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 
@@ -21,7 +21,8 @@ export const testConfig = {
 }
 
 export async function testCluster(spec: ClusterSpec = {}): Promise<Cluster> {
-  const cluster = await startCluster({
+  const start = (spec.mode ?? 'inline') === 'inline' ? startCluster : await bundledStart()
+  const cluster = await start({
     mode: 'inline',
     logLevel: 'error',
     ...spec,
@@ -34,4 +35,9 @@ export async function testCluster(spec: ClusterSpec = {}): Promise<Cluster> {
     await cluster.close()
     throw error
   }
+}
+
+async function bundledStart(): Promise<typeof startCluster> {
+  const { requireBundled } = await import('./package/bundled.ts')
+  return (requireBundled('klamm') as { startCluster: typeof startCluster }).startCluster
 }

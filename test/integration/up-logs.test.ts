@@ -2,16 +2,20 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import { Kafka } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
-
-const main = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
+import { bundledCommand } from './package/bundled.ts'
 
 test('klamm up logs to standard output, and keeps running when its reader has gone', async () => {
   const options = '--mode inline --zones 1 --durability memory --port 0 --metrics-port 0'
-  const up = spawn(process.execPath, [main, 'up', '--log-level', 'debug', ...options.split(' ')])
+  const up = spawn(process.execPath, [
+    bundledCommand,
+    'up',
+    '--log-level',
+    'debug',
+    ...options.split(' '),
+  ])
   onTestFinished(async () => {
     if (up.kill()) await once(up, 'close')
   })

@@ -6,11 +6,12 @@ import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { Kafka } from '@klamm/client'
 import { generateAuthTokenFromCredentialsProvider } from 'aws-msk-iam-sasl-signer-js'
-import { startMsk } from 'klamm/msk'
+import type * as MskEntry from 'klamm/msk'
 import { expect, onTestFinished, test } from 'vitest'
 import { credentials, guardAws, region } from '../aws/guard.ts'
 import { freePorts } from '../free-ports.ts'
 import { startKlamm } from '../klamm-process.ts'
+import { requireBundled } from '../package/bundled.ts'
 import {
   clientsOf,
   completed,
@@ -21,6 +22,9 @@ import {
   type Msk,
   smallest,
 } from './sdk.ts'
+
+// The same code as the command's, so that the cluster keeps its version when the server changes.
+const { startMsk } = requireBundled('klamm/msk') as typeof MskEntry
 
 const alice = { username: 'alice', password: 'a secret of alice' }
 const secretArn = `arn:aws:secretsmanager:${region}:123456789012:secret:AmazonMSK_alice-x1Y2z3`
