@@ -11,18 +11,32 @@ import { LongestFirst } from './scripts/test-order.ts'
  * For tests that only compute. They keep no state at module level, so files can share a worker and
  * the code that V8 has optimized in it. Their garbage is short-lived, and the other cores are busy.
  */
-const sharedWorkers = {
+const computing = {
+  // Each worker optimizes the same code again, so there are few of them.
+  maxWorkers: availableParallelism() + 1,
+  sequence: { groupOrder: 2 },
   isolate: false,
   execArgv: ['--min-semi-space-size=128', '--max-semi-space-size=128', '--single-threaded-gc'],
 }
 
+/** Integration tests spend much of their time waiting. */
+const waiting = {
+  maxWorkers: availableParallelism() + 3,
+  sequence: { groupOrder: 1 },
+  testTimeout: 300_000,
+  maxConcurrency: 15,
+}
+
 const integration = filesBelow(['test/integration', 'test/compatibility'], ['.test.ts'])
 
-/** Other vendors' clients leave timers behind, and some tests observe the whole process. */
+const observesProcess =
+  /(?<!using \w+ = )vi\.spyOn|diagnostics_channel|memoryUsage|getActiveResources/
+
+/** When these tests fail, they leave dozens of clients that keep reconnecting. */
+const runsManyClients = /interop\/table|mixed-load/
+
 function needsOwnProcess(path: string): boolean {
-  return /kafkajs|platformatic|interop\/|login-clients|spyOn|diagnostics_channel|memoryUsage|getActiveResources/.test(
-    readFile(path),
-  )
+  return [observesProcess, runsManyClients].some(pattern => pattern.test(readFile(path)))
 }
 
 export default defineConfig({
@@ -31,8 +45,6 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Inherited by every process and thread that a test starts.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/compile-cache') },
-    // Integration tests spend much of their time waiting.
-    maxWorkers: availableParallelism() + 2,
     sequence: { sequencer: LongestFirst },
     // Timeouts only end tests that hang: how long a test takes on a busy machine says nothing.
     expect: { poll: { timeout: 60_000 } },
@@ -50,7 +62,7 @@ export default defineConfig({
             'scripts/*.test.ts',
             'test/{chaos,history}/**/*.test.ts',
           ],
-          ...sharedWorkers,
+          ...computing,
           testTimeout: 180_000,
         },
       },
@@ -59,7 +71,7 @@ export default defineConfig({
         test: {
           name: 'simulation',
           include: ['test/{simulation,power-cuts,fuzz,authorization}/**/*.test.ts'],
-          ...sharedWorkers,
+          ...computing,
           testTimeout: 300_000,
         },
       },
@@ -68,9 +80,8 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: integration.filter(path => !needsOwnProcess(path)),
+          ...waiting,
           isolate: false,
-          testTimeout: 300_000,
-          maxConcurrency: 15,
         },
       },
       {
@@ -78,8 +89,7 @@ export default defineConfig({
         test: {
           name: 'integration-isolated',
           include: integration.filter(needsOwnProcess),
-          testTimeout: 300_000,
-          maxConcurrency: 15,
+          ...waiting,
         },
       },
     ],

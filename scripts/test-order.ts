@@ -5,11 +5,16 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** The summary reporter prints the candidates for this list. */
 const longFiles = [
-  ...['examples', 'interop', 'history', 'full-disk', 'docs', 'modes', 'start'],
-  ...['provision-versions', 'provision', 'failover', 'scaling', 'chaos', 'faults', 'release'],
+  ...['interop', 'history', 'modes', 'docs', 'examples', 'full-disk', 'chaos', 'start', 'faults'],
+  // These wait for the packages, which docs.test.ts has built by then.
+  ...['tools', 'nodes', 'monorepo', 'release'],
+  ...['provision-versions', 'provision', 'failover', 'scaling', 'hosts', 'chaos-queue'],
   // The first of its project gets a new worker, which the fuzz test needs to measure its heap.
-  ...['fuzz', 'power-cuts', 'mutations', 'simulation', 'regressions', 'mutants', 'explore'],
+  ...['fuzz', 'mutations', 'power-cuts', 'simulation', 'regressions', 'mutants', 'explore'],
 ].map(name => `${name}.test.ts`)
+
+/** The isolated files are few and long. */
+const projects = ['integration-isolated', 'integration', 'simulation', 'unit']
 
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -18,8 +23,7 @@ export class LongestFirst extends BaseSequencer {
       return index < 0 ? longFiles.length : index
     }
     // Projects stay together: a worker is reused only if the next file is of the same project.
-    return (await super.sort(files)).sort(
-      (a, b) => a.project.name.localeCompare(b.project.name) || rank(a) - rank(b),
-    )
+    const place = ({ project }: TestSpecification): number => projects.indexOf(project.name)
+    return (await super.sort(files)).sort((a, b) => place(a) - place(b) || rank(a) - rank(b))
   }
 }
