@@ -5,9 +5,9 @@ import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { manifestIn } from '../../../scripts/package/entries.ts'
 import type { Release } from '../../../scripts/release.ts'
 import { cachedDirectory, callReleaseScript, hashOfSources } from './cached-directory.ts'
-import { manifestIn } from '../../../scripts/package/entries.ts'
 
 const execute = promisify(execFile)
 
