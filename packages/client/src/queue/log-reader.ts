@@ -3,8 +3,9 @@
 import {
   Fetch,
   type FetchRequest,
+  openedBytes,
+  RecordCursor,
   RecordsError,
-  readRecords,
   type StoredRecord,
   zeroUuid,
 } from '@klamm/protocol'
@@ -19,6 +20,12 @@ import { hasCode } from './errors.ts'
 import type { OffsetRange } from './offset-ranges.ts'
 
 const fetchBytes = 1024 * 1024
+
+/** A page ends at this many decompressed bytes: one fetch can expand to many gigabytes. */
+const maxPageBytes = 16 * 1024 * 1024
+
+/** A page ends at this many records and headers. A record with more headers is unreadable. */
+const maxPageObjects = 200_000
 
 /** The last version of Fetch that addresses topics by name. */
 const maxFetchVersion = 12
@@ -129,19 +136,31 @@ export async function* readRanges(
   }
 }
 
-function pageOf({ batches }: ReturnType<typeof fetchedRecords>, offset: number): Page {
+export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: number): Page {
   const records: StoredRecord[] = []
-  for (const { bytes, header } of batches) {
-    if (bytes === undefined) continue
+  let [pageBytes, objects] = [0, 0]
+  for (const { bytes, header, nextOffset } of batches) {
+    if (bytes === undefined || header === undefined) continue
     try {
-      for (const record of readRecords(bytes, header)) {
-        if (record.offset >= offset) records.push(record)
+      const body = openedBytes(bytes, header)
+      pageBytes += body.length
+      const cursor = new RecordCursor(body, header, bytes)
+      while (cursor.next()) {
+        const offset = header.baseOffset + cursor.offsetDelta
+        if (offset < from || cursor.headerCount > maxPageObjects) continue
+        if (objects >= maxPageObjects) return { records, nextOffset: offset }
+        objects += 1 + cursor.headerCount
+        const { timestamp, key, value } = cursor
+        records.push({ offset, timestamp, key, value, headers: cursor.headers() })
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
+      // It may have failed only at the limit of decompression.
+      pageBytes = maxPageBytes
     }
+    if (pageBytes >= maxPageBytes) return { records, nextOffset }
   }
-  return { records, nextOffset: batches.at(-1)?.nextOffset ?? offset }
+  return { records, nextOffset: batches.at(-1)?.nextOffset ?? from }
 }
 
 function fetchRequest(at: TopicPartition, fetchOffset: number, maxWaitMs: number): FetchRequest {

@@ -14,6 +14,7 @@ import { ApiError, failureOf } from './errors.ts'
 import { checkHost, checkOrigin, rejectChanges, securityHeaders } from './guards.ts'
 import { callTimeoutMs } from './limits.ts'
 import type { Settings } from './options.ts'
+import { ownerAccessCheck } from './owner-access.ts'
 import { apiRoutes } from './routes/index.ts'
 import { sessionRoutes } from './routes/session.ts'
 import { type Mount, Sessions } from './sessions.ts'
@@ -35,6 +36,7 @@ export class App {
   readonly #settings: Settings
   readonly #log: Logger
   readonly #sessions: Sessions
+  readonly #checkOwnerAccess = ownerAccessCheck()
   readonly #hono = new Hono<AppEnv>({ getPath: (_request, options) => options?.env?.path ?? '' })
   readonly #listener = getRequestListener(
     (request, { incoming }) => {
@@ -97,6 +99,7 @@ export class App {
 
   readonly #authenticate: MiddlewareHandler<AppEnv> = async (c, next) => {
     const user = this.#sessions.require(c).open()
+    if (this.#settings.isOwnerByDefault) await this.#checkOwnerAccess(user.context)
     const { signal } = c.req.raw
     // Node 20 warns about a signal with more than ten concurrent calls.
     setMaxListeners(0, signal)

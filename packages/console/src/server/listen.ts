@@ -42,6 +42,8 @@ export async function startConsole(options: ConsoleServerOptions): Promise<Conso
     const message = `the console cannot be served on ${host}:${port ?? defaultPort}: ${reason}`
     throw new ConfigError(message, { cause: error })
   }
+  // A failed accept must not end the process, which may also run brokers.
+  server.on('error', () => {})
   const address = addressText({
     kind: 'tcp',
     host: host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host,

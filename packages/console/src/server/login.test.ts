@@ -1,8 +1,13 @@
 // The console on a cluster with users: logins, and what ACLs let each user see and do.
 
+import { TestClock } from '@klamm/base/testing'
 import { startTestCluster, type TestCluster } from '@klamm/cluster/testing'
+import { Hono } from 'hono'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createConsole } from '../index.ts'
+import { idleMs, loginMs, maxLoginsPerUser } from './limits.ts'
+import { settingsOf } from './options.ts'
+import { type Mount, Sessions } from './sessions.ts'
 import { TestBrowser, type TestConsole, testConsole } from './testing/test-console.ts'
 
 let cluster: TestCluster
@@ -139,6 +144,40 @@ test("a cluster with ACLs but no passwords gives the owner's access only on requ
   expect(() => createConsole({ cluster: other })).toThrow('login: false')
   await using web = await testConsole({ cluster: other, login: false })
   expect(await web.get('/acls')).toMatchObject({ isEnforced: true })
+})
+
+test('a console without a login stops serving when ACLs are turned on', async () => {
+  await using other = await startTestCluster({ zones: 1, logLevel: 'silent' })
+  await using web = await testConsole({ cluster: other })
+  await web.get('/topics')
+  const configs = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  }
+  await using admin = other.client().admin()
+  await admin.alterConfigs({ resources: [{ type: 'broker', name: '', configs }] })
+  // A POST clears the cache, so that the test need not wait for it to expire.
+  await expect.poll(async () => (await web.post('/nothing')).status).toBe(403)
+  expect((await web.request('GET', '/topics')).body.error.message).toContain('enforces ACLs')
+})
+
+test('logins are limited per user, release idle clients, and end on time', async () => {
+  const clock = new TestClock()
+  const sessions = new Sessions(settingsOf({ cluster }), clock)
+  const users: Awaited<ReturnType<Sessions['logIn']>>[] = []
+  const app = new Hono<{ Bindings: Mount }>().get('/', async c => {
+    users.push(await sessions.logIn(c, 'bob', 'secret of bob'))
+    return c.body(null)
+  })
+  for (let i = 0; i <= maxLoginsPerUser; i++) await app.request('/', {}, { basePath: '' })
+  expect(() => users[0]!.open()).toThrow('the session has ended')
+  const { signal } = users[1]!.open().context.core.scope
+  clock.advance(idleMs)
+  await expect.poll(() => signal.aborted).toBe(true)
+  expect(await users[1]!.open().context.admin.listTopics()).not.toContain('hidden')
+  clock.advance(loginMs - idleMs)
+  expect(() => users[1]!.open()).toThrow('the session has ended')
+  await sessions.close()
+  expect(clock.pendingTimers).toBe(0)
 })
 
 test('in-process clients and logins do not depend on the advertised address', async () => {

@@ -45,13 +45,30 @@ export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   readonly token: string | undefined
   /** The mechanism; undefined if there is no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
+  /** Whether visitors act as the owner of `cluster` although `login: false` did not ask for it. */
+  readonly isOwnerByDefault: boolean
 }
+
+const names: readonly string[] = [
+  'cluster',
+  'kafka',
+  'login',
+  'token',
+  'readOnly',
+  'faults',
+  'basePath',
+  'allowedHosts',
+  'metricsUrls',
+  'metricsToken',
+  'logger',
+] satisfies (keyof ConsoleOptions)[]
 
 const mechanisms: readonly unknown[] = ['plain', 'scram-sha-256', 'scram-sha-512']
 
 /** Throws ConfigError. */
 export function settingsOf(options: ConsoleOptions): Settings {
   const { cluster, kafka, token = randomBytes(24).toString('base64url'), basePath } = options
+  checkNamesAndFlags(options)
   if ((cluster === undefined) === (kafka === undefined)) {
     throw new ConfigError('the console needs exactly one of the options cluster and kafka')
   }
@@ -72,12 +89,27 @@ export function settingsOf(options: ConsoleOptions): Settings {
     if (/^https?:\/\//.test(url) && URL.canParse(url)) continue
     throw new ConfigError(`a metrics URL must be like http://127.0.0.1:9404/metrics, got '${url}'`)
   }
+  const login = loginOf(options)
   return {
     ...options,
     token: token === false ? undefined : token,
-    login: loginOf(options),
+    login,
+    isOwnerByDefault: cluster !== undefined && login === undefined && options.login !== false,
     basePath: basePath?.replace(/\/$/, ''),
     allowedHosts: options.allowedHosts?.map(host => host.toLowerCase()),
+  }
+}
+
+/** `readonly: true` or `readOnly: 'true'` must not give a console that accepts changes. */
+function checkNamesAndFlags(options: ConsoleOptions): void {
+  const unknown = Object.keys(options).find(name => !names.includes(name))
+  if (unknown !== undefined) {
+    throw new ConfigError(`the console has no option ${unknown}; it has ${names.join(', ')}`)
+  }
+  for (const name of ['readOnly', 'faults'] as const) {
+    const value = options[name]
+    if (value === undefined || typeof value === 'boolean') continue
+    throw new ConfigError(`${name} must be true or false, got ${JSON.stringify(value)}`)
   }
 }
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Message, Messages } from '../api/messages.ts'
 import type { Overview, Series } from '../api/overview.ts'
 import { createConsole, startConsole } from '../index.ts'
-import { maxBodyBytes, maxTails } from './limits.ts'
+import { maxBodyBytes, maxSearches, maxTails } from './limits.ts'
 import { TestBrowser, type TestConsole, testConsole } from './testing/test-console.ts'
 
 let cluster: TestCluster
@@ -230,6 +230,8 @@ describe('entry points', () => {
     const port = Number(new URL(web.url).port)
     await expect(startConsole({ cluster, port })).rejects.toThrow(`${port}: the port is in use`)
     expect(() => createConsole({})).toThrow('exactly one of')
+    expect(() => createConsole({ cluster, readonly: true } as never)).toThrow('no option readonly')
+    expect(() => createConsole({ cluster, readOnly: 'true' } as never)).toThrow('true or false')
     expect(() => createConsole({ cluster, token: 'short' })).toThrow('16 to 256')
     expect(() => createConsole({ cluster, login: 'plain' })).toThrow('accepts passwords')
     expect(() => createConsole({ kafka: cluster.client(), faults: true })).toThrow('option cluster')
@@ -391,6 +393,14 @@ describe('messages', () => {
       100,
       'hit 50',
     ])
+  })
+
+  test('concurrent searches are limited, and a finished one frees its place', async () => {
+    const url = `http://localhost/api/v1/topics/${await newTopic()}/messages`
+    await using own = createConsole({ cluster, token: false, login: false })
+    const status = async () => (await own.fetch(new Request(url))).status
+    const statuses = await Promise.all(Array.from({ length: maxSearches + 1 }, status))
+    expect([statuses.filter(each => each !== 200), await status()]).toEqual([[429], 200])
   })
 
   test('tails are limited in number, and a closed one frees its place', async () => {

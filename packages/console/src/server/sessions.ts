@@ -2,7 +2,7 @@
 // had the token, and needs no memory here; the other names a login with its own Kafka clients.
 
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { Clock } from '@klamm/base/env'
+import type { Clock, Timer } from '@klamm/base/env'
 import { Kafka, KafkaError, type KafkaOptions } from '@klamm/client'
 import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
@@ -26,7 +26,7 @@ type MountedContext = Pick<Context, 'req' | 'header'> & { readonly env: Mount }
 
 interface Login {
   readonly user: User
-  readonly untilMs: number
+  readonly expiry: Timer
 }
 
 const clientId = 'klamm-console'
@@ -68,7 +68,7 @@ export class Sessions {
     if (this.#shared !== undefined) return this.#shared
     const key = keyOf(cookieOf(c, 'login'))
     const login = this.#logins.get(key)
-    if (login === undefined || login.untilMs <= this.#clock.monotonicMs()) return undefined
+    if (login === undefined) return undefined
     this.#logins.delete(key)
     this.#logins.set(key, login)
     return login.user
@@ -107,10 +107,12 @@ export class Sessions {
       this.#pending.delete(user)
     }
     const id = randomBytes(32).toString('base64url')
-    const ended = [keyOf(cookieOf(c, 'login')), ...this.#displacedBy(username)]
-    this.#logins.set(keyOf(id), { user, untilMs: this.#clock.monotonicMs() + loginMs })
+    // The browser's previous login makes room first.
+    const ended = [this.#end(keyOf(cookieOf(c, 'login'))), this.#makeRoomFor(username)]
+    const expiry = this.#clock.setTimer(loginMs, () => void this.#end(keyOf(id)))
+    this.#logins.set(keyOf(id), { user, expiry })
     setOwnCookie(c, 'login', id)
-    await Promise.all(ended.map(key => this.#end(key)))
+    await Promise.all(ended)
     return user
   }
 
@@ -124,25 +126,22 @@ export class Sessions {
   }
 
   async close(): Promise<void> {
-    const users = [...this.#logins.values()].map(({ user }) => user)
-    this.#logins.clear()
-    await Promise.all([this.#shared, ...users, ...this.#pending].map(user => user?.close()))
+    const ended = [...this.#logins.keys()].map(key => this.#end(key))
+    await Promise.all([...ended, ...[this.#shared, ...this.#pending].map(user => user?.close())])
   }
 
-  /** The logins that have expired, and the one that has to end to stay within the limits. */
-  #displacedBy(username: string): string[] {
-    const nowMs = this.#clock.monotonicMs()
+  /** Ends the least recently used login if a further one would exceed a limit. */
+  async #makeRoomFor(username: string): Promise<void> {
     const all = [...this.#logins]
-    const live = all.filter(([, { untilMs }]) => untilMs > nowMs)
-    const own = live.filter(([, { user }]) => user.name === username)
-    const crowded = own.length >= maxLoginsPerUser ? own : live.length >= maxLogins ? live : []
-    const expired = all.filter(([, { untilMs }]) => untilMs <= nowMs)
-    return [...expired, ...crowded.slice(0, 1)].map(([key]) => key)
+    const own = all.filter(([, { user }]) => user.name === username)
+    const [oldest] = own.length >= maxLoginsPerUser ? own : all.length >= maxLogins ? all : []
+    if (oldest !== undefined) await this.#end(oldest[0])
   }
 
   async #end(key: string): Promise<void> {
     const login = this.#logins.get(key)
     this.#logins.delete(key)
+    login?.expiry.cancel()
     await login?.user.close()
   }
 

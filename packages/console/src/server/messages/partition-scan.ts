@@ -5,7 +5,7 @@
 // its position. A window that does not fit in one fetch is dropped and tried again smaller.
 
 import type { FetchedBatch } from '@klamm/client/internal'
-import { RecordsError, readRecords, type StoredRecord } from '@klamm/protocol'
+import { openedBytes, RecordCursor, RecordsError, type StoredRecord } from '@klamm/protocol'
 import type { Fetched } from './fetch.ts'
 
 /** What remains to be read; enough to continue in a later request. */
@@ -31,8 +31,11 @@ export interface ScanOptions {
 
 const maxFetchBytes = 1024 * 1024
 
-/** About what a record costs besides its key and value. */
-const recordBytes = 32
+/** What a decoded record or header counts as, besides its bytes. */
+const objectBytes = 32
+
+/** Of one batch. A header takes two bytes, so a compressed batch can have 30 million. */
+const maxHeaders = 500_000
 
 export class PartitionScan {
   readonly partition: number
@@ -158,23 +161,32 @@ export class PartitionScan {
   #matchesIn({ bytes, header }: FetchedBatch): StoredRecord[] {
     const { isBackwards, limit, isMatch, scanned, warn } = this.#options
     let found: StoredRecord[] = []
-    if (bytes === undefined) return found
-    let openedBytes = 0
+    if (bytes === undefined || header === undefined) return found
+    const batch = `the batch at offset ${header.baseOffset} of partition ${this.partition}`
+    let headerCount = 0
     try {
-      for (const record of readRecords(bytes, header)) {
-        openedBytes += recordBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
-        if (record.offset < this.#start) continue
-        if (record.offset >= this.#end || (!isBackwards && found.length === limit)) break
+      const body = openedBytes(bytes, header)
+      // One match keeps all of the decompressed batch in memory.
+      scanned.bytes += Math.max(0, body.length - bytes.length)
+      const cursor = new RecordCursor(body, header, bytes)
+      while (cursor.next()) {
+        const offset = header.baseOffset + cursor.offsetDelta
+        if (offset < this.#start) continue
+        if (offset >= this.#end || (!isBackwards && found.length === limit)) break
+        headerCount += cursor.headerCount
+        const headers = headerCount > maxHeaders ? [] : cursor.headers()
+        const { timestamp, key, value } = cursor
+        const record = { offset, timestamp, key, value, headers }
         scanned.records += 1
+        scanned.bytes += objectBytes * (1 + headers.length)
         if (isMatch(record)) found.push(record)
         if (found.length > 2 * limit) found = found.slice(-limit)
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      const where = `offset ${header?.baseOffset} of partition ${this.partition}`
-      warn(`the batch at ${where} is unreadable: ${error.message}`)
+      warn(`${batch} is unreadable: ${error.message}`)
     }
-    scanned.bytes += Math.max(0, openedBytes - bytes.length)
+    if (headerCount > maxHeaders) warn(`${batch} has too many headers, and some are left out`)
     return found
   }
 }

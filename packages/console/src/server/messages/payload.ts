@@ -1,9 +1,10 @@
 // Converts keys and values between bytes and the text that the browser shows or sends.
 
 import { Buffer, isUtf8 } from 'node:buffer'
-import { Packr, Unpackr } from 'msgpackr'
+import { Packr } from 'msgpackr'
 import type { Format, Payload, PayloadInput } from '../../api/messages.ts'
 import { ApiError } from '../errors.ts'
+import { msgpackAsJson } from './msgpack.ts'
 
 /** Larger payloads are not parsed: parsing blocks the event loop, and multiplies their size. */
 export const maxParsedBytes = 4 * 1024 * 1024
@@ -91,24 +92,6 @@ function attempt<T>(parse: () => T): T | undefined {
   } catch {
     return undefined
   }
-}
-
-/** Binary data becomes hex, and an integer beyond 2^53 a string. */
-function msgpackAsJson(bytes: Buffer): string | undefined {
-  const options = { useRecords: false, mapsAsObjects: true, structuredClone: false }
-  // A copy, because the library attaches a view to its input and returns views of it.
-  const data: unknown = new Unpackr(options).unpack(Buffer.from(bytes))
-  // The library's extensions can repeat a long key many times.
-  let budget = 16 * bytes.length + 100
-  return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
-    const value = this[key]
-    budget -= key.length + 1
-    if (budget < 0) throw new RangeError('the value expands too much')
-    if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`
-    if (typeof value !== 'bigint') return converted
-    if (BigInt.asIntN(65, value) !== value) throw new RangeError('the integer is too large')
-    return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
-  })
 }
 
 /** Does not split a surrogate pair. */

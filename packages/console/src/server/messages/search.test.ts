@@ -124,3 +124,18 @@ test('a search continues after retention, and reports a corrupt batch', async ()
     expect(stoppedBy).toBe('end')
   }
 })
+
+test('the budget counts all of a decompressed batch, and headers are limited', async () => {
+  const logOf = (...records: Omit<Parameters<BatchBuilder['append']>[0], 'timestamp'>[]) => {
+    const builder = new BatchBuilder()
+    for (const record of records) builder.append({ ...record, timestamp: 0 })
+    return [{ bytes: builder.build({ compression: 'gzip' }), offsets: records.map((_, i) => i) }]
+  }
+  const empty = { key: null, value: null }
+  const padded = logOf(empty, empty, { key: null, value: Buffer.alloc(100_000) })
+  expect((await searchIn([padded])({ limit: 1 })).scanned.bytes).toBeGreaterThan(100_000)
+  const headers = Array(500_001).fill({ key: '', value: null })
+  const { records, warnings } = await searchIn([logOf({ ...empty, headers })])({})
+  expect(records[0]?.record.headers.length).toBe(0)
+  expect(warnings).toEqual([expect.stringContaining('too many headers')])
+})

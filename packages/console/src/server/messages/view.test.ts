@@ -32,6 +32,15 @@ test('msgpack that repeats a long key is not expanded', () => {
   expect(shown(new Packr({ useRecords: true }).pack(rows))).toMatchObject({ format: 'hex' })
 })
 
+test('msgpack extensions are not decoded, except timestamps', () => {
+  // Each element points to the same string bundle, which the library would read again for each.
+  const bundles = Buffer.from('92d6620000000cc1ffd66200000004c1ffa161a0', 'hex')
+  expect(shown(bundles).format).toBe('hex')
+  const plain = [0.5, -200, 70_000, '\u0516b'.repeat(200), Array(20).fill(0xd4)]
+  expect(shown(pack(plain), 'auto', 1_000).text).toBe(JSON.stringify(plain))
+  expect(shown(Buffer.from('91d6ff00000001', 'hex')).text).toBe('["1970-01-01T00:00:01.000Z"]')
+})
+
 const order = { items: [{ price: 12.5 }], name: 'Ada (a*)', paid: null }
 
 test.each<[Filter, boolean]>([

@@ -1,0 +1,54 @@
+// Converts MessagePack from any producer to JSON.
+//
+// msgpackr cannot turn off its own extensions, and they are unsafe for such input: records compile
+// code from it, and string bundles expand one megabyte to many gigabytes. So the bytes are checked
+// for extensions before the library sees them.
+
+import { Buffer } from 'node:buffer'
+import { Unpackr } from 'msgpackr'
+
+/** The timestamp of the specification, and what JavaScript libraries write for `undefined`. */
+const safeExtensions = [-1, 0]
+
+/** Binary data becomes hex, and an integer beyond 2^53 a string. Throws if the input is invalid. */
+export function msgpackAsJson(bytes: Buffer): string | undefined {
+  for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
+  // A copy, because the library attaches a view to its input and returns views of it.
+  const data: unknown = new Unpackr({ useRecords: false }).unpack(Buffer.from(bytes))
+  return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
+    const value = this[key]
+    if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`
+    if (typeof value !== 'bigint') return converted
+    return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
+  })
+}
+
+/** The position of the next token; the elements of a map or an array are tokens of their own. */
+function skipToken(bytes: Buffer, at: number): number {
+  const type = bytes.readUInt8(at)
+  const next = at + 1
+  const isIn = (first: number, last: number): boolean => type >= first && type <= last
+  /** For types whose size doubles from `first` on. */
+  const sizeFrom = (first: number): number => 1 << (type - first)
+  const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)
+  const checkExtension = (position: number): void => {
+    const extension = bytes.readInt8(position)
+    if (!safeExtensions.includes(extension)) throw new RangeError(`extension type ${extension}`)
+  }
+  if (isIn(0xa0, 0xbf)) return next + type - 0xa0
+  if (type <= 0xc3 || type >= 0xe0) return next
+  if (isIn(0xc4, 0xc6)) return afterData(sizeFrom(0xc4))
+  if (isIn(0xc7, 0xc9)) {
+    checkExtension(next + sizeFrom(0xc7))
+    return afterData(sizeFrom(0xc7)) + 1
+  }
+  if (isIn(0xca, 0xcb)) return next + 4 * sizeFrom(0xca)
+  if (isIn(0xcc, 0xcf)) return next + sizeFrom(0xcc)
+  if (isIn(0xd0, 0xd3)) return next + sizeFrom(0xd0)
+  if (isIn(0xd4, 0xd8)) {
+    checkExtension(next)
+    return next + 1 + sizeFrom(0xd4)
+  }
+  if (isIn(0xd9, 0xdb)) return afterData(sizeFrom(0xd9))
+  return next + (type === 0xdc || type === 0xde ? 2 : 4)
+}
