@@ -107,3 +107,22 @@ test('a few records without a key in one partition are the work of a sticky part
   expect(diagnose(topic(20)).diagnosis.code).toBe('healthy')
   expect(diagnose(topic(2_000)).diagnosis.code).toBe('hot_partition')
 })
+
+test('an offset out of range is only a warning in a topic that a stable group no longer reads', () => {
+  const read = partition(0, second => ({ high: second, position: second }))
+  const old = partition(0, () => ({ high: 100, position: 10 }), { topic: 'old', members: [] })
+  const expired = { ...old, samples: old.samples.map(each => ({ ...each, logStart: 50 })) }
+  const beyondEnd = partition(1, () => ({ high: 5, position: 9, lag: 0 }))
+  const findings = (partitions: ObservedPartition[], state = 'Stable', members = [member]) => {
+    const samples = seconds.map(() => ({ state, epoch: undefined, members }))
+    const observed = group('classic', { partitions, group: { type: 'classic', samples } })
+    const { diagnosis, others } = diagnose(observed)
+    return [diagnosis, ...others].map(each => `${each.severity} ${each.code}: ${each.summary}`)
+  }
+  expect(findings([read, expired])).toEqual([
+    expect.stringMatching(/^warning offset_out_of_range: .*1 partition of old, which no member/),
+  ])
+  expect(findings([expired, beyondEnd])[0]).toMatch(/^problem offset_out_of_range: .*beyond/)
+  expect(findings([expired], 'Empty', [])[0]).toMatch(/^problem offset_out_of_range/)
+  expect(findings([expired], 'PreparingRebalance')[0]).toMatch(/^problem offset_out_of_range/)
+})

@@ -2,7 +2,7 @@
 
 import type { Finding } from '../../api/explain.ts'
 import { changes, consumed, isStuck, lagOf, last, produced, sum } from './measures.ts'
-import type { GroupSample, Member, Observations } from './observations.ts'
+import type { GroupSample, Member, Observations, ObservedPartition } from './observations.ts'
 import { stuckText } from './progress-findings.ts'
 import {
   capitalized,
@@ -46,13 +46,16 @@ export function noMembers(observed: Observations): Finding | undefined {
   }
 }
 
-/** The lag in topics that the group has offsets in, but no longer reads. */
-export function unassignedLag(observed: Observations): Finding | undefined {
-  const { group, partitions } = observed
-  if (group === undefined || group.type === 'share') return undefined
+/** The partitions that a running consumer group has offsets in, but no longer reads. */
+export function unassignedPartitions({ group, partitions }: Observations): ObservedPartition[] {
+  if (group === undefined || group.type === 'share') return []
   const { members, state } = last(group.samples)
-  if (members.length === 0 || state !== 'Stable') return undefined
-  const left = partitions.filter(each => each.members.length === 0 && isStuck(each))
+  if (members.length === 0 || state !== 'Stable') return []
+  return partitions.filter(each => each.members.length === 0)
+}
+
+export function unassignedLag(observed: Observations): Finding | undefined {
+  const left = unassignedPartitions(observed).filter(isStuck)
   if (left.length === 0) return undefined
   const topics = listed([...new Set(left.map(({ topic }) => topic))])
   return {

@@ -2,11 +2,13 @@
 
 import type { Finding } from '../../api/explain.ts'
 import { first, isHeld, isUnmoved, last, sum } from './measures.ts'
+import { unassignedPartitions } from './member-findings.ts'
 import type { Observations, ObservedPartition } from './observations.ts'
 import {
   capitalized,
   counted,
   durationText,
+  listed,
   nounsOf,
   partitionText,
   sentences,
@@ -20,9 +22,11 @@ const longTransactionMs = 10_000
 export function offsetOutOfRange(observed: Observations): Finding | undefined {
   // Brokers move the start offset of a share group into the log.
   if (observed.group === undefined || observed.group.type === 'share') return undefined
-  const below = observed.partitions.filter(each => deletedUnread(each) > 0)
-  const found = below.length > 0 ? below : observed.partitions.filter(isBeyondEnd)
-  if (found.length === 0) return undefined
+  const unassigned = new Set(unassignedPartitions(observed))
+  const read = observed.partitions.filter(each => !unassigned.has(each))
+  const below = read.filter(each => deletedUnread(each) > 0)
+  const found = below.length > 0 ? below : read.filter(isBeyondEnd)
+  if (found.length === 0) return staleOffsets(observed, [...unassigned].filter(isOutOfRange))
   const subject = capitalized(subjectText(observed))
   const seek = `klamm group seek ${shellWord(observed.name)} -t ${first(found).topic} --to start`
   const reset = `A consumer restarts where its \`auto.offset.reset\` says, and with \`latest\` it skips all remaining records. To read them, stop the consumers and run \`${seek}\`.`
@@ -33,12 +37,31 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
       below.length > 0
         ? `${subject} is below the log start offset: up to ${counted(sum(below, deletedUnread), 'record')} that it had not committed no longer exist.`
         : `${subject} has committed offsets beyond the end of the log, which was probably truncated or re-created.`,
-    evidence: sentences(found, each => {
-      const { progress, logStart, high } = last(each.samples)
-      return `In ${partitionText(each)} the committed offset is ${progress?.position}, but the log starts at ${logStart} and ends at ${high}.`
-    }),
+    evidence: sentences(found, rangeText),
     nextStep: below.length > 0 ? `${reset} Raise \`retention.ms\` to prevent a repeat.` : reset,
   }
+}
+
+/** Retention eventually passes the offsets in any topic that a group has stopped reading. */
+function staleOffsets(
+  observed: Observations,
+  found: readonly ObservedPartition[],
+): Finding | undefined {
+  if (found.length === 0) return undefined
+  const topics = listed([...new Set(found.map(({ topic }) => topic))])
+  return {
+    code: 'offset_out_of_range',
+    severity: 'warning',
+    summary: `${capitalized(subjectText(observed))} has offsets outside the log in ${counted(found.length, 'partition')} of ${topics}, which no member reads.`,
+    evidence: sentences(found, rangeText),
+    nextStep:
+      'If the group is not meant to read the topic any more, the offsets are harmless. Otherwise subscribe a consumer of the group to it, which starts where its `auto.offset.reset` says.',
+  }
+}
+
+function rangeText(partition: ObservedPartition): string {
+  const { progress, logStart, high } = last(partition.samples)
+  return `In ${partitionText(partition)} the committed offset is ${progress?.position}, but the log starts at ${logStart} and ends at ${high}.`
 }
 
 export function isOutOfRange(partition: ObservedPartition): boolean {
