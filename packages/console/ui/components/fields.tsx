@@ -66,7 +66,8 @@ export function Select<T extends string>(props: SelectProps<T>) {
       {ids => (
         <select
           class="input"
-          onChange={event => onChange?.(event.currentTarget.value as T)}
+          // Not `change`: a form that renders on `input` would restore the old value before it.
+          onInput={event => onChange?.(event.currentTarget.value as T)}
           {...ids}
           {...attributes}
         >

@@ -30,6 +30,8 @@ function useTail(url: string): { state: TailState; restart: () => void } {
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
     const source = new EventSource(url)
+    // Each stream counts from zero, while the page's counts continue after a restart.
+    const skippedBefore = state.skipped
     const on = <Name extends keyof TailEvents>(
       name: Name,
       handle: (data: TailEvents[Name]) => void,
@@ -43,7 +45,7 @@ function useTail(url: string): { state: TailState; restart: () => void } {
       setState(last => ({
         rows: [...items.toReversed(), ...last.rows].slice(0, maxRows),
         received: last.received + items.length,
-        skipped,
+        skipped: skippedBefore + skipped,
         status: 'live',
       })),
     )
