@@ -160,7 +160,10 @@ export class ProvisionedCluster {
     while ((await this.#request('/status')) === undefined) {
       // A supervisor that loses the lock exits with code 0. The holder may have been shutting down.
       if (child.exitCode === 0) child = spawn()
-      else if (child.exitCode !== null) {
+      else if (child.signalCode !== null) {
+        const killed = `the supervisor was killed by ${child.signalCode} while it started`
+        throw new ConfigError(`${killed}; try again`)
+      } else if (child.exitCode !== null) {
         const log = await readFile(join(this.#directory, logName), 'utf8')
         const [last = ''] = log.trimEnd().split('\n').slice(-1)
         throw new ConfigError(`the supervisor failed to start: ${last}`)

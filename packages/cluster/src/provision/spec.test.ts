@@ -1,9 +1,9 @@
 // What may be said of a cluster, and how mistakes are told.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { checkSpec } from '../spec.ts'
 import { storePath } from '../tls/testing/stores.ts'
 import { ProvisionedCluster } from './control.ts'
@@ -141,6 +141,20 @@ test('key stores are opened with the passwords in config before anything is crea
   expect(await cluster.plan({ ...spec, config })).not.toEqual([])
 })
 
+test('apply fails if the supervisor is killed while it starts', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'klamm-'))
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    rmSync(home, { recursive: true })
+  })
+  const preload = join(home, 'kill.cjs')
+  writeFileSync(preload, "process.kill(process.pid, 'SIGKILL')")
+  vi.stubEnv('NODE_OPTIONS', `--require ${JSON.stringify(preload)}`)
+  await expect(new ProvisionedCluster(home, 'lab').apply(least)).rejects.toThrow(
+    'the supervisor was killed by SIGKILL',
+  )
+})
+
 test('what editors are told of is what is checked', () => {
   const file = new URL('../../../../docs/cluster.schema.json', import.meta.url)
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual(provisionJsonSchema())
@@ -153,6 +167,16 @@ test('zones with the same /32 subnet share its address, and brokers use consecut
   expect(listeners).toMatchObject([{ host: '127.0.0.1', port: 9092 }])
   const mixed = { subnets: { ...network.subnets, c: '127.0.0.2/32' } }
   expect(() => checkProvision({ ...least, network: mixed })).toThrow('overlap')
+})
+
+test('listeners may share a protocol if config.listeners names them, as in b940a8d', () => {
+  const listeners = [9092, 9093].map(port => ({ protocol: 'PLAINTEXT' as const, port }))
+  const config = {
+    listeners: 'A://:9092,B://:9093',
+    'listener.security.protocol.map': 'A:PLAINTEXT,B:PLAINTEXT',
+  }
+  const spec = checkProvision({ ...least, access: { listeners }, config })
+  expect(checkSpec(startSpec(spec, 'data')).listeners).toMatchObject([{ name: 'A' }, { name: 'B' }])
 })
 
 const iamListener = '{ name: iam, protocol: SASL_SSL, port: 9098, sasl: [aws_msk_iam] }'

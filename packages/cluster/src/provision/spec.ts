@@ -184,9 +184,11 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
       'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
     )
   }
+  // `config.listeners` replaces the listeners, and so their names.
+  const named = config.listeners === undefined ? access.listeners : []
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],
-    ['access.listeners', access.listeners.map(each => `the name ${listenerName(each)}`)],
+    ['access.listeners', named.map(each => `the name ${listenerName(each)}`)],
     ['topics', topics.map(({ name }) => name)],
     ['users', users.map(({ name }) => name)],
   ] as const) {
