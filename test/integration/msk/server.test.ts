@@ -112,6 +112,35 @@ test('a state file that is corrupt or from a newer version is reported and left 
   })
 })
 
+test('a state file of format 1 opens whole, and its unfinished operation completes', async () => {
+  // Written by the first server with this format. Never edit it: add a file for a new format.
+  const stored = JSON.parse(readFileSync(new URL('msk-format-1.json', import.meta.url), 'utf8'))
+  const [cluster] = stored.clusters
+  // The stored ports may belong to a parallel test.
+  cluster.firstPort = options.brokerPort
+  await restart({}, () => writeFileSync(stateFile, JSON.stringify(stored)))
+  const ClusterArn: string = cluster.arn
+  await completed(api.msk, { ClusterOperationArn: cluster.operations[1].arn })
+  expect(await described(api.msk, ClusterArn)).toMatchObject({
+    ClusterName: 'orders',
+    State: 'ACTIVE',
+    NumberOfBrokerNodes: 4,
+    Tags: { team: 'shop' },
+  })
+  expect(fake.cluster(ClusterArn).spec).toMatchObject({
+    brokersPerZone: 2,
+    storage: { size: '1000GiB', autoExpand: { targetUtilization: 60, maximum: '2000GiB' } },
+    config: { 'num.partitions': '3' },
+    users: [{ name: 'alice' }],
+  })
+  const { ClusterOperationInfoList } = await api.msk.listClusterOperations({ ClusterArn })
+  expect(ClusterOperationInfoList).toMatchObject([
+    { OperationType: 'INCREASE_BROKER_COUNT' },
+    { OperationType: 'CREATE' },
+  ])
+  expect((await api.msk.listConfigurations({})).Configurations).toMatchObject([{ Name: 'tuned' }])
+})
+
 test('docs/msk.md lists each operation of the SDKs as the server treats it', async () => {
   const page = readFileSync(new URL('../../../docs/msk.md', import.meta.url), 'utf8')
   const rows = [...page.matchAll(/^\| (.+?) \| (.*) \| (.*) \|$/gm)]
