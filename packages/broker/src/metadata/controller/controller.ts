@@ -101,7 +101,7 @@ export class Controller {
     return this.#image
   }
 
-  /** Applies the records of an outcome, which were appended at `position`. */
+  /** Applies the records of a controller operation, which were appended at `position`. */
   replay(records: readonly MetadataRecord[], position: LogPosition): void {
     assert(position.offset > this.#image.position.offset, 'decisions must be appended in order')
     const before = this.#image
