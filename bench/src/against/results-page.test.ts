@@ -48,6 +48,15 @@ test('each target is met, missed or not measured', () => {
   expect(page).toMatch(/produce-100 .* not measured/)
 })
 
+test('a target is not met against a Kafka that was still warming up', () => {
+  const results = pair('produce-1k', 'kafka', { 'MB/s': 300 }, { 'MB/s': 100 })
+  const speeds = { seconds: 96, coldMbPerSecond: 20, warmMbPerSecond: 100, diskMb: 1 }
+  const warmUp = { system: 'kafka', row: 'produce-1k', round: 0, isFlat: false, ...speeds }
+  const page = resultsPage(runOf(results, { warmUps: [warmUp as Run['warmUps'][number]] }))
+  expect(page).toContain('3.0 (3.0 to 3.0) | not shown |')
+  expect(page).toContain('probably favour Klamm')
+})
+
 test('only a run against the release counts for the target of small requests', () => {
   const cost = (micros: number): Measurement => ({ 'CPU µs/request': micros })
   const results = pair('produce-small', 'checkout', cost(100), cost(200))

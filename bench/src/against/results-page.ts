@@ -4,7 +4,10 @@ import { cpus, release, totalmem } from 'node:os'
 import { numberText, spreadText } from '../numbers.ts'
 import type { Run } from './metrics.ts'
 import { summariesOf, wins } from './report.ts'
-import { targetColumns, targetRows } from './targets.ts'
+import { targetColumns, targetRows, wasWarm } from './targets.ts'
+
+const notWarmWarning = `**Kafka's throughput was not flat at the end of every [warm-up](#warm-up), so these
+ratios probably favour Klamm.** Repeat the run with a longer \`--warm-up\`.`
 
 /** Only the comparison with Kafka has targets and charts; `checkout` has one of the targets. */
 export function resultsPage(run: Run, checkout?: Run): string {
@@ -17,6 +20,7 @@ export function resultsPage(run: Run, checkout?: Run): string {
     `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a
 round; the brackets contain at least the middle half of the rounds.
 [Method and rows](README.md#against-other-systems).`,
+    isMain && !wasWarm(run, 'kafka') && notWarmWarning,
     ...(isMain ? ['## Targets', table(targetColumns, targetRows(run, checkout))] : []),
     isMain &&
       checkout &&

@@ -33,6 +33,11 @@ const names: Readonly<Record<string, string>> = {
 
 export const targetColumns = ['row', 'metric', 'target', 'Klamm', 'other', 'ratio', 'met']
 
+/** Whether the system's throughput became flat in every round. */
+export function wasWarm({ warmUps }: Run, system: string): boolean {
+  return warmUps.every(each => each.system !== system || each.isFlat)
+}
+
 /** `checkout` is a run against another checkout; it counts only if that was the release. */
 export function targetRows(run: Run, checkout: Run | undefined): string[][] {
   const isRelease = checkout?.versions[1]?.startsWith(`Klamm ${release}`) && !checkout.isQuick
@@ -43,7 +48,8 @@ export function targetRows(run: Run, checkout: Run | undefined): string[][] {
     const target = [row, metric, `${bound} ${limit} × ${names[system]}`]
     if (summary === undefined) return [...target, '', '', '', 'not measured']
     const { klamm, other, ratio } = summary
-    const met = wins(metric, ratio.median / limit) ? 'yes' : 'no'
+    const yes = system === 'kafka' && !wasWarm(run, system) ? 'not shown' : 'yes'
+    const met = wins(metric, ratio.median / limit) ? yes : 'no'
     return [...target, numberText(klamm.median), numberText(other.median), spreadText(ratio), met]
   })
 }
