@@ -6,8 +6,9 @@ import type { Run } from './metrics.ts'
 import { summariesOf, wins } from './report.ts'
 import { targetColumns, targetRows, wasWarm } from './targets.ts'
 
-const notWarmWarning = `**Kafka's throughput was not flat at the end of every [warm-up](#warm-up), so these
-ratios probably favour Klamm.** Repeat the run with a longer \`--warm-up\`.`
+const notWarmWarning = `**Kafka's throughput was not flat at the end of every
+[warm-up](#warm-up), so these ratios probably favour Klamm.**
+Repeat the run with a longer \`--warm-up\`.`
 
 /** Only the comparison with Kafka has targets and charts; `checkout` has one of the targets. */
 export function resultsPage(run: Run, checkout?: Run): string {
