@@ -79,8 +79,8 @@ export class ProvisionedCluster {
         : operation
     })
     const state = stateOf(left, false)
-    const nobody = { pid: undefined, version: undefined, clusterId: undefined, brokers: [] }
-    return { ...nobody, state, operations: left, spec, expandedBytes: grownBytes }
+    const noSupervisor = { pid: undefined, version: undefined, clusterId: undefined, brokers: [] }
+    return { ...noSupervisor, state, operations: left, spec, expandedBytes: grownBytes }
   }
 
   /**
