@@ -49,7 +49,7 @@ async function measure(): Promise<void> {
   }
   const names = chosenRows(other)
   const rounds = positive('rounds') ?? (values.quick ? 1 : 2)
-  const endMs = (positive('minutes') ?? 9 * rounds) * 60_000
+  const endMs = (positive('minutes') ?? 14 * rounds) * 60_000
   const settings = { rounds, endMs, timing: timing(), minPort: positive('port') ?? 21_000 }
   const run: Run = {
     other: other.name,

@@ -15,20 +15,26 @@ function warmUp(rateAt: (seconds: number) => number): { state: string; seconds: 
   }
 }
 
-test('a system that is fast from the start is still warmed up for a minute', () => {
-  expect(warmUp(() => 100)).toEqual({ state: 'flat', seconds: 60 })
+test('a system that is fast from the start is still warmed up for three minutes', () => {
+  expect(warmUp(() => 100)).toEqual({ state: 'flat', seconds: 180 })
 })
 
 test('a warm-up continues while throughput climbs', () => {
-  const { state, seconds } = warmUp(at => Math.min(100, 30 + at))
+  const { state, seconds } = warmUp(at => Math.min(230, 30 + at))
   expect(state).toBe('flat')
-  expect(seconds).toBeGreaterThan(70)
+  expect(seconds).toBeGreaterThan(200)
+})
+
+test('a pause of a minute in the climb does not end a warm-up', () => {
+  const { state, seconds } = warmUp(at => (at < 160 ? 40 : 100))
+  expect(state).toBe('flat')
+  expect(seconds).toBeGreaterThan(200)
 })
 
 test.each([
   ['climbs', (at: number) => 30 + at],
-  ['falls', (at: number) => 200 - at],
+  ['falls', (at: number) => 400 - at],
   ['is zero', () => 0],
 ])('a warm-up ends at its limit as not flat if throughput %s throughout', (_, rateAt) => {
-  expect(warmUp(rateAt)).toEqual({ state: 'not flat', seconds: 96 })
+  expect(warmUp(rateAt)).toEqual({ state: 'not flat', seconds: 256 })
 })

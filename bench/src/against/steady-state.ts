@@ -15,13 +15,14 @@ export interface Timing {
   readonly maxWarmUpSteps: number
 }
 
-export const thorough: Timing = { stepMs: 4_000, minWarmUpSteps: 15, maxWarmUpSteps: 24 }
+/** On two cores Kafka's climb has pauses of a minute, which a short warm-up takes for its end. */
+export const thorough: Timing = { stepMs: 4_000, minWarmUpSteps: 45, maxWarmUpSteps: 64 }
 export const quick: Timing = { stepMs: 500, minWarmUpSteps: 2, maxWarmUpSteps: 2 }
 
 /** The interval that ends a warm-up and is its result. */
-export const flatSteps = 4
+export const flatSteps = 8
 /** That interval is compared with this many steps before it. */
-const earlierSteps = 8
+const earlierSteps = 16
 const tolerance = 0.05
 
 export function warmUpState(

@@ -8,12 +8,9 @@ import { kafkaTool } from './systems/kafka.ts'
 
 const program = fileURLToPath(new URL('../../peers/TransactionLoad.java', import.meta.url))
 
-/** The first phase warms up the client and the brokers, and is not reported. */
-const phases = [
-  { producers: 16, steps: 15 },
-  { producers: 16, steps: 3 },
-  { producers: 1, steps: 3 },
-] as const
+/** The numbers of producers that are measured, in this order, after a warm-up with the first. */
+const producerCounts = [16, 1] as const
+const measuredSteps = 3
 
 /** One client process runs all phases, so that the rows of a cluster share the warm-up. */
 const runs = new WeakMap<Session, Promise<string>>()
@@ -22,7 +19,7 @@ export async function transactions(session: Session, producers: 1 | 16): Promise
   const run = runs.get(session) ?? runPhases(session)
   runs.set(session, run)
   const lines = (await run).trim().split('\n')
-  const line = lines[phases.findLastIndex(phase => phase.producers === producers)] ?? ''
+  const line = lines[1 + producerCounts.indexOf(producers)] ?? ''
   const [perSecond, p50, p99] = line.split(' ').map(Number)
   if (perSecond === undefined || p50 === undefined || p99 === undefined) {
     throw new Error(`no transactions were measured: ${lines.join('\n')}`)
@@ -33,8 +30,11 @@ export async function transactions(session: Session, producers: 1 | 16): Promise
 async function runPhases({ cluster, timing }: Session): Promise<string> {
   const topic = 'transactions'
   await createTopic(cluster, topic)
-  const specs = phases.map(
-    ({ producers, steps }) => `${producers}:${Math.ceil((steps * timing.stepMs) / 1_000)}`,
-  )
+  const phase = (producers: number, steps: number): string =>
+    `${producers}:${Math.ceil((steps * timing.stepMs) / 1_000)}`
+  const specs = [
+    phase(producerCounts[0], timing.minWarmUpSteps),
+    ...producerCounts.map(producers => phase(producers, measuredSteps)),
+  ]
   return kafkaTool(program, [cluster.bootstrapServers.join(','), topic, ...specs], cluster.signal)
 }
