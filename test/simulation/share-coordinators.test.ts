@@ -203,7 +203,7 @@ scenario(
     expect(await offsetsOf(name)).toEqual(['1+4', '2+0'])
     await heartbeat(name, 0)
     const loaded = await load(name)
-    await loaded.write({ startOffset: 2, ranges: [finished(3, 4)] })
+    await loaded.write({ startOffset: 2, ranges: [finished(3, 4)] }, 0)
     expect(await offsetsOf(name)).toEqual(['2+1', '2+0'])
     const deleteOffsets = () => admin.deleteShareOffsets({ groupId: name, topics: [name] })
     for (const change of [() => set(0), deleteOffsets]) {
@@ -211,7 +211,7 @@ scenario(
     }
     await heartbeat(name, -1)
     await set(0)
-    await expect(loaded.write(loaded.state)).rejects.toMatchObject({
+    await expect(loaded.write(loaded.state, 0)).rejects.toMatchObject({
       errorName: 'FENCED_STATE_EPOCH',
     })
     expect((await load(name)).state).toEqual({ startOffset: 0, ranges: [] })
@@ -244,7 +244,7 @@ scenario('compacted', 'the state log stays small however much is written', async
     error: 'x'.repeat(4_096),
   }))
   for (let startOffset = 0; startOffset < 100; startOffset++)
-    await loaded.write({ startOffset, ranges })
+    await loaded.write({ startOffset, ranges }, 0)
   await clock.sleep(5_000)
   const replicas = cluster.running.flatMap(({ partitions }) => [...partitions])
   const sizes = replicas
@@ -269,7 +269,7 @@ scenario('crash', 'members and writes survive the crash of their coordinators', 
   ] as const) {
     const { nodeId } = await findCoordinator(keyType, key)
     state.startOffset += 1
-    const written = loaded.write(state)
+    const written = loaded.write(state, 0)
     cluster.crash(nodeId, 'power')
     await written
     expect(await heartbeat(name, memberEpoch)).toMatchObject({ errorCode: 0, assignment: null })

@@ -57,6 +57,8 @@ export const sharePartitionFields = {
   finishedCount: int64(),
   /** The state of the offsets from the start offset on. Only partition leaders decode it. */
   ranges: bytes(),
+  /** For how long after the start of its last write the leader may deliver records. */
+  leaseMs: int32({ tag: 0 }),
 }
 
 export const shareStateRecordTypes = {

@@ -1,5 +1,6 @@
 // Bugs in share partitions, in the share coordinator and in the share consumer.
 
+import { CoordinatorPersister } from '../../../packages/broker/src/coordinator/share/coordinator-persister.ts'
 import { ShareStates } from '../../../packages/broker/src/coordinator/share/core/share-states.ts'
 import type {
   ShareInputs,
@@ -7,6 +8,7 @@ import type {
 } from '../../../packages/broker/src/share/core/share-inputs.ts'
 import { SharePartitionState } from '../../../packages/broker/src/share/core/share-partition-state.ts'
 import { SharePartition } from '../../../packages/broker/src/share/share-partition.ts'
+import { StateStore } from '../../../packages/broker/src/share/state-store.ts'
 import { PartitionLocks } from '../../../packages/client/src/share/core/partition-locks.ts'
 import { type Mutation, method, together, type Undo } from './mutation.ts'
 
@@ -109,6 +111,23 @@ export const shareGroupMutations: readonly Mutation[] = [
             return { ...asked, stateEpoch: stored.stateEpoch, sequence: stored.sequence + 1 }
           })
           return original.call(this, { ...operation, request: { ...request, partitions } }, at)
+        }
+      }),
+  },
+  {
+    name: 'shr-delivers-without-lease',
+    what: 'a leader that was replaced delivers records until it notices',
+    needsLoad: 'shares',
+    apply: () => method(StateStore.prototype, 'mayDeliver', () => () => true),
+  },
+  {
+    name: 'shr-new-leader-ignores-lease',
+    what: 'a new leader delivers records before the lease of the old leader has ended',
+    needsLoad: 'shares',
+    apply: () =>
+      method(CoordinatorPersister.prototype, 'load', original => {
+        return async function (key, leaderEpoch) {
+          return { ...(await original.call(this, key, leaderEpoch)), leaseMs: 0 }
         }
       }),
   },

@@ -125,11 +125,7 @@ function checkDeliveries({ ghost, records, events, attempts }: QueueHistory): vo
     const attempt = record.earlierAttempts + event.deliveryCount
     demand('SHR-3', attempt <= attempts, () => `${what} for attempt ${attempt} of ${attempts}`)
     const isAfter = i >= (ghost.confirmedAt.get(record.name) ?? Number.POSITIVE_INFINITY)
-    demand(
-      'QUE-3',
-      !isAfter || event.isDeposed,
-      () => `${what}, after its completion was confirmed`,
-    )
+    demand('QUE-3', !isAfter, () => `${what}, after its completion was confirmed`)
   }
 }
 
@@ -172,11 +168,11 @@ function checkOrderOfDelivery({ records, events, deadLetters }: QueueHistory): v
   const dead = new Set(deadLetters.map(({ name }) => name))
   const lastEvents = new Map<string, { readonly index: number; readonly type: string }>()
   for (const [index, event] of events.entries()) {
-    if (!event.isDeposed) lastEvents.set(placeKey(event), { index, type: event.type })
+    if (!event.isFenced) lastEvents.set(placeKey(event), { index, type: event.type })
   }
   for (const [index, event] of events.entries()) {
     const before = previous.get(placeKey(event))
-    if (event.type !== 'deliver' || event.isDeposed || before === undefined) continue
+    if (event.type !== 'deliver' || before === undefined) continue
     const last = lastEvents.get(placeKey(before))
     const isOver =
       last !== undefined && last.index < index && (last.type === 'accept' || dead.has(before.name))

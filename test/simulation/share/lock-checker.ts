@@ -5,6 +5,7 @@
 // SHR-1 a finished record is not delivered    SHR-5 a fenced leader confirms nothing
 // SHR-2 one holder, who alone acknowledges    QUE-2 a retry waits for its back-off
 // SHR-3 delivery counts, limit and expiry     QUE-7 the rate limit
+// SHR-6 a leader stops before the next starts
 
 import type { Acknowledgement } from '../../../packages/broker/src/share/core/acknowledgements.ts'
 import {
@@ -27,11 +28,8 @@ export interface LockEvent extends RecordPlace {
   readonly type: 'deliver' | 'accept' | 'reject'
   readonly atMs: number
   readonly deliveryCount: number
-  /**
-   * A later leader has loaded the share partition. Deliveries are not stored, so this one cannot
-   * know, and may deliver what its successor has finished. The same holds in Apache Kafka.
-   */
-  readonly isDeposed: boolean
+  /** An acknowledgement that cannot be stored, because a later leader has loaded the state. */
+  readonly isFenced: boolean
 }
 
 interface Lock {
@@ -96,10 +94,14 @@ export class LockChecker {
 
   #acquired(share: SharePartition, member: string, delivered: DeliveredRecords | undefined): void {
     if (delivered === undefined) return
-    const isDeposed = this.#isDeposed(share)
+    const { epoch, newestEpoch } = this.#epochsOf(share)
+    demand('SHR-6', epoch === newestEpoch, () => {
+      const name = nameOf(share, delivered.acquired[0]?.firstOffset ?? -1)
+      return `${name} was delivered in leader epoch ${epoch}, after ${newestEpoch} had begun`
+    })
     for (const { firstOffset, lastOffset, deliveryCount } of delivered.acquired) {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
-        this.#checkDelivery(share, offset, deliveryCount, isDeposed)
+        this.#checkDelivery(share, offset, deliveryCount)
         const expiresAtMs = this.#nowMs() + this.#options.lockMs
         const lock = { deliveryCount, member, expiresAtMs, notBeforeMs: 0, isFinished: false }
         this.#locksOf(share).set(offset, lock)
@@ -115,18 +117,18 @@ export class LockChecker {
     }
   }
 
-  #checkDelivery(share: SharePartition, offset: number, count: number, isDeposed: boolean): void {
+  #checkDelivery(share: SharePartition, offset: number, count: number): void {
     const { topicId, partitionIndex } = share.partition
     const stored = this.#stored.of(topicId, partitionIndex)
     const before = this.#locksOf(share).get(offset)
     const nowMs = this.#nowMs() + toleranceMs
     const delivered = (): string => `${nameOf(share, offset)} was delivered with count ${count}`
-    const isFinished = before?.isFinished === true || (!isDeposed && stored.isFinished(offset))
+    const isFinished = before?.isFinished === true || stored.isFinished(offset)
     demand('SHR-1', !isFinished, () => `${delivered()}, although it is finished`)
     demand('SHR-2', before?.member === undefined || nowMs >= before.expiresAtMs, () => {
       return `${delivered()} while ${before?.member} holds it until ${before?.expiresAtMs}`
     })
-    const least = isDeposed ? 1 : stored.deliveryCount(offset) + 1
+    const least = stored.deliveryCount(offset) + 1
     const isNext = before === undefined ? count >= least : count === before.deliveryCount + 1
     demand('SHR-3', isNext, () => `${delivered()} after ${before?.deliveryCount ?? least - 1}`)
     demand('SHR-3', count <= this.#options.attempts, () => `${delivered()}, above the limit`)
@@ -179,7 +181,7 @@ export class LockChecker {
           this.#note(share, type, offset, lock.deliveryCount)
       }
     }
-    if (!this.#isDeposed(share)) return
+    if (!this.#isFenced(share)) return
     const confirmed = () =>
       `${share.partition.topicName}: a fenced leader has stored an acknowledgement`
     void result?.then(error => this.#guarded(() => demand('SHR-5', error !== 'NONE', confirmed)))
@@ -189,19 +191,26 @@ export class LockChecker {
     return (this.#options.queue?.backoffMs ?? 0) * (1 - backoffJitter)
   }
 
-  #isDeposed({ partition }: SharePartition): boolean {
+  /** The leader epoch of `share`, and the newest that has delivered or acknowledged a record. */
+  #epochsOf({ partition }: SharePartition): { epoch: number; newestEpoch: number } {
     const { topicId, partitionIndex, leader } = partition
     const key = `${topicId}-${partitionIndex}`
     const epoch = leader?.leaderEpoch ?? -1
+    const newestEpoch = Math.max(epoch, this.#newestEpochs.get(key) ?? -1)
+    this.#newestEpochs.set(key, newestEpoch)
+    return { epoch, newestEpoch }
+  }
+
+  #isFenced(share: SharePartition): boolean {
+    const { topicId, partitionIndex } = share.partition
+    const { epoch, newestEpoch } = this.#epochsOf(share)
     // The log may be behind, if the coordinator stopped in the event in which it committed.
-    const newest = Math.max(epoch, this.#newestEpochs.get(key) ?? -1)
-    this.#newestEpochs.set(key, newest)
-    return epoch < Math.max(newest, this.#stored.of(topicId, partitionIndex).leaderEpoch)
+    return epoch < Math.max(newestEpoch, this.#stored.of(topicId, partitionIndex).leaderEpoch)
   }
 
   #note(share: SharePartition, type: LockEvent['type'], offset: number, deliveryCount: number) {
     const { topicName: topic, partitionIndex: partition } = share.partition
-    const isDeposed = this.#isDeposed(share)
+    const isFenced = type !== 'deliver' && this.#isFenced(share)
     this.events.push({
       type,
       topic,
@@ -209,7 +218,7 @@ export class LockChecker {
       offset,
       atMs: this.#nowMs(),
       deliveryCount,
-      isDeposed,
+      isFenced,
     })
   }
 

@@ -47,7 +47,7 @@ export async function prepareSharing(admin: Admin, context: ShareContext): Promi
       const key = placeKey(event)
       const isDelivery = event.type === 'deliver'
       if (isDelivery ? event.deliveryCount === share.attempts : decided.has(key)) explained.add(key)
-      if (!isDelivery || event.isDeposed) continue
+      if (!isDelivery) continue
       demand('SHR-4', i < (confirmedAt.get(key) ?? Number.POSITIVE_INFINITY), () => {
         return `${key} was delivered at ${event.atMs}, after its acknowledgement was confirmed`
       })

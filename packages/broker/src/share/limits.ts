@@ -14,6 +14,9 @@ export const maxUnfinishedRecords = 250_000
 export const smallWindow = 100
 export const shortErrorLength = 100
 
+/** How long a fetch waits for the renewal of delivery leases, even beyond its own maximum wait. */
+export const maxLeaseRenewalWaitMs = 1_000
+
 /** Total partitions in a broker's share sessions; a few hundred bytes each. */
 export const maxShareSessionPartitions = 500_000
 

@@ -8,6 +8,7 @@ import type { PartitionImage } from '../metadata/index.ts'
 import type { PartitionLookup } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ShareSession, TopicPartition } from './core/share-sessions.ts'
+import { maxLeaseRenewalWaitMs } from './limits.ts'
 import { guarded } from './share-context.ts'
 import type { DeliveredRecords, SharePartition } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
@@ -68,6 +69,11 @@ export function ledPartition(
   return image === undefined ? { error } : { error: 'NOT_LEADER_OR_FOLLOWER', leader: image }
 }
 
+interface ReadyPartition {
+  readonly partition: TopicPartition
+  readonly share: SharePartition
+}
+
 export class ShareFetch {
   readonly signal: AbortSignal
   readonly #options: ShareFetchOptions
@@ -77,6 +83,8 @@ export class ShareFetch {
   readonly #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
+  /** Set while this fetch waits for the renewal of delivery leases. */
+  #renewalDeadlineMs: number | undefined
   #isDone = false
 
   constructor(options: ShareFetchOptions) {
@@ -110,6 +118,7 @@ export class ShareFetch {
     }
     const fetched: FetchedPartition[] = []
     const ready = this.#readyPartitions(fetched)
+    if (fetched.length === 0 && this.#waitsForLeases(ready, nowMs)) return
     const { availableBytes } = memory
     const retryMs =
       availableBytes === undefined
@@ -127,13 +136,35 @@ export class ShareFetch {
   }
 
   /**
+   * Waits until all partitions that have records also have a lease. Otherwise a partition whose
+   * lease happens to be valid would go first, regardless of priorities and of the rotation.
+   */
+  #waitsForLeases(ready: readonly ReadyPartition[], nowMs: number): boolean {
+    if (this.#renewalDeadlineMs === undefined) {
+      const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
+      if (renewals.length === 0) return false
+      this.#renewalDeadlineMs = nowMs + maxLeaseRenewalWaitMs
+      const resume = guarded(this.#options.partitions.context, () => {
+        // This attempt must not wait again: the leases of many partitions could expire in turn.
+        this.#renewalDeadlineMs = nowMs
+        this.#attempt()
+        this.#renewalDeadlineMs = undefined
+      })
+      void Promise.all(renewals).then(resume)
+    }
+    if (nowMs >= this.#renewalDeadlineMs) return false
+    this.#retryAt(this.#renewalDeadlineMs, nowMs)
+    return true
+  }
+
+  /**
    * Returns the share partitions to acquire from, in order. For the other partitions, adds an error
    * to `fetched`.
    */
   #readyPartitions(fetched: FetchedPartition[]) {
     const { member, partitions, limits } = this.#options
     const { groupId } = member.session
-    const ready: { readonly partition: TopicPartition; readonly share: SharePartition }[] = []
+    const ready: ReadyPartition[] = []
     let isLoading = false
     for (const partition of member.session.partitions.values()) {
       const led = ledPartition(partition, this.#options)
@@ -170,7 +201,7 @@ export class ShareFetch {
    * fetch is woken earlier.
    */
   #acquire(
-    ready: readonly { readonly partition: TopicPartition; readonly share: SharePartition }[],
+    ready: readonly ReadyPartition[],
     availableBytes: number,
     nowMs: number,
     fetched: FetchedPartition[],

@@ -75,6 +75,7 @@ export class SharePartition {
       key: { groupId: group.id, topicId: partition.topicId, partition: partition.partitionIndex },
       leaderEpoch: leader.leaderEpoch,
       logEndOffset: () => partition.log.logEndOffset,
+      needsLease: () => leader.replicaCount > 1,
       events: this.events,
       onChange: () => this.changed(),
     })
@@ -110,6 +111,16 @@ export class SharePartition {
     return isStored && Object.values(this.#copiers).every(copier => copier.isIdle)
   }
 
+  /**
+   * Renews the lease if it has expired and there are records to deliver, and then returns the
+   * promise of `StateStore.renewLease`.
+   */
+  renewLeaseIfNeeded(nowMs: number): Promise<void> | undefined {
+    const { store } = this
+    if (store.state === undefined || store.isFailing || store.mayDeliver(nowMs)) return undefined
+    return store.state.canAcquire(this.#inputs()) ? store.renewLease() : undefined
+  }
+
   /** Undefined if there is nothing to deliver now. */
   acquire(member: string, limits: AcquireLimits): DeliveredRecords | undefined {
     const { state } = this.store
@@ -117,8 +128,12 @@ export class SharePartition {
     this.#usedMs = inputs.nowMs
     this.#isExhausted = true
     if (state === undefined) this.#reload(inputs.nowMs)
-    // While writes fail, nothing can be acknowledged, and this broker may no longer be the leader.
+    // While writes fail, nothing can be acknowledged.
     if (state === undefined || this.store.isFailing) return undefined
+    if (!this.store.mayDeliver(inputs.nowMs)) {
+      void this.renewLeaseIfNeeded(inputs.nowMs)
+      return undefined
+    }
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)

@@ -1,10 +1,12 @@
 // Loads the state of one share partition from the share coordinator and keeps it stored. One
-// request is in flight at a time, and all changes made meanwhile share the next write.
+// request is in flight at a time, and all changes made meanwhile share the next write. Each write
+// also renews the leader's lease to deliver records.
 
 import { Backoff } from '@klamm/base'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { LoadedShareState, SharePartitionKey } from '../coordinator/share/share-persister.ts'
 import { untilAborted } from '../network/until-aborted.ts'
+import { DeliveryLease, leaseWaitMs } from './core/delivery-lease.ts'
 import { type ShareEvents, SharePartitionState } from './core/share-partition-state.ts'
 import type { Moment } from './core/stored-ranges.ts'
 import type { ShareContext } from './share-context.ts'
@@ -13,6 +15,8 @@ export interface StateStoreOptions {
   readonly key: SharePartitionKey
   readonly leaderEpoch: number
   readonly logEndOffset: () => number
+  /** Whether the partition has other replicas, one of which could replace this leader. */
+  readonly needsLease: () => boolean
   readonly events: ShareEvents
   /** Called after every load and write, successful or not. */
   readonly onChange: () => void
@@ -25,6 +29,9 @@ export class StateStore {
   readonly #options: StateStoreOptions
   readonly #backoff: Backoff
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
+  #lease = new DeliveryLease()
+  /** Set while writes repeat until one of them ends within its lease. */
+  #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /** Loads and writes are numbered from 1. */
   #started = 0
@@ -66,6 +73,19 @@ export class StateStore {
     return this.#isClosed
   }
 
+  /** Whether no other leader can be using the state (SHR-6). */
+  mayDeliver(nowMs: number): boolean {
+    return this.#lease.isValid(nowMs) || !this.#options.needsLease()
+  }
+
+  /** Resolves when `mayDeliver` is true, or when a write has failed. The state must be loaded. */
+  renewLease(): Promise<void> {
+    this.#renewal ??= Promise.withResolvers()
+    const { promise } = this.#renewal
+    this.flush()
+    return promise
+  }
+
   /**
    * Loads the state or, if it is loaded, writes it even if it is unchanged, because only a write
    * detects that the group's offsets were reset. Returns the number to pass to `hasSynced`.
@@ -100,10 +120,17 @@ export class StateStore {
     this.#loaded = undefined
     this.#current?.resolve('NOT_LEADER_OR_FOLLOWER')
     this.#next?.resolve('NOT_LEADER_OR_FOLLOWER')
+    this.#endRenewal()
+  }
+
+  #endRenewal(): void {
+    this.#renewal?.resolve()
+    this.#renewal = undefined
   }
 
   #hasWork(): boolean {
     if (this.#isClosed) return false
+    if (this.#renewal !== undefined) return true
     return this.#requested > this.#completed || this.state?.hasChanges === true
   }
 
@@ -116,6 +143,7 @@ export class StateStore {
       const error = await this.#attempt(signal)
       if (this.#isClosed) break
       const delayMs = this.#settle(error)
+      if (error !== 'NONE' || this.mayDeliver(this.#context.clock.monotonicMs())) this.#endRenewal()
       this.#options.onChange()
       if (delayMs > 0) await this.#context.clock.sleep(delayMs, signal)
     }
@@ -123,18 +151,23 @@ export class StateStore {
   }
 
   async #attempt(signal: AbortSignal): Promise<ErrorName> {
-    const { key, leaderEpoch, logEndOffset, events } = this.#options
+    const { key, leaderEpoch, logEndOffset, needsLease, events } = this.#options
+    const { clock, persister } = this.#context
     try {
       if (this.#loaded === undefined) {
-        const stored = await untilAborted(this.#context.persister.load(key, leaderEpoch), signal)
+        const stored = await untilAborted(persister.load(key, leaderEpoch), signal)
+        if (stored.leaseMs > 0) await clock.sleep(leaseWaitMs(stored.leaseMs), signal)
         if (this.#isClosed) return 'NONE'
         const state = new SharePartitionState(stored.state, logEndOffset(), this.#moment(), events)
         this.#loaded = { state, stored }
+        this.#lease = new DeliveryLease()
         this.#storedStartOffset = state.startOffset
       } else {
         const { state, stored } = this.#loaded
         const written = state.takeWrite(this.#moment())
-        await untilAborted(stored.write(written), signal)
+        const leaseMs = this.#lease.writeStarted(clock.monotonicMs(), needsLease())
+        await untilAborted(stored.write(written, leaseMs), signal)
+        this.#lease.writeSucceeded(clock.monotonicMs())
         state.stored()
         this.#storedStartOffset = written.startOffset
       }

@@ -58,6 +58,8 @@ class FakePersister implements SharePersister {
   /** Requests wait for this, and fail if it gives an error. */
   gate: Promise<ErrorName> = Promise.resolve('NONE')
   writeCount = 0
+  /** The lease duration of the last write. */
+  leaseMs = 0
   readonly #epochs = new Map<string, number>()
 
   reset(topicId: string, startOffset: number): void {
@@ -70,13 +72,14 @@ class FakePersister implements SharePersister {
     const state = this.states.get(topicId)
     if (state === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'no state')
     const epoch = this.#fence(topicId)
-    const write = async (written: ShareState) => {
+    const write = async (written: ShareState, leaseMs: number) => {
       await this.#pass()
       if (this.#epochs.get(topicId) !== epoch) throw new KafkaError('FENCED_STATE_EPOCH', 'fenced')
       this.writeCount += 1
+      this.leaseMs = leaseMs
       this.states.set(topicId, written)
     }
-    return { state, write }
+    return { state, leaseMs: this.leaseMs, write }
   }
 
   #fence(topicId: string): number {
@@ -207,9 +210,10 @@ export class ShareBroker {
     )
   }
 
-  newLeaderEpoch(): void {
+  /** Only broker 1 is in the ISR. */
+  newLeaderEpoch(replicas = [1]): void {
     this.#leaderEpoch += 1
-    const image = partitionImage({ replicas: [1], isr: [1], leaderEpoch: this.#leaderEpoch })
+    const image = partitionImage({ replicas, isr: [1], leaderEpoch: this.#leaderEpoch })
     for (const partition of this.#partitions.values()) partition.lead(image, brokers)
   }
 

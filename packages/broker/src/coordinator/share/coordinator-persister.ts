@@ -53,7 +53,8 @@ export class CoordinatorPersister implements SharePersister {
     let sequence = 0
     return {
       state: { startOffset, ranges: decodeRanges(startOffset, stored.ranges) },
-      write: async state => {
+      leaseMs: stored.leaseMs,
+      write: async (state, leaseMs) => {
         sequence += 1
         await this.#run('write', groupId, {
           ...asked,
@@ -62,6 +63,7 @@ export class CoordinatorPersister implements SharePersister {
           startOffset: state.startOffset,
           finishedCount: finishedCountOf(state),
           ranges: encodeRanges(state),
+          leaseMs,
         })
       },
     }

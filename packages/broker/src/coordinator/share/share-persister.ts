@@ -13,6 +13,8 @@ export interface SharePartitionKey {
 export interface LoadedShareState {
   /** The start offset may be below the log start offset, or above the log end offset. */
   readonly state: ShareState
+  /** The lease duration that the last write stored; see `DeliveryLease`. */
+  readonly leaseMs: number
   /**
    * Replaces the whole state, and resolves when the write is committed. `state` is encoded before
    * this returns. A write never overwrites a write that was started later.
@@ -20,7 +22,7 @@ export interface LoadedShareState {
    * Rejects with KafkaError, in which case the state may or may not be stored. The caller must load
    * again after FENCED_STATE_EPOCH, and may write again after COORDINATOR_NOT_AVAILABLE.
    */
-  write(state: ShareState): Promise<void>
+  write(state: ShareState, leaseMs: number): Promise<void>
 }
 
 export interface SharePersister {

@@ -72,4 +72,6 @@ test('records have a fixed encoding', () => {
     `2711 0000${long(3)}026700`,
   ])
   expect([...stateCodec.decodeBatch(writeBatch(stored, 0))]).toEqual(records)
+  const leased = stateCodec.encode({ ...key, value: { ...value, leaseMs: 250 } })
+  expect(hex(leased.value)).toMatch(/0209010004000000fa$/)
 })

@@ -133,9 +133,13 @@ export class PartitionLeader {
     return this.#highWatermark >= this.leaderEpochStartOffset ? this.#highWatermark : undefined
   }
 
+  get replicaCount(): number {
+    return this.#isr.committed.replicas.length
+  }
+
   /** min.insync.replicas, or the number of replicas when that is smaller. */
   get effectiveMinIsr(): number {
-    return Math.min(this.#minInsyncReplicas, this.#isr.committed.replicas.length)
+    return Math.min(this.#minInsyncReplicas, this.replicaCount)
   }
 
   /** Whether the committed ISR is large enough for acks=all. */

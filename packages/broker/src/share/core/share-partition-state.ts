@@ -54,6 +54,8 @@ export function noEvents(): ShareEvents {
   }
 }
 
+const oneRecord = { maxRecords: 1, isExact: true, maxBytes: 0, atLeastOneBatch: true }
+
 export class SharePartitionState {
   readonly #ranges: RecordRanges
   readonly #events: ShareEvents
@@ -116,19 +118,16 @@ export class SharePartitionState {
     this.#hasChanges = true
   }
 
+  /** Whether `acquire` would deliver records, or skip offsets that have none. */
+  canAcquire(inputs: ShareInputs): boolean {
+    const plan = this.#plan(oneRecord, inputs)
+    return plan.recordCount > 0 || plan.skipped.length > 0 || plan.isIncomplete
+  }
+
   /** Locks records for `member`. The caller must send all of them. */
   acquire(member: string, limits: AcquireLimits, inputs: ShareInputs): Acquisition {
-    this.advance(inputs)
     const { rules, nowMs } = inputs
-    const unfinished = this.#ranges.count()
-    this.#pruneKeyHashes(unfinished)
-    const start = {
-      ranges: this.#ranges.list,
-      endOffset: this.#endOffset,
-      freeWindow: rules.maxRecordLocks - unfinished,
-      keyHashes: this.#keyHashes,
-    }
-    const plan = new AcquisitionPlan(start, limits, inputs)
+    const plan = this.#plan(limits, inputs)
     this.#ranges.append(recordRange({ first: this.#endOffset, end: plan.endOffset }, 'available'))
     this.#endOffset = plan.endOffset
     // A later leader would skip the same offsets, so finish them without waiting for the write.
@@ -300,6 +299,19 @@ export class SharePartitionState {
   #finished(span: Span): RecordRange {
     this.#hasChanges = true
     return recordRange(span, 'finished', { storage: 'changed' })
+  }
+
+  #plan(limits: AcquireLimits, inputs: ShareInputs): AcquisitionPlan {
+    this.advance(inputs)
+    const unfinished = this.#ranges.count()
+    this.#pruneKeyHashes(unfinished)
+    const start = {
+      ranges: this.#ranges.list,
+      endOffset: this.#endOffset,
+      freeWindow: inputs.rules.maxRecordLocks - unfinished,
+      keyHashes: this.#keyHashes,
+    }
+    return new AcquisitionPlan(start, limits, inputs)
   }
 
   #pruneKeyHashes(unfinished: number): void {

@@ -95,6 +95,17 @@ test('a load fences earlier loads and earlier leaders, also after a fail-over (S
   expect(c.ask('load', { leaderEpoch: 1 }).error).toBe('FENCED_LEADER_EPOCH')
 })
 
+test('every load returns the lease of the last write, also after an offset reset (SHR-6)', () => {
+  const c = initialized()
+  const { stateEpoch } = c.ask('load', { leaderEpoch: 1 })
+  c.ask('write', { stateEpoch, sequence: 1, leaseMs: 250 })
+  c.failOver()
+  const { leaseMs, epoch } = c.ask('load', { leaderEpoch: 2 })
+  expect(leaseMs).toBe(250)
+  expect(c.ask('reset', {}, epoch).error).toBe('NONE')
+  expect(c.ask('load', { leaderEpoch: 3 }).leaseMs).toBe(250)
+})
+
 test('a delayed write does not replace a later one', () => {
   const c = initialized()
   const { stateEpoch } = c.ask('load')

@@ -186,8 +186,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     if (stored?.stateEpoch !== asked.stateEpoch) return 'FENCED_STATE_EPOCH'
     // This write is a retry, or a later write has already been applied.
     if (asked.sequence <= stored.sequence) return 'NONE'
-    const { sequence, startOffset, finishedCount, ranges } = asked
-    return { ...stored, sequence, startOffset, startWallMs: -1, finishedCount, ranges }
+    const { sequence, startOffset, finishedCount, ranges, leaseMs } = asked
+    return { ...stored, sequence, startOffset, startWallMs: -1, finishedCount, ranges, leaseMs }
   }
 
   /**
@@ -197,10 +197,11 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     const isKnown = partitions.every(({ topicId }) => this.table.hasTopic(groupId, topicId))
     if (!isKnown) return 'FENCED_STATE_EPOCH'
     const records = partitions.map(asked => {
-      const { leaderEpoch } = this.table.get(groupId, asked) ?? initialState
+      const { leaderEpoch, leaseMs } = this.table.get(groupId, asked) ?? initialState
       return recordOf(groupId, asked, {
         ...initialState,
         leaderEpoch,
+        leaseMs,
         startOffset: asked.startOffset,
       })
     })

@@ -22,6 +22,7 @@ export interface StoredState {
   readonly startWallMs: number
   readonly finishedCount: number
   readonly ranges: Uint8Array
+  readonly leaseMs: number
 }
 
 export interface PartitionState extends PartitionId, StoredState {}
@@ -35,6 +36,7 @@ export const initialState: StoredState = {
   startWallMs: -1,
   finishedCount: 0,
   ranges: new Uint8Array(0),
+  leaseMs: 0,
 }
 
 /**

@@ -1,0 +1,46 @@
+// The period in which a partition leader may deliver the records of a share partition (SHR-6).
+// Deliveries are not stored, so without a lease a leader that does not know that it was replaced
+// could deliver records that the new leader has finished (decision 52).
+//
+// Each write of the state stores a lease duration. The share coordinator accepts the write only
+// before a new leader has loaded the state, and the new leader waits for the stored duration. The
+// old leader counts the duration from the start of its write, so its lease ends first.
+
+/** A longer lease delays each leader change. It must outlast a write, so slow writes extend it. */
+const durationLimitsMs = { min: 250, max: 16_000 }
+
+/** The new leader waits longer than the lease, in case the hosts' clocks run at different rates. */
+const clockRateMargin = 1.05
+
+/** How long a leader must wait after it has loaded a state that was stored with `leaseMs`. */
+export function leaseWaitMs(leaseMs: number): number {
+  return Math.ceil(leaseMs * clockRateMargin)
+}
+
+/** Times are monotonic. Only one write may be in flight at a time. */
+export class DeliveryLease {
+  #durationMs = durationLimitsMs.min
+  #endMs = Number.NEGATIVE_INFINITY
+  #write = { startMs: 0, leaseMs: 0 }
+
+  isValid(nowMs: number): boolean {
+    return nowMs < this.#endMs
+  }
+
+  /** Returns the lease duration to store with the write, which is 0 unless `isNeeded`. */
+  writeStarted(nowMs: number, isNeeded: boolean): number {
+    const leaseMs = isNeeded ? this.#durationMs : 0
+    this.#write = { startMs: nowMs, leaseMs }
+    // The write may replace a longer stored duration, even if its response is lost.
+    this.#endMs = Math.min(this.#endMs, nowMs + leaseMs)
+    return leaseMs
+  }
+
+  writeSucceeded(nowMs: number): void {
+    const { startMs, leaseMs } = this.#write
+    this.#endMs = startMs + leaseMs
+    // One slow write, such as during a coordinator change, only doubles the duration.
+    const wantedMs = Math.min(4 * Math.ceil(nowMs - startMs), 2 * this.#durationMs)
+    this.#durationMs = Math.min(Math.max(wantedMs, durationLimitsMs.min), durationLimitsMs.max)
+  }
+}
