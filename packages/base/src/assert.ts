@@ -7,7 +7,8 @@ export class InvariantError extends Error {
 }
 
 /**
- * Throws unless `condition` holds. `invariant` describes it; `detail` is called only on failure.
+ * Throws unless `condition` holds. `invariant` describes the condition; `detail` is called only on
+ * failure.
  */
 export function assert(
   condition: boolean,

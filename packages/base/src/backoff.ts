@@ -21,7 +21,7 @@ export interface BackoffOptions {
 export function backoffMs(options: BackoffOptions, failures: number, random: Random): number {
   assert(failures >= 1, 'the failure count must be at least 1')
   const { initialMs, maxMs, multiplier = 2, jitter = 0.2 } = options
-  // Bound the exponent so that many failures cannot produce Infinity times zero.
+  // Cap the exponent: a large one would overflow to Infinity, and 0 * Infinity is NaN.
   const plainMs = Math.min(maxMs, initialMs * multiplier ** Math.min(failures - 1, 64))
   const factor = 1 - jitter + 2 * jitter * random.float()
   return Math.min(maxMs, plainMs * factor)

@@ -5,7 +5,7 @@ import { assert } from './assert.ts'
 
 /** A pending `acquire`. */
 export interface BudgetWaiter {
-  /** Leaves the wait queue. Does nothing if the bytes were already granted. */
+  /** Cancels the pending `acquire`. Does nothing if the bytes were already granted. */
   cancel(): void
 }
 
@@ -82,8 +82,8 @@ export class ByteBudget {
   }
 
   /**
-   * Grants bytes to waiters. A callback may release or acquire; the loop handles that without
-   * recursion.
+   * Grants bytes to waiters. A waiter's callback may call `release` or `acquire`; the loop handles
+   * that without recursion.
    */
   #grant(): void {
     if (this.#isGranting) return

@@ -33,7 +33,7 @@ export function legacyMurmur2(bytes: Uint8Array): number {
     block = (block ^ (block >>> 24)) * multiplier
     hash = (hash * multiplier) ^ block
   }
-  // The product stays a double here and loses its low bits.
+  // As in KafkaJS, the product is not truncated to 32 bits, so as a double it loses its low bits.
   let mixed = hash
   if (length > tailAt) mixed = (hash ^ int32At(bytes, tailAt)) * multiplier
   mixed = (mixed ^ (mixed >>> 13)) * multiplier

@@ -1,5 +1,6 @@
 // Injectable randomness. A seeded generator gives the same numbers for the same seed, and each
-// named sub-stream is independent: removing one consumer does not change the numbers of another.
+// named sub-stream is independent: removing the code that uses one stream does not affect the
+// others.
 
 export interface Random {
   /** An integer in [0, 2^32). */

@@ -1,5 +1,5 @@
-// A running hash of a run's events: two runs with the same seed must end with the same hash. Uses
-// two 32-bit FNV-1a-style lanes. Not cryptographically secure.
+// A running hash of a simulation's events: two runs with the same seed must end with the same hash.
+// Uses two 32-bit FNV-1a-style lanes. Not cryptographically secure.
 
 /**
  * Order matters. Inputs are not delimited, so mix in a length or tag where they could be ambiguous.

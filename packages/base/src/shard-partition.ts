@@ -1,4 +1,5 @@
-// Maps a key to its shard. Clients and tools compute this too, so it must match Kafka exactly.
+// Maps a group id or transactional id to its partition of an internal topic. Clients and tools
+// compute this too, so it must match Kafka exactly.
 
 import { assert } from './assert.ts'
 

@@ -1,4 +1,4 @@
-// Aligned columns of text: `describe` output, script tests, the command line.
+// Formats text in aligned columns, for `describe` output, script tests and the command line.
 
 export type Cell = string | number | boolean | undefined
 

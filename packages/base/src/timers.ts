@@ -1,5 +1,5 @@
-// Passive timers: a state machine stores its deadlines here, reports the next one to its driver,
-// and polls for expired ones. No callbacks are scheduled.
+// Passive timers: a state machine stores its deadlines here, reports the next one to the code that
+// runs it, and polls for expired ones. No callbacks are scheduled.
 
 import { Heap } from './heap.ts'
 

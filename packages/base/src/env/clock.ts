@@ -1,5 +1,5 @@
-// The time source for drivers: a monotonic clock for all timeouts, a wall clock for timestamps
-// only, and timers. The simulator replaces all three with virtual time.
+// The time source for code that performs I/O: a monotonic clock for all timeouts, a wall clock for
+// timestamps only, and timers. The simulator replaces all three with virtual time.
 
 /** A timer that has been set. */
 export interface Timer {

@@ -1,5 +1,5 @@
-// All of a driver's external dependencies in one object. The core accesses clocks, sockets, disks
-// and randomness only through it, so a whole cluster can run in a simulator.
+// All external dependencies in one object. Broker code accesses clocks, sockets, disks and
+// randomness only through this object, so a whole cluster can run in a simulator.
 
 import type { Random } from '../random.ts'
 import type { Clock } from './clock.ts'

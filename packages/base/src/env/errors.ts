@@ -1,4 +1,5 @@
-// Errors from the environment. Drivers decide by their class whether to retry.
+// Errors from the network, disks, timeouts and configuration. Callers use an error's class to
+// decide whether to retry.
 
 export type NetworkErrorCode =
   | 'addressInUse'
@@ -10,7 +11,7 @@ export type NetworkErrorCode =
   /** TLS failed: a certificate is not trusted, or one side does not use TLS. */
   | 'tls'
 
-/** A connection failed or was lost. This is expected, and the driver that owns it retries. */
+/** A connection failed or was lost. This is expected, and the connection's owner retries. */
 export class NetworkError extends Error {
   override readonly name = 'NetworkError'
   readonly code: NetworkErrorCode

@@ -1,4 +1,5 @@
-// The Env interfaces and utilities for asynchronous drivers. Performs no I/O.
+// The Env interfaces (clock, network, storage, logging) and utilities for asynchronous code.
+// Performs no I/O.
 
 export { hostProblem } from '../host.ts'
 export { addressText } from './address.ts'

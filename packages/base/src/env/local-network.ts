@@ -1,5 +1,5 @@
-// An in-memory Network within one event loop, for brokers and clients that run inline. As with a
-// socket, bytes are copied and delivered in a later event loop iteration, never synchronously.
+// An in-memory Network for brokers and clients that run in the same thread. As with a socket, bytes
+// are copied and delivered in a later event loop iteration, never synchronously.
 
 import { addressText } from './address.ts'
 import type { Clock } from './clock.ts'
@@ -9,7 +9,9 @@ import type { Address, ByteStream, Listener, Network } from './network.ts'
 
 type OnStream = (stream: ByteStream) => void
 
-/** Reaches only its own listeners. Accepts any kind of address; TCP ports are virtual. */
+/**
+ * Connects only to listeners of this instance. Accepts any kind of address; TCP ports are virtual.
+ */
 export class LocalNetwork implements Network {
   readonly #clock: Clock
   readonly #listening = new Map<string, OnStream>()

@@ -42,7 +42,8 @@ export class LocalStream implements ByteStream {
   }
 
   /**
-   * Creates a connection. The remote address of `near` is `address`; that of `far` is `connector`.
+   * Creates both ends of a connection. `near` reports `address` as its remote address, and `far`
+   * reports `connector`.
    */
   static pair(
     clock: Clock,
@@ -123,8 +124,8 @@ export class LocalStream implements ByteStream {
   }
 
   /**
-   * Delivers the queued chunks. New ones wait for the next iteration, so other streams do not
-   * starve.
+   * Delivers the queued chunks. Chunks that arrive meanwhile wait for the next event loop
+   * iteration, so other streams do not starve.
    */
   #turn(): void {
     const handlers = this.#handlers

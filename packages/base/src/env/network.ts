@@ -12,11 +12,12 @@ export type Address =
 
 /** A stream's callbacks. All are called from the event loop, never re-entrantly. */
 export interface StreamHandlers {
-  /** Bytes in order. The chunk belongs to the receiver; it is never reused by the stream. */
+  /** Receives the next bytes. The receiver owns the chunk; the stream never reuses it. */
   onData(chunk: Uint8Array): void
   /**
-   * Offers a non-empty buffer for the next bytes. A stream that supports it reads directly into the
-   * buffer and passes the filled prefix to `onData`. If undefined, the stream allocates its own.
+   * Lets the receiver supply a non-empty buffer for the next bytes. A stream that supports this
+   * reads directly into the buffer and passes the filled prefix to `onData`. If the result is
+   * undefined, the stream allocates its own buffer.
    */
   room?(): Uint8Array | undefined
   /** The write queue has fallen below the low-water mark after `write` returned false. */

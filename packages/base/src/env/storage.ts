@@ -1,5 +1,6 @@
-// The storage interface: small, ordered key-value environments with atomic commits, implemented by
-// LMDB and the simulated disk. A visible write is not necessarily durable; see `commit`.
+// The storage interface: small, ordered key-value stores ("environments", as in LMDB) with atomic
+// commits, implemented by LMDB and the simulated disk. A visible write is not necessarily durable;
+// see `commit`.
 
 /**
  * One write of a commit. `value: null` deletes the key. A value given in parts is stored as their
@@ -19,11 +20,14 @@ export interface EnvironmentOptions {
    * pages densely.
    */
   readonly appendOnly?: boolean
-  /** The caller can rebuild the data, so a file that may be truncated counts as corrupt. */
+  /**
+   * Set if the caller can rebuild the data. A file that might have been truncated is then reported
+   * as corrupt.
+   */
   readonly isDerived?: boolean
 }
 
-/** One ordered key-value environment. */
+/** One ordered key-value store, called an environment as in LMDB. */
 export interface Environment {
   readonly name: string
   /**
@@ -52,9 +56,9 @@ export interface Environment {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void
   /**
-   * Reserves about `bytes` of space that stays writable on a full disk, and is reusable as data is
-   * deleted. For small, essential data. Does nothing if the space is not available now. No commit
-   * may be in flight.
+   * Reserves about `bytes` of disk space, so that small, essential data can still be written when
+   * the disk is full. The space becomes reusable as data is deleted. Does nothing if the space is
+   * not available now. Must not be called while a commit is in flight.
    */
   reserve(bytes: number): void
   /** Makes everything committed so far durable, also when the engine does not flush each commit. */
@@ -73,7 +77,7 @@ export type Durability =
    * plus a prefix of the later commits, with environments ordered by name.
    */
   | 'os'
-  /** Survives nothing: kept in memory, or in temporary files. */
+  /** No durability: the data is kept in memory or in temporary files. */
   | 'memory'
 
 /** Whether a commit to an environment with these options is flushed before it resolves. */
@@ -86,7 +90,7 @@ export interface StorageEngine {
   readonly durability: Durability
   /** Names of the environments that exist, sorted. */
   list(): readonly string[]
-  /** Opens or creates. Names are `[a-z0-9-]{1,64}`. */
+  /** Opens an environment, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */
   open(name: string, options?: EnvironmentOptions): Environment
   /** Deletes a closed environment and frees its space. */
   drop(name: string): Promise<void>

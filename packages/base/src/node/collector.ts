@@ -19,8 +19,9 @@ const growthPercent = 200
 const largestBlockBytes = 31 * 1024 * 1024
 
 /**
- * V8 collects the young generation when twice this much memory was allocated for buffers. A small
- * value lets new records reuse the memory of old ones, long before the trim threshold is reached.
+ * The size in MB that controls young-generation collections: V8 runs one after twice this much
+ * memory was allocated for buffers. A small value lets new records reuse the memory of old ones,
+ * long before glibc would return that memory to the OS.
  */
 const youngMb = { usual: 32, ours: 4 }
 
@@ -46,8 +47,8 @@ export function collectByAllMemory(): void {
 }
 
 /**
- * How long collection is deferred. Nearly everything allocated during startup lives as long as the
- * broker. After that, traffic produces hundreds of MB of garbage per second.
+ * How long garbage collection is deferred at startup. Nearly everything allocated during startup
+ * lives as long as the broker. After that, traffic produces hundreds of MB of garbage per second.
  */
 const startMs = 2_000
 /**

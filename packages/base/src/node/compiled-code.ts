@@ -34,8 +34,8 @@ interface Compiled {
 
 interface CodeCache {
   /**
-   * The number of runs that added to the cache, not counting short runs, which may have failed
-   * early.
+   * The number of program runs that added to the cache. Short runs are not counted, because they
+   * may have failed early.
    */
   readonly wholeRuns: number
   readonly flags: number
@@ -56,8 +56,8 @@ const [head, foot] = ['(function(exports,require,module,__filename,__dirname){',
 const readBufferBytes = 2 * 1024 * 1024
 
 /**
- * The number of runs that add to the cache. One is not enough, because a broker does not run the
- * controller and leader code in every run.
+ * The number of program runs that add code to the cache. One is not enough, because a broker does
+ * not execute the controller and leader code in every run.
  */
 export const learningRuns = 5
 
@@ -76,7 +76,7 @@ export function start(path: string): void {
   }
   const files = new CompiledFiles(cachePathFor(path))
   const keepEarly = (): void => files.keep(false)
-  // Save once, and not at exit: V8 eventually discards the bytecode of unused functions.
+  // Save once, after a delay: by exit, V8 may have discarded the bytecode of unused functions.
   const timer = setTimeout(() => {
     process.off('exit', keepEarly)
     files.keep(true)
@@ -207,8 +207,8 @@ export class CompiledFiles {
 }
 
 /**
- * Whether to keep the cache that another process wrote (`theirs`). Among programs started together,
- * the largest cache wins.
+ * Whether to keep the cache that another process wrote (`theirs`) instead of overwriting it. If
+ * several processes start at the same time, the largest cache is kept.
  */
 function hasMore(theirs: CodeCache | undefined, ours: CodeCache): boolean {
   if (theirs?.flags !== ours.flags || theirs.wholeRuns < ours.wholeRuns) return false

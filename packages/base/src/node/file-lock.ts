@@ -14,7 +14,7 @@ import { systemCode } from './socket-errors.ts'
 const fileName = '.klamm.lock'
 
 interface Addon {
-  /** A length of 0 covers the whole file. Throws EAGAIN if another holder conflicts. */
+  /** A length of 0 locks the whole file. Throws EAGAIN if a conflicting lock is held. */
   tryLock(descriptor: number, offset: number, length: number, isExclusive: boolean): void
   unlock(descriptor: number, offset: number, length: number): void
 }
@@ -40,7 +40,7 @@ function tryLock(file: string, isExclusive: boolean): Disposable | undefined {
     const descriptor = openSync(file, isExclusive ? constants.O_RDWR | constants.O_CREAT : 'r')
     stack.defer(() => closeSync(descriptor))
     addon.tryLock(descriptor, 0, 0, isExclusive)
-    // Closing is not enough: a child process that is being spawned shares the descriptor.
+    // Unlock explicitly, not just by closing: a child process being spawned shares the descriptor.
     stack.defer(() => addon.unlock(descriptor, 0, 0))
     return stack.move()
   } catch (error) {
@@ -56,8 +56,8 @@ function tryLock(file: string, isExclusive: boolean): Disposable | undefined {
 }
 
 /**
- * Loads the binary by its path. The package's own loader finds none on Alpine, although the Linux
- * binary uses only functions that musl has too.
+ * Loads the native addon by its path. The package's own loader finds no binary on Alpine, although
+ * the Linux binary uses only functions that musl also provides.
  */
 function loadAddon(): Addon {
   const load = createRequire(import.meta.url)

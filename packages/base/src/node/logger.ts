@@ -32,7 +32,7 @@ export interface ApplicationLogger {
  * The log destination when Klamm is a library, because standard output belongs to the application.
  */
 export const standardError: LogDestination = {
-  // Unlike the stream, the console ignores a closed pipe.
+  // Unlike `process.stderr`, the console ignores a closed pipe.
   write: line => console.error('%s', line.trimEnd()),
 }
 

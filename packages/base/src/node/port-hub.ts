@@ -32,7 +32,7 @@ export class PortHub {
 
   /**
    * Returns a control port to pass to a `PortNetwork` in any thread. Attaching the same name again
-   * (for a restarted broker) closes the previous port.
+   * (for a restarted broker) closes that name's previous port.
    */
   attach(name: string): MessagePort {
     const { port1: control, port2: theirs } = new MessageChannel()

@@ -42,7 +42,7 @@ export class PortNetwork implements Network, AsyncDisposable {
     const text = addressText(address)
     const refusal = new NetworkError('addressInUse', `address ${text} is already in use`)
     if (this.#listening.has(brokerId)) throw refusal
-    // Register first: the hub's response may arrive together with the first connection.
+    // Store `onStream` first: the hub's response may arrive together with the first connection.
     this.#listening.set(brokerId, onStream)
     try {
       await this.#request('listen', brokerId, refusal)

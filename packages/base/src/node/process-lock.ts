@@ -24,8 +24,8 @@ export async function lockDirectory(directory: string): Promise<ProcessLock> {
   mkdirSync(directory, { recursive: true })
   const inUse = (): StorageError => new StorageError('inUse', `another process uses ${directory}`)
   await using stack = new AsyncDisposableStack()
-  // Take the socket first, so that no lock file is created in a directory that another process has
-  // locked with the socket alone.
+  // Acquire the socket lock first, so that no lock file is created in a directory that another
+  // process has locked with the socket alone.
   const path = lockPath(directory)
   const server = (await tryLock(path)) ?? (await tryStale(path))
   if (server === undefined) throw inUse()

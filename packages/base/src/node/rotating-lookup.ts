@@ -10,7 +10,10 @@ type Resolve = (
   done: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
 ) => void
 
-/** For `net.connect`, which tries the addresses in order, so an unreachable one costs little. */
+/**
+ * Creates a lookup function for `net.connect`. That tries the addresses in order, so an unreachable
+ * address costs little.
+ */
 export function rotatingLookup(resolve: Resolve = lookup): LookupFunction {
   const turns = new Map<string, number>()
   return (name, options, done) => {

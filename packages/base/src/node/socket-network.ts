@@ -186,7 +186,7 @@ function connectOptions(address: Address, lookup: LookupFunction): NetConnectOpt
     case 'peer':
       throw new NetworkError(
         'unreachable',
-        `cannot connect to ${addressText(address)} with a socket`,
+        `cannot connect to ${addressText(address)}: only TCP and Unix addresses are supported`,
       )
   }
 }
@@ -207,7 +207,10 @@ function listenOnce(
 ): Promise<Listener> {
   const { promise, resolve, reject } = Promise.withResolvers<Listener>()
   if (address.kind === 'peer') {
-    throw new NetworkError('unreachable', `cannot listen on ${addressText(address)} with a socket`)
+    throw new NetworkError(
+      'unreachable',
+      `cannot listen on ${addressText(address)}: only TCP and Unix addresses are supported`,
+    )
   }
   const options = { noDelay: true, keepAlive: true, highWaterMark: acceptedMarkBytes }
   const server =

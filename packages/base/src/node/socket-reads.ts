@@ -12,8 +12,8 @@ import type { StreamHandlers } from '../env/index.ts'
  */
 const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 /**
- * A small buffer for the read after a direct read: the receiver will likely offer its own buffer
- * again once it sees the next header.
+ * The small buffer used after a read that went directly into the receiver's buffer. The receiver
+ * will likely offer its own buffer again once it sees the next message header.
  */
 const peekBuffer = sharedBuffer.subarray(0, 1024)
 
@@ -80,7 +80,7 @@ export class SocketReads {
   }
 
   #nextBuffer(): Uint8Array {
-    // While a chunk is held, the receiver would offer the same memory that the chunk occupies.
+    // Skip the receiver's buffer while a chunk is held back: the chunk still occupies that memory.
     const place = this.#held === undefined ? this.receiver?.room?.() : undefined
     return place ?? (this.#wasDirectRead ? peekBuffer : sharedBuffer)
   }

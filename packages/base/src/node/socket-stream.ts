@@ -52,8 +52,8 @@ export class SocketStream implements ByteStream {
     socket.on('error', (error: Error) => {
       this.#error ??= networkError(error, `connection with ${remoteAddress}`, 'closed')
     })
-    // Node closes the socket once queued data is written, but with TLS it may wait forever if the
-    // peer has disconnected. The peer would not read the remaining data anyway.
+    // When the peer ends the connection, Node closes the socket once queued data is written, but
+    // with TLS it may wait forever. A disconnected peer would not read that data anyway.
     if ('encrypted' in socket) socket.on('end', () => socket.destroy())
     socket.on('close', () => {
       clearTimeout(this.#linger)
@@ -122,7 +122,7 @@ export class SocketStream implements ByteStream {
     if (this.#socket.destroyed) return
     this.#isEnding = true
     this.#error ??= error
-    // The caller's error is not passed on, because it is not a socket error.
+    // Do not pass the caller's error to the socket, because it is not a socket error.
     this.#socket.destroy()
   }
 

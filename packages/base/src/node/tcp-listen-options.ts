@@ -5,8 +5,9 @@ import { nodeModule } from './node-module.ts'
 import { systemCode } from './socket-errors.ts'
 
 /**
- * May already bind the port, so pass the result to `listen` immediately; `listen` reports all
- * errors. The port is not shared with other `node:cluster` workers.
+ * Returns the options for `listen`. This call may already bind the port, so pass the result to
+ * `listen` immediately; `listen` reports all errors. The port is not shared with other
+ * `node:cluster` workers.
  */
 export function tcpListenOptions(host: string, port: number): ListenOptions {
   const net = nodeModule('net')

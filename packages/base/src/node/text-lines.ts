@@ -10,11 +10,14 @@ export interface LineOptions {
   readonly name: string
   /** Maximum line length, excluding the line ending. Called for each line, so it may change. */
   readonly maxBytes: () => number
-  /** The input is not text: only LF is removed, and its first bytes have no special meaning. */
+  /**
+   * Treats the input as binary: only LF ends a line, and no byte order mark or encoding is
+   * detected.
+   */
   readonly isBinary?: boolean | undefined
 }
 
-/** The line after the last one returned is longer than `maxBytes`. */
+/** Thrown when the next line of the input is longer than `maxBytes`. */
 export class LineTooLongError extends Error {
   override readonly name = 'LineTooLongError'
 }
@@ -61,7 +64,7 @@ class Splitter {
     if (start === chunk.length) return
     this.#parts.push(chunk.subarray(start))
     this.#partBytes += chunk.length - start
-    // One more byte may be the CR of a CRLF.
+    // Allow one extra byte, which may be the CR of a CRLF.
     if (this.#partBytes > this.#options.maxBytes() + 1) throw this.#tooLong()
   }
 

@@ -7,9 +7,9 @@ export interface TrackedTask {
   /** Runs `work` as this task, without affecting the context of the caller. */
   run<T>(work: () => Promise<T>): Promise<T>
   /**
-   * Makes the rest of the running async function part of this task, and detaches timers and
-   * promises that the task created earlier. Costs about as much as two awaits. Before Node.js 24,
-   * `callee` is required: a function that the async function called directly and that is still
+   * Makes the rest of the running async function part of this task. Timers and promises that the
+   * task created earlier no longer belong to it. Costs about as much as two awaits. Before Node.js
+   * 24, `callee` is required: a function that the async function called directly and that is still
    * running.
    */
   enter(callee?: () => unknown): void
@@ -27,7 +27,7 @@ interface Mark {
   isLive: boolean
 }
 
-/** Tasks can nest, so an async context holds one mark for each enclosing task. */
+/** Identifies the running tasks. Tasks can nest, so there is one mark per enclosing task. */
 type Marks = AsyncLocalStorage<readonly Mark[]>
 
 /** Before Node.js 24, AsyncLocalStorage turns on hooks that slow every promise of the process. */

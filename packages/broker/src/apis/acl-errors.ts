@@ -4,7 +4,8 @@ import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { Access } from '../security/authorization/access.ts'
 
 /**
- * Throws SECURITY_DISABLED, as Kafka does: unenforced ACLs would give a false sense of security.
+ * Throws SECURITY_DISABLED if there is no authorizer, as Kafka does: unenforced ACLs would give a
+ * false sense of security.
  */
 export function mustBeEnforced({ isEnforced }: Access): void {
   if (isEnforced) return

@@ -99,7 +99,7 @@ function refused(
   return { throttleTimeMs: 0, groups }
 }
 
-/** ShareGroupDescribe has the same response for a failure. */
+/** Describes a group that could not be looked up. Also used by ShareGroupDescribe. */
 export function failedGroup(groupId: string, errorCode: number, message?: string) {
   return {
     errorCode,

@@ -67,7 +67,7 @@ export const consumerGroupHeartbeat = handler({
   refuse: (_request, errorCode) => refusedHeartbeat(errorCode),
 })
 
-/** ShareGroupHeartbeat has the same response. */
+/** Builds the response. Also used by ShareGroupHeartbeat, whose response has the same fields. */
 export function heartbeatResponse(reply: ConsumerHeartbeatReply): ConsumerGroupHeartbeatResponse {
   return {
     throttleTimeMs: 0,

@@ -19,10 +19,10 @@ import type { BrokerServices } from './services.ts'
 type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced'>
 type Answer = DeleteRecordsResponse['topics'][number]['partitions'][number]
 
-/** A response under construction. */
+/** One partition's part of the response, while it is being built. */
 type Draft = { -readonly [K in keyof Answer]: Answer[K] }
 
-/** An OFFSET_OUT_OF_RANGE result, and the leader state under which it was determined. */
+/** An OFFSET_OUT_OF_RANGE result, and the partition's leader state at the time of the check. */
 interface Missing {
   readonly draft: Draft
   readonly partition: Partition

@@ -1,5 +1,6 @@
-// DescribeSchedule (10000, Klamm only): the jobs that wait in a schedule topic, for queues and the
-// command line. The partition's leader responds, with its state at the log end.
+// DescribeSchedule (10000, Klamm only): lists the delayed jobs that wait in a schedule topic. Sent
+// by the queue client and the CLI. The partition's leader responds with its state as of the log
+// end.
 
 import {
   DescribeSchedule,
@@ -25,7 +26,7 @@ type Query = ItemOf<DescribeScheduleRequest['partitions']>
 type Described = ItemOf<DescribeScheduleResponse['partitions']>
 type ListName = keyof typeof scheduleLists
 
-/** The limits of one request, over all its partitions. */
+/** The limits for one request, summed over all its partitions. */
 const limits = { entries: 1_000, readBytes: 64 * 1024 * 1024, recordBytes: 4 * 1024 * 1024 }
 const noPosition = { dueMs: -1, offset: -1 }
 
@@ -61,7 +62,7 @@ export const describeSchedule = handler({
       if (partition.leader === undefined) return refused(query, 'NOT_LEADER_OR_FOLLOWER')
       const replica = schedules.replicaOf(partition)
       if (replica === undefined) {
-        return refused(query, 'INVALID_REQUEST', `topic ${topic} has no klamm.schedule.target`)
+        return refused(query, 'INVALID_REQUEST', `klamm.schedule.target is not set on ${topic}`)
       }
       const described = replica.read(context => describeIndex(context, query, list, budget))
       return described ?? refused(query, 'LEADER_NOT_AVAILABLE', indexIsBehind)

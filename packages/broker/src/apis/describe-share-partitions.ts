@@ -35,7 +35,7 @@ export const describeSharePartitions: Handler<ShareNeeds, typeof DescribeSharePa
       if (count > maxDescribedSharePartitions) {
         throw new KafkaError(
           'INVALID_REQUEST',
-          `cannot describe ${count} partitions in one request`,
+          `a request must have at most ${maxDescribedSharePartitions} partitions, got ${count}`,
         )
       }
       const mayRead = (topicName: string) => access.may('describe', 'topic', topicName)

@@ -78,7 +78,10 @@ function namesFrom(
   return cursor === null ? names : names.filter(name => name >= cursor.topicName)
 }
 
-/** The client's limit capped by the broker's; at least 1, so that pagination makes progress. */
+/**
+ * The maximum number of partitions per page: the lower of the client's and the broker's limit, but
+ * at least 1, so that pagination makes progress.
+ */
 function limitOf(needs: Needs, { responsePartitionLimit }: DescribeTopicPartitionsRequest): number {
   const layers = brokerLayers(needs.metadata.image, needs.brokerId, needs.staticConfigs)
   const own = numberOf(brokerValue('max.request.partition.size.limit', layers) ?? '2000')

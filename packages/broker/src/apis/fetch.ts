@@ -57,7 +57,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
   async handle(needs: Needs, context, request) {
     const { clock, metadata, fetchSessions, parkedFetches } = needs
     const follower = followerOf(request, context)
-    // An empty fetch from a follower completes its parked fetch immediately.
+    // An empty fetch from a follower makes that follower's waiting fetch return immediately.
     if (follower !== undefined && isEmpty(request)) parkedFetches.release(follower.replicaId)
     const usesTopicIds = context.apiVersion >= 13
     const session = fetchSessions.begin(
@@ -284,7 +284,7 @@ function partitionResponse(
         : { epoch: divergingEpoch.leaderEpoch, endOffset: divergingEpoch.endOffset },
     currentLeader: leaderHint(isElsewhere ? located.image : undefined),
     snapshotId: noSnapshot,
-    // Some clients would filter by this list even under read_uncommitted.
+    // Null under read_uncommitted, because some clients would still filter records by this list.
     abortedTransactions: request.isolationLevel === 1 ? data.abortedTransactions : null,
     preferredReadReplica: data.preferredReadReplica,
     records: data.chunks,

@@ -35,8 +35,8 @@ const topics = new Map([
 ])
 
 /**
- * The feature that each coordinator needs, with an error message. Clients display the message; the
- * error code alone would not explain the problem.
+ * The feature that each coordinator type requires, and the error message if it is disabled. Clients
+ * display the message; the error code alone would not explain the problem.
  */
 const features = new Map([
   [transactionsTopic, { isEnabled: transactionsEnabled, message: transactionsDisabledMessage }],

@@ -77,7 +77,7 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     return responseFor(request, question => {
       const found = present(answers.get(question), 'every partition must have a result')
       if (found.error !== 'OFFSET_NOT_AVAILABLE') return found
-      // Makes the client refresh its metadata instead of retrying on this broker.
+      // This error makes the client refresh its metadata instead of retrying on this broker.
       if (isInDoubt) return failed('NOT_LEADER_OR_FOLLOWER')
       return apiVersion < 5 ? failed('LEADER_NOT_AVAILABLE') : found
     })
@@ -86,7 +86,10 @@ export const listOffsets: Handler<Needs, typeof ListOffsets> = handler({
     responseFor(request, () => ({ ...failed('UNKNOWN_SERVER_ERROR'), errorCode })),
 })
 
-/** `mayLag`: another broker may have become leader and have a longer log. */
+/**
+ * Finds the requested offset. `mayLag` is true if another broker may have become leader and may
+ * have a longer log.
+ */
 function find(
   partition: Partition,
   question: OffsetQuery,

@@ -15,10 +15,10 @@ import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'transactions' | 'clock'>
 
-/** Kafka has two more states, which are never stored. */
+/** The valid state filters, including two of Kafka's states that are never stored. */
 const stateNames: ReadonlySet<string> = new Set([...transactionStates, 'Dead', 'PrepareEpochFence'])
 
-/** Matching yields to the event loop after this much work, which takes a few ms at worst. */
+/** Pattern matching yields to the event loop after this many steps, a few ms at worst. */
 const maxMatchStepsPerTurn = 200_000
 
 export const listTransactions = handler({

@@ -110,7 +110,7 @@ function requestedTopics(
   known: readonly (OffsetFetchTopic | undefined)[],
   reply: OffsetFetchReply,
 ): readonly TopicResponse[] {
-  // The reply contains the known topics, in request order.
+  // The coordinator's reply contains only the known topics, in request order.
   const found = reply.topics[Symbol.iterator]()
   return asked.map((topic, i) => {
     if (known[i] === undefined) return failedTopic(topic, errorCodes.UNKNOWN_TOPIC_ID)

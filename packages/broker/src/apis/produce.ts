@@ -27,7 +27,7 @@ type Needs = Pick<
 >
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
 
-/** A response under construction. */
+/** One partition's part of the response, while it is being built. */
 type Draft = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] }
 
 export const produce: Handler<Needs, typeof Produce> = handler({
@@ -58,7 +58,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
         const draft = newDraft(index)
         const chunk = records?.[0]
         if (context.listener === 'client' && isInternalTopic(located.topic?.name ?? '')) {
-          // A record that the coordinator cannot parse would stop every leader of the partition.
+          // An unparsable record would stop each broker that becomes leader of the partition.
           fail(draft, 'INVALID_TOPIC_EXCEPTION', 'clients cannot produce to an internal topic')
         } else if (!isFirst(apiVersion >= 13 ? topicId : name, index)) {
           fail(draft, 'INVALID_REQUEST', 'duplicate partition in request')

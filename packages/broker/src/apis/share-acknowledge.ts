@@ -1,5 +1,5 @@
 // ShareAcknowledge (79): a member of a share group accepts, releases or rejects records that it has
-// acquired, or closes its share session (KIP-932). The response leaves once the result is stored.
+// acquired, or closes its share session (KIP-932). The response is sent once the result is stored.
 //
 // v2 lock renewal (KIP-1222).
 

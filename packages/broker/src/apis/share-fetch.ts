@@ -1,5 +1,5 @@
 // ShareFetch (78): a member of a share group acknowledges records and acquires new ones (KIP-932).
-// The response leaves as soon as there is a record: `minBytes` and `batchSize` have no effect.
+// It responds as soon as a record is available: `minBytes` and `batchSize` have no effect.
 //
 // v2 exact record limits (KIP-1206) and lock renewal (KIP-1222).
 
@@ -18,7 +18,10 @@ type Needs = ShareNeeds & Pick<BrokerServices, 'clock' | 'maxFetchBytes' | 'resp
 
 const longestWaitMs = 5 * 60_000
 
-/** The maximum wait for a rejected request, and for a large request, which holds scarce memory. */
+/**
+ * The maximum wait, in ms, before responding to a rejected request, or to a large request, which
+ * holds scarce memory while it waits.
+ */
 const shortWaitMs = 500
 
 export const shareFetch: Handler<Needs, typeof ShareFetch> = handler({
@@ -42,7 +45,7 @@ export const shareFetch: Handler<Needs, typeof ShareFetch> = handler({
     const asked = shareRequestOf(needs, context, request)
     const result = await shares.handle({ ...asked, fetch: { forgotten, limits, memory } })
     if ('error' in result) {
-      // Clients retry this error immediately, so Kafka delays it too.
+      // Clients retry this error immediately, so delay the response, as Kafka does.
       const isFull = result.error === 'SHARE_SESSION_LIMIT_REACHED'
       if (isFull)
         await clock.sleep(Math.min(Math.max(0, limits.maxWaitMs), shortWaitMs), context.signal)

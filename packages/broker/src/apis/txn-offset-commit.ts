@@ -43,12 +43,12 @@ export const txnOffsetCommit = handler({
     const producer = { producerId, producerEpoch }
     const transactionVersion = apiVersion >= 5 ? 2 : 1
     const claim = { transactionalId, ...producer, transactionVersion } as const
-    // Unknown topic ids skipped the ACL check, and they may become known during the wait.
+    // Topics with unknown ids skipped the ACL check, and may become known during verification.
     const isKnown = ({ topicId }: { readonly topicId: string }) =>
       metadata.image.topics.byId(topicId) !== undefined
     const unchecked = request.topics.filter(topic => !isKnown(topic))
     const verified = await transactionVerifier.verify(partition, claim)
-    // No await from here to the append: offsets appended after the marker would stay pending.
+    // Do not await before the append: offsets appended after the marker would stay pending.
     const isOutdated = !verified.holds() || unchecked.some(isKnown)
     const error = verified.error === 'NONE' && isOutdated ? retriable : verified.error
     if (error !== 'NONE') {

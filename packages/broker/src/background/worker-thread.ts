@@ -38,7 +38,7 @@ async function openPool(module: URL): Promise<Piscina> {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,
-    // The buffers of native codecs are freed by the thread's event loop, which atomics would block.
+    // Atomics would block the thread's event loop, which frees the buffers of native codecs.
     atomics: 'disabled',
   })
 }

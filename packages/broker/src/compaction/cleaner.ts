@@ -25,7 +25,10 @@ import { KeyOffsets } from './key-offsets.ts'
  */
 const maxDeleteHorizonMs = 2 ** 52
 
-/** Concatenated batches, none of them aborted, and the backing memory of a KeyOffsets table. */
+/**
+ * The input for indexing keys: concatenated batches, none of them aborted, and the backing memory
+ * of the KeyOffsets table to fill.
+ */
 export interface NoteKeysTask {
   readonly batches: Uint8Array
   readonly keys: ArrayBufferLike
@@ -40,7 +43,7 @@ export interface CleanTask {
   readonly wallMs: number
   /** How long tombstones and obsolete markers are retained after their first compaction. */
   readonly deleteRetentionMs: number
-  /** True while a replica may hold a key's value without the tombstone that deleted it. */
+  /** Set while another replica may still have a key's value but not yet its tombstone. */
   readonly keepsTombstones?: boolean
   /** If undefined, no batch counts as aborted and all markers are kept. */
   readonly transactions?: CleanedTransactions
@@ -49,9 +52,9 @@ export interface CleanTask {
 export interface CleanedTransactions {
   /** For each batch, whether its transaction was aborted. */
   readonly isAborted: readonly boolean[]
-  /** Producers whose current transaction still has an earlier batch; see `noteCleaned`. */
+  /** Producers whose current transaction has a batch earlier in the log; see `noteCleaned`. */
   readonly withBatches: ReadonlySet<number>
-  /** False while a replica may hold a transaction's records without its marker. */
+  /** False while another replica may have a transaction's records but not yet its marker. */
   readonly mayRemoveMarkers: boolean
 }
 
@@ -78,7 +81,7 @@ export function noteKeys({ batches, keys }: NoteKeysTask): void {
     if (isControlBatch(header)) continue
     ifReadable(() => {
       const records = openedBytes(batch, header)
-      // A key in an unreadable batch must not replace a record that consumers can read.
+      // Parse the whole batch first: keys of a corrupt batch must not supersede readable records.
       const check = new RecordCursor(records, header, batch)
       while (check.next());
       const record = new RecordCursor(records, header, batch)
@@ -122,7 +125,10 @@ export function noteCleaned(
   else if (isTransactionalBatch(header) && outcome !== 'gone') withBatches.add(header.producerId)
 }
 
-/** Cleans a marker whose transaction has no remaining batch. It is kept whole or not at all. */
+/**
+ * Cleans a transaction marker whose transaction has no batch left in the log. The marker is either
+ * kept whole or removed.
+ */
 function cleanMarker(
   batch: Uint8Array,
   header: BatchHeader,

@@ -84,8 +84,9 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Ranks all logs once, and then only those that it has compacted, which may need further passes.
-   * A long round ranks all logs again after each backoff, so that a busy log starves no other.
+   * Runs one round of compaction. It ranks all logs by dirty ratio, and then re-ranks only the logs
+   * that it has compacted, which may need further passes. A long round ranks all logs again every
+   * log.cleaner.backoff.ms, so that a busy log cannot starve the others.
    */
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, partitions, settings } = this.#options
@@ -245,7 +246,10 @@ function pieceOf(partition: Partition, from: number, endOffset: number): Piece |
   return { infos: [...log.batches(offset, nextOffset)], batches, nextOffset }
 }
 
-/** Always keeps the last batch: the store requires a replaced range to keep its end offset. */
+/**
+ * For each batch, whether its header must be kept. Always true for the last batch, because the
+ * store requires a replaced range to keep its end offset.
+ */
 function neededOf({ infos }: Piece, needed: readonly ReadonlySet<number>[]): boolean[] {
   return infos.map(
     ({ baseOffset }, i) =>

@@ -41,7 +41,10 @@ export function allowedSource(pair: string): AllowedSource | undefined {
   return isPort ? { from, port: Number(port) } : undefined
 }
 
-/** An invalid value could lock out all clients, including the one that would revert it. */
+/**
+ * Returns an error message for an invalid entry of allowed.connections. Such an entry could lock
+ * out all clients, including the one that would revert it.
+ */
 export function problemWithSource(pair: string): string | undefined {
   return allowedSource(pair) === undefined
     ? `an entry must look like 10.0.0.0/8:9092, or 10.0.0.7:* for all ports, got ${pair}`

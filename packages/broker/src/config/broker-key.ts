@@ -5,18 +5,18 @@ import { type ConfigDefinition, isInEffect } from './definition.ts'
 import { brokerDefinitions } from './definitions.ts'
 
 export interface BrokerKey {
-  /** The name without the prefix. */
+  /** The config name without its listener prefix. */
   readonly base: string
   /** The listener name as the user wrote it; undefined if the config name has no prefix. */
   readonly listener: string | undefined
-  /** The definition for this form of the name, which can differ from that of `base`. */
+  /** The definition for the full config name, which can differ from the definition of `base`. */
   readonly definition: ConfigDefinition
 }
 
 const prefixed =
   /^listener\.name\.([^.]{1,200})\.(?:(plain|scram-sha-256|scram-sha-512|oauthbearer|gssapi)\.)?(.+)$/
 
-/** The configs that can have a prefix. */
+/** The configs that can have a `listener.name.<listener>.` prefix. */
 const perListener =
   /^(?:(?:sasl|ssl|connections)\..+|principal\.builder\.class|num\.network\.threads|max\.connections|max\.connection\.creation\.rate)$/
 
@@ -30,7 +30,10 @@ export function brokerKey(name: string): BrokerKey | undefined {
   return { base, listener, definition: forListener(definition, base, listener, mechanism) }
 }
 
-/** Kafka accepts any listener-prefixed config at run time, so each needs an update mode. */
+/**
+ * The definition of a config with a listener prefix. Kafka accepts any such config at run time, so
+ * the result always has an update mode.
+ */
 function forListener(
   definition: ConfigDefinition,
   base: string,
@@ -47,7 +50,7 @@ function forListener(
     return { ...definition, update: 'storedOnly', ignored: true }
   }
   const update = definition.update ?? 'unchangedOnly'
-  // As in Kafka, a listener looks up its name in lower case only.
+  // As in Kafka, the prefix takes effect only if it has the listener's name in lower case.
   if (listener !== listener.toLowerCase()) return { ...definition, update, ignored: true }
   return { ...definition, update }
 }

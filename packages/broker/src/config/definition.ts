@@ -40,9 +40,9 @@ export interface ConfigDefinition {
   readonly type: ConfigType
   /** The default value as a client would write it. If absent, the default is null. */
   readonly default?: string
-  /** Inclusive. */
+  /** The smallest valid value. */
   readonly min?: number
-  /** Inclusive. */
+  /** The largest valid value. */
   readonly max?: number
   /** A special value that is valid although it is outside [min, max]. */
   readonly alsoAllowed?: number
@@ -57,16 +57,21 @@ export interface ConfigDefinition {
   readonly problemWithElement?: (element: string) => string | undefined
   /** For a string: returns an error message for an invalid value, else undefined. */
   readonly problemWithText?: (text: string) => string | undefined
-  /** The value is empty or names a topic that brokers write to on behalf of the resource. */
+  /**
+   * The value is empty or names a topic that brokers write to on behalf of the configured group or
+   * topic, such as a dead letter topic.
+   */
   readonly isWrittenTopic?: true
-  /** Accepted and described, but no code reads it. */
+  /** The config is accepted and DescribeConfigs reports it, but it has no effect. */
   readonly ignored?: true
   readonly rejected?: Rejection
   /** The config cannot be set, but DescribeConfigs reports the value that Klamm actually uses. */
   readonly derived?: true
   /** For broker configs. */
   readonly update?: UpdateMode
-  /** With `clusterOnly`: a per-broker value is stored, as Kafka accepts it, but has no effect. */
+  /**
+   * With `clusterOnly`: a per-broker value is accepted and stored, as in Kafka, but has no effect.
+   */
   readonly storedPerBroker?: true
   /** For topic configs: the broker configs that provide the default. */
   readonly synonyms?: readonly string[]

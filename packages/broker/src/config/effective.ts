@@ -21,7 +21,9 @@ export type ConfigSource =
 
 /** Where broker configs come from; the first layer that has a value wins. */
 export interface BrokerLayers {
-  /** Set at run time for one broker. Empty where the whole cluster must agree on a value. */
+  /**
+   * Set at run time for one broker. Empty when resolving a config on which all brokers must agree.
+   */
   readonly broker: ReadonlyMap<string, string>
   /** Set at run time for all brokers. */
   readonly brokerDefault: ReadonlyMap<string, string>
@@ -48,7 +50,7 @@ export interface ConfigEntry {
   readonly doc: string | undefined
 }
 
-/** The documentation of a config starts with this if the described value has no effect. */
+/** DescribeConfigs starts a config's documentation with this if the value has no effect. */
 export const noEffectNote = 'No effect in Klamm'
 
 /** Broker configs that use a unit other than ms, with that unit in ms. */
@@ -60,8 +62,9 @@ const unitsMs: ReadonlyMap<string, number> = new Map([
 ])
 
 /**
- * These replace the broker's defaults for a topic with `klamm.schedule.target`. A record stays
- * uncompacted while its producer may retry it, so that the retry gets the same response.
+ * Defaults for a topic with `klamm.schedule.target`, which replace the broker's defaults. A record
+ * stays uncompacted while its producer may still retry it, so that the retry gets the same
+ * response.
  */
 const scheduleDefaults: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'compact'],
@@ -169,7 +172,10 @@ export function brokerDefaultEntries(brokerDefault: ReadonlyMap<string, string>)
   })
 }
 
-/** Tools assume that a config that is not read-only accepts any valid value. */
+/**
+ * Whether to describe a config as read-only. Tools assume that any other config accepts every valid
+ * value.
+ */
 function isReadOnly({ update, rejected }: ConfigDefinition): boolean {
   return update === undefined || update === 'unchangedOnly' || rejected !== undefined
 }
@@ -235,7 +241,7 @@ function inMs(name: string, value: string): string {
   return unitMs === undefined || value.startsWith('-') ? value : `${Number(value) * unitMs}`
 }
 
-/** The layers of a broker that has only the configs it was started with. */
+/** The config sources of a broker that has only static configs. */
 export function staticLayers(config: ReadonlyMap<string, string>): BrokerLayers {
   return { broker: new Map(), brokerDefault: new Map(), static: config }
 }

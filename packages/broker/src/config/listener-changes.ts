@@ -11,7 +11,7 @@ export interface RunningListener {
   readonly protocol: SecurityProtocol
 }
 
-/** Whether any of the listeners would have to change for this value. */
+/** Whether this value would change the settings of any running listener. */
 export function changesListener(
   { base, listener, definition }: BrokerKey,
   value: string,

@@ -10,7 +10,7 @@ export interface BackoffConfig {
   readonly type: 'none' | 'fixed' | 'exponential'
   readonly delayMs: number
   readonly maxDelayMs: number
-  /** From 0 to 1. */
+  /** The fraction of a back-off that is random, from 0 to 1. */
   readonly jitter: number
   /** The schedule topic for long back-offs. */
   readonly topic: string | undefined
@@ -44,7 +44,7 @@ export interface ShareBrokerConfig {
   readonly createsDeadLetterTopics: boolean
 }
 
-/** `values` has the group's overrides. */
+/** Resolves a share group's config. `values` holds the group's overrides. */
 export function shareGroupConfig(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
@@ -62,7 +62,7 @@ export function shareGroupConfig(
     // expire between two heartbeats.
     heartbeatIntervalMs:
       heartbeatMs < sessionTimeoutMs ? heartbeatMs : Math.ceil(sessionTimeoutMs / 3),
-    // Earlier releases stored this config without validating it.
+    // An invalid value falls back to `latest`: earlier releases stored it without validation.
     offsetReset: parseOffsetReset(text('share.auto.offset.reset')) ?? 'latest',
     isReadCommitted: text('share.isolation.level') === 'read_committed',
     lockDurationMs: ranged('share.record.lock.duration.ms'),

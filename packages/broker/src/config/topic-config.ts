@@ -39,15 +39,16 @@ export interface TopicConfig {
   readonly segmentMs: number
   readonly uncleanLeaderElection: boolean
   readonly acceptsDeadLetters: boolean
-  /** The share group whose finished records the leader deletes. */
+  /** The leader deletes records once this share group has finished processing them. */
   readonly queueGroup: string | undefined
   /** Set for a schedule topic: the topic that its records move to when they are due. */
   readonly scheduleTarget: string | undefined
 }
 
 /**
- * `values` has the topic's overrides, which were validated when set. Times and sizes beyond
- * Number.MAX_SAFE_INTEGER are clamped to it, which makes no practical difference.
+ * Resolves a topic's config. `values` holds the topic's overrides, which were validated when set.
+ * Times and sizes beyond Number.MAX_SAFE_INTEGER are clamped to it, which makes no practical
+ * difference.
  */
 export function topicConfig(
   values: ReadonlyMap<string, string>,

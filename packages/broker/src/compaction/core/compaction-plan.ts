@@ -38,7 +38,7 @@ export interface CompactableLog {
 }
 
 export interface CompactableBatch {
-  /** Inclusive. */
+  /** The offset of the batch's last record. */
   readonly lastOffset: number
   /** The value stored in the batch index; see append-time.ts. */
   readonly maxTimestamp: number
@@ -50,7 +50,7 @@ export interface CompactableBatch {
 export interface CompactionPlan {
   /** The first offset whose records may supersede older ones. */
   readonly dirtyOffset: number
-  /** Exclusive. Nothing at or after it is touched. */
+  /** Exclusive: records at or after this offset are left unchanged. */
   readonly endOffset: number
   /** Number of records from `dirtyOffset` on. */
   readonly recordCount: number

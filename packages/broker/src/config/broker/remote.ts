@@ -1,5 +1,5 @@
-// Broker configs for tiered storage, which is not supported. They are described as by a Kafka
-// broker that has it disabled. Names, types and defaults are Kafka's.
+// Broker configs for tiered storage, which is not supported. DescribeConfigs reports the same
+// values as a Kafka broker with tiered storage disabled. Names, types and defaults are Kafka's.
 
 import type { ConfigTable } from '../definition.ts'
 import { rejections } from '../rejections.ts'

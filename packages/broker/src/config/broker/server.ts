@@ -85,7 +85,8 @@ export const serverConfigs = {
     update: 'unchangedOnly',
     doc: 'The client listeners, as NAME://host:port.',
   },
-  // Kafka allows 0 for both limits. Klamm does not: no client could connect to revert it.
+  // Kafka allows 0 here and for max.connections. Klamm does not, because no client could then
+  // connect to revert the change.
   'max.connection.creation.rate': {
     type: 'int',
     default: '2147483647',

@@ -1,4 +1,5 @@
-// Dynamic-only broker configs: they cannot be set at start, and are described only when set.
+// Dynamic-only broker configs: they cannot be set at start, and DescribeConfigs lists them only
+// when they are set.
 
 import type { ConfigTable } from '../definition.ts'
 

@@ -1,4 +1,4 @@
-// Serializes the records of a group shard in Kafka's __consumer_offsets format, so that Kafka's
+// Serializes the group coordinator's records in Kafka's __consumer_offsets format, so that Kafka's
 // tools can read Klamm's log and Klamm could read Kafka's.
 
 import {

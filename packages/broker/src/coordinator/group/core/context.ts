@@ -1,5 +1,5 @@
-// The inputs of a group shard that are not in its log: cluster metadata, per-group configs, and the
-// codec of the classic consumer protocol, which pure code cannot import.
+// The inputs of the group state machine that are not in its log: cluster metadata, per-group
+// configs, and the codec of the classic consumer protocol, which pure code cannot import.
 
 export interface Topic {
   readonly id: string
@@ -33,7 +33,7 @@ export interface ConsumerProtocol {
 }
 
 export interface GroupContext {
-  /** The current run of an embedded cluster; see `JoinRequest`. */
+  /** An id that changes on each start of an embedded cluster; see `JoinRequest`. */
   readonly runId: string | undefined
   readonly consumerProtocol: ConsumerProtocol
   /**

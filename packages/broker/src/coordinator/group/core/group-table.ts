@@ -1,5 +1,6 @@
-// The groups of one shard, of all types. This is the only place that determines a group's type: an
-// operation gets the handle of its group from here, or converts the group to the type it needs.
+// The groups of all types in one __consumer_offsets partition. This is the only place that
+// determines a group's type: an operation gets the handle of its group from here, or converts the
+// group to the type it needs.
 
 import { assert, unreachable } from '@klamm/base'
 import { loadGroup } from './classic/departures.ts'

@@ -1,6 +1,6 @@
-// The group state machine of one shard: finds the group that an operation addresses, delegates the
-// decision to that group or to the offset logic, and returns the outcome. Persisted state changes
-// only in `replay`.
+// The group state machine of one __consumer_offsets partition: finds the group that an operation
+// addresses, delegates the decision to that group or to the offset logic, and returns the outcome.
+// Persisted state changes only in `replay`.
 
 import { unreachable } from '@klamm/base'
 import type { Instant, Marker, Producer } from '../../runtime/core/outcome.ts'
@@ -178,7 +178,7 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
       failure === undefined
         ? this.table.consumerHeartbeat(operation, effects)
         : failedHeartbeat(failure)
-    // An error, assignment or leave may reflect uncommitted records of an earlier request.
+    // A reply with an error, an assignment or a leave epoch may depend on uncommitted records.
     const isNews = reply.error !== 'NONE' || reply.assignment !== undefined || reply.memberEpoch < 0
     if (isNews) effects.waitForAppended()
     effects.answer(operation.replyTo, reply)

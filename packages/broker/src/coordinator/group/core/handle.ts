@@ -1,4 +1,4 @@
-// The interface between a shard and one group of any type. `Groups` selects the implementation;
+// The coordinator's interface to one group of any type. `Groups` selects the implementation;
 // offsets, expiration and the admin APIs use only this interface.
 
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -19,7 +19,10 @@ export interface GroupHandle {
   /** Returns NONE if the sender may commit these offsets (GRP-4). */
   validateCommit(request: OffsetCommitRequest, effects: Effects): ErrorName
   validateFetch(request: OffsetFetchRequest): ErrorName
-  /** The topics that members consume; `all` if unknown, `foreign` if they are not consumers. */
+  /**
+   * The topics that members consume: `all` if the topics are unknown, or `foreign` if the members
+   * are not consumers.
+   */
   subscribedTopics(): ReadonlySet<string> | 'all' | 'foreign'
   listed(): ListedGroup
   /** Deletes the group, but not its offsets. */

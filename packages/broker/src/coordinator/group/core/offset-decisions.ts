@@ -183,8 +183,9 @@ export function deleteTopicOffsets(
 }
 
 /**
- * The topic deletions that the coordinator missed while the shard had no leader, or whose
- * tombstones were lost in a failover. `topicIdOf` returns the current id of a topic name.
+ * Returns the topic deletions that the coordinator missed while its __consumer_offsets partition
+ * had no leader, or whose tombstones were lost in a failover. `topicIdOf` returns the current id of
+ * a topic name.
  */
 export function missedDeletions(
   offsets: Offsets,
@@ -196,7 +197,7 @@ export function missedDeletions(
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
-        // The topic may be recreated before the operation runs. The zero id keeps the new offsets.
+        // The topic may be recreated before the operation runs; the zero id protects its offsets.
         const topicId = value.topicId ?? zeroUuid
         const operation = { kind: 'topicDeleted', topic, topicId } as const
         missed.set(topicKey(operation), operation)

@@ -1,6 +1,7 @@
-// The group offsets of one shard, in two views: the latest appended values, which operations are
-// based on, and the values below the high watermark, which are served to clients. Offsets of
-// open transactions (KIP-447) are in neither view until their commit marker arrives.
+// The group offsets of one __consumer_offsets partition, in two views: the latest appended values,
+// which operations are based on, and the values below the high watermark, which are served to
+// clients. Offsets of open transactions (KIP-447) are in neither view until their commit marker
+// arrives.
 
 import { offsetBytes, offsetTableBytes } from './group-bytes.ts'
 import type { CommittedOffset, OffsetCommitRecord, OffsetTombstoneRecord } from './records.ts'
@@ -11,7 +12,7 @@ interface Cell {
   appended: CommittedOffset | undefined
   /** The value according to the committed records. */
   committed: CommittedOffset | undefined
-  /** The number of appended records for this cell that are not yet committed. */
+  /** The number of records for this offset that are appended but not yet committed. */
   pendingCount: number
   /** The position in the log of the record that set `appended`. */
   sequence: number
@@ -31,7 +32,7 @@ type Key = Omit<OffsetTombstoneRecord, 'kind'>
 
 type Topics = Map<string, Map<number, Cell>>
 
-/** Which of the two states to read. */
+/** Whether to read the latest appended offsets or only those below the high watermark. */
 export type View = 'appended' | 'committed'
 
 /**
@@ -44,7 +45,9 @@ export type View = 'appended' | 'committed'
  */
 export class Offsets {
   readonly #groups = new Map<string, Topics>()
-  /** Producer id → the cells for which its open transaction has an offset. */
+  /**
+   * Producer id → the entries (group and partition) for which its open transaction has an offset.
+   */
   readonly #transactions = new Map<number, Set<Cell>>()
   /** For each marker that is appended but not committed, the records that took effect with it. */
   readonly #markers: OffsetCommitRecord[][] = []
@@ -57,7 +60,7 @@ export class Offsets {
     return this.#heldBytes
   }
 
-  /** Approximate memory used by everything else. */
+  /** Approximate memory used by the stored offsets, excluding what `heldBytes` counts. */
   get retainedBytes(): number {
     return this.#retainedBytes
   }
@@ -134,7 +137,7 @@ export class Offsets {
     return values
   }
 
-  /** The group's partitions that have `candidates`. */
+  /** The group's partitions that have an appended offset or an offset in an open transaction. */
   *partitionsOf(
     groupId: string,
   ): Iterable<{ topic: string; partition: number; values: readonly CommittedOffset[] }> {
@@ -146,7 +149,7 @@ export class Offsets {
     }
   }
 
-  /** Whether any partition of the group has `candidates`. */
+  /** Whether the group has any appended offset or any offset in an open transaction. */
   has(groupId: string): boolean {
     const [first] = this.partitionsOf(groupId)
     return first !== undefined
@@ -217,7 +220,7 @@ export class Offsets {
     cell.pendingCount += 1
   }
 
-  /** Removes and returns the offset that the producer's transaction has for the cell. */
+  /** Removes and returns the offset that the producer's open transaction has for this entry. */
   #close(cell: Cell, producerId: number): OpenOffset | undefined {
     const open = cell.open?.get(producerId)
     if (open === undefined) return undefined

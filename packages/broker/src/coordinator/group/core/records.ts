@@ -1,5 +1,5 @@
-// The records that a group shard appends to and replays from __consumer_offsets, as plain values.
-// The driver serializes them.
+// The records that the group coordinator appends to and replays from __consumer_offsets, as plain
+// values. They are serialized in group-codec.ts.
 
 import type { ConsumerGroupRecord } from './consumer/records.ts'
 import type { ShareGroupRecord } from './share/types.ts'
@@ -25,7 +25,10 @@ export interface GroupMetadataMember {
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Set for in-process members: the run of the cluster that they belong to. */
+  /**
+   * Set for members in the embedded cluster's own process: an id that changes on each cluster
+   * start.
+   */
   readonly runId?: string | undefined
   readonly rebalanceTimeoutMs: number
   /** Zero means that the member has left or was removed since the assignment. */

@@ -1,5 +1,5 @@
-// The requests and responses of a group shard, independent of API versions: absent fields are
-// `undefined`, and version-dependent behavior is a named flag.
+// The requests and responses of the group state machine, independent of API versions: absent fields
+// are `undefined`, and version-dependent behavior is a named flag.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Producer } from '../../runtime/core/outcome.ts'
@@ -66,7 +66,10 @@ export interface JoinRequest {
   readonly protocols: readonly MemberProtocol[]
   readonly clientId: string
   readonly clientHost: string
-  /** Set when the client runs in the process that owns the cluster: the id of the current run. */
+  /**
+   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
+   * start.
+   */
   readonly runId?: string | undefined
   /** A dynamic member must rejoin with the id it is assigned (KIP-394; version 4 and later). */
   readonly requiresKnownMemberId: boolean
@@ -156,7 +159,7 @@ export interface OffsetCommitRequest {
    * TxnOffsetCommit v6). Other clients get ILLEGAL_GENERATION.
    */
   readonly knowsGroupIdNotFound: boolean
-  /** Set for a commit in this producer's transaction, which the caller must have verified. */
+  /** Set if the commit is part of a transaction. The caller must have verified that transaction. */
   readonly producer?: Producer | undefined
   readonly topics: readonly {
     readonly topic: string

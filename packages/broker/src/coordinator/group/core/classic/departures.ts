@@ -30,9 +30,9 @@ export function departureRecord(
 }
 
 /**
- * Restores a group on a new coordinator. Remaining members get a fresh session. A static member of
- * an earlier run keeps its partitions for its restarted instance (KIP-345), until a rebalance
- * starts.
+ * Restores a group on a new coordinator. Remaining members get a fresh session. A static member
+ * from before the embedded cluster restarted keeps its partitions for its restarted instance
+ * (KIP-345), until a rebalance starts.
  */
 export function loadGroup(record: GroupMetadataRecord, effects: Effects): ClassicGroup {
   const { runId } = effects.context
@@ -48,7 +48,7 @@ export function loadGroup(record: GroupMetadataRecord, effects: Effects): Classi
     group.update({ ...member, isOrphaned })
     effects.startSession(group.groupId, member.memberId, member.sessionTimeoutMs)
   }
-  // When `group.max.size` was lowered, the members that rejoin first stay.
+  // If `group.max.size` was lowered, rebalance; the members that rejoin first stay in the group.
   if (!hasLostMembers && group.members.size <= effects.config.maxSize) return group
   if ([...group.members.values()].some(({ isOrphaned }) => !isOrphaned)) {
     prepareRebalance(group, effects)

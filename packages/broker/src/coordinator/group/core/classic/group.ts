@@ -10,7 +10,7 @@ import { type GroupState, mayFollow } from './state.ts'
 
 /** The initial rebalance delay, during which a new group waits for more members (KIP-134). */
 export interface InitialDelay {
-  /** How much longer the delay may be extended. */
+  /** The remaining time by which the initial rebalance delay may be extended. */
   readonly remainingMs: number
   /** Whether a member has joined since the delay started or was last extended. */
   readonly hasNewMembers: boolean

@@ -1,4 +1,4 @@
-// The shard's interface to a classic group: runs each operation on a copy of the group, which
+// The coordinator's interface to a classic group: runs each operation on a copy of the group, which
 // replaces the group once the operation's records are appended. A group id that has only offsets,
 // or is unknown, is handled as an empty classic group.
 

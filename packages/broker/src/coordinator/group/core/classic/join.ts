@@ -28,7 +28,7 @@ import {
 } from './rebalance.ts'
 import { validateMember } from './validate.ts'
 
-/** The checks of a JoinGroup request that do not depend on the group's state. */
+/** Runs the checks of a JoinGroup request that do not depend on the group's state. */
 export function validateJoin(request: JoinRequest, config: GroupConfig): ErrorName {
   if (request.groupId === '') return 'INVALID_GROUP_ID'
   const { sessionTimeoutMs } = request
@@ -44,7 +44,7 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
     // The error is retriable. A member that needs no additional memory can always rejoin.
     effects.answer(replyTo, failedJoin('COORDINATOR_NOT_AVAILABLE', request.memberId))
   } else if (!fitsInGroup(group, request.memberId, growthBytes, effects.config)) {
-    // After the limit was lowered, this also removes existing members that rejoin last.
+    // If `group.max.size` was lowered, this also removes the existing members that rejoin last.
     group.remove(request.memberId)
     effects.endSession(group.groupId, request.memberId)
     effects.answer(replyTo, failedJoin('GROUP_MAX_SIZE_REACHED', ''))
@@ -58,7 +58,7 @@ export function join(group: ClassicGroup, operation: JoinOperation, effects: Eff
   }
 }
 
-/** The additional memory that this join makes the group use; never negative. */
+/** The additional bytes that the group would use after this join; never negative. */
 function growthOf(group: ClassicGroup, { request, newMemberId }: JoinOperation): number {
   const known = group.member(
     request.memberId || (group.staticMemberId(request.groupInstanceId ?? '') ?? ''),

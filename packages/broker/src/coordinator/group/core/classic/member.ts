@@ -9,10 +9,14 @@ export interface Member {
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Set for in-process members: the run of the cluster that they belong to. */
+  /**
+   * Set for members in the embedded cluster's own process: an id that changes on each cluster
+   * start.
+   */
   readonly runId?: string | undefined
   /**
-   * The member's process exited with an earlier run of the cluster; rebalances do not wait for it.
+   * Whether the member ran in the process of an embedded cluster that has since restarted.
+   * Rebalances do not wait for such a member.
    */
   readonly isOrphaned: boolean
   readonly sessionTimeoutMs: number

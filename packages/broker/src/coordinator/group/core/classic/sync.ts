@@ -41,7 +41,7 @@ function validateSync(group: ClassicGroup, request: SyncRequest): ErrorName {
   return isConsistent ? 'NONE' : 'INCONSISTENT_GROUP_PROTOCOL'
 }
 
-/** The additional memory that the leader's assignment makes the group use; never negative. */
+/** The additional bytes that the group would use with this assignment; never negative. */
 function assignmentGrowth(group: ClassicGroup, { assignments }: SyncRequest): number {
   let bytes = 0
   for (const { assignment } of assignments) bytes += assignment.length

@@ -25,8 +25,8 @@ export function validateMember(group: ClassicGroup, identity: Identity): ErrorNa
 
 /**
  * While a group has members, only a member of the current generation may commit; any other
- * committer is a zombie (GRP-4). A transactional producer need not name a member, because its
- * producer epoch fences it.
+ * committer is a zombie (invariant GRP-4). A transactional producer need not name a member, because
+ * its producer epoch fences it.
  */
 export function validateCommit(group: ClassicGroup, request: OffsetCommitRequest): ErrorName {
   const { generationId, memberId, groupInstanceId } = request

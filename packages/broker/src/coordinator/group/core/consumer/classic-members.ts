@@ -56,7 +56,7 @@ export function classicJoin(draft: Draft, operation: JoinOperation): JoinReply {
   if (admit(draft, admission)) advanceEpoch(draft)
   updateTarget(draft, memberId)
   const before = group.assignmentOf(memberId)
-  // A member without an id has lost its partitions, whatever its subscription lists.
+  // A member that joins without an id owns no partitions, even if its subscription lists some.
   const claimed = request.memberId === '' ? [] : subscription.owned
   const report = { epoch: before.epoch, owned: partitionsByName(claimed, effects.context) }
   const after = reconcile(group, memberId, report, effects.context)

@@ -6,11 +6,11 @@ import type { Effects } from '../effects.ts'
 import type { ConsumerGroup } from './group.ts'
 import type { ConsumerGroupRecord } from './records.ts'
 
-/** A record without its group id. */
+/** A consumer group record without its group id. */
 type Written<R = ConsumerGroupRecord> = R extends unknown ? Omit<R, 'groupId'> : never
 
 export class Draft implements Disposable {
-  /** Includes the records written so far. */
+  /** The group's state, including the records written to this draft so far. */
   readonly group: ConsumerGroup
   readonly effects: Effects
   readonly #undo: ConsumerGroupRecord[] = []

@@ -98,14 +98,14 @@ export class ConsumerGroup {
     return this.#topicsVersion
   }
 
-  /** Whether the log has no record of this group left. */
+  /** Whether all of this group's records have been deleted from the log. */
   get isDeleted(): boolean {
     const size =
       this.#members.size + this.#targets.size + this.#assignments.size + this.#patterns.size
     return size === 0 && this.#epoch === undefined && this.#targetEpoch === undefined
   }
 
-  /** Visits every member, so heartbeats must not use it. */
+  /** Computing the state visits every member, so heartbeat handling must not read it. */
   get state(): ConsumerGroupState {
     if (this.#members.size === 0) return 'Empty'
     const { epoch } = this.targetEpoch

@@ -1,4 +1,4 @@
-// The shard's interface to a consumer group (KIP-848): dispatches each operation to its handler.
+// The coordinator's interface to a consumer group (KIP-848): dispatches operations to handlers.
 
 import { unreachable } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'

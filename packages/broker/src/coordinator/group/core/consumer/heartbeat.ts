@@ -78,7 +78,10 @@ function stay(
   }
 }
 
-/** Reconciles the member. Returns whether it already knows its epoch and its assignment. */
+/**
+ * Moves the member toward its target assignment. Returns whether the member already knows its epoch
+ * and its assignment.
+ */
 function advance(
   draft: Draft,
   request: ConsumerHeartbeatRequest,
@@ -128,8 +131,8 @@ function validateJoin(
 }
 
 /**
- * Accepts the previous epoch from a member that missed a response and claims only its own
- * partitions.
+ * Checks the member epoch of a heartbeat. The previous epoch is also accepted, because the member
+ * may have missed a response, as long as the member claims only its own partitions.
  */
 function validateEpoch(
   group: ConsumerGroup,

@@ -108,7 +108,7 @@ export function validateCombinations(
   return { error: 'GROUP_MAX_SIZE_REACHED', message }
 }
 
-/** The additional memory needed to assign the given topics that the group does not consume yet. */
+/** The additional memory needed to assign those of the given topics that are new to the group. */
 export function addedTopicsBytes(
   group: ConsumerGroup,
   names: ReadonlySet<string>,
@@ -167,7 +167,7 @@ export function eraseGroup(draft: Draft): void {
   draft.write({ kind: 'groupEpoch', value: undefined })
 }
 
-/** Whether the member's process exited with an earlier run of the embedded cluster. */
+/** Whether the member ran in the process of an embedded cluster that has since restarted. */
 export function isOrphaned(
   { runId }: Pick<MemberMetadata, 'runId'>,
   { context }: Effects,
@@ -203,8 +203,8 @@ export function stopRebalanceTimer(group: ConsumerGroup, memberId: string, effec
 }
 
 /**
- * Starts the timers on a new coordinator. A static member of an earlier run keeps its partitions
- * for its restarted instance, until the next target assignment.
+ * Starts the timers on a new coordinator. A static member from before the embedded cluster
+ * restarted keeps its partitions for its restarted instance, until the next target assignment.
  */
 export function startTimers(group: ConsumerGroup, effects: Effects): void {
   for (const [memberId, member] of group.members) {

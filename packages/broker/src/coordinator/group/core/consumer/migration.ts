@@ -66,7 +66,10 @@ export function upgrade(draft: Draft, classic: ClassicGroup): Failure | undefine
   return undefined
 }
 
-/** Call after members have left or were fenced. */
+/**
+ * Converts the group to a classic group if it is ready for that, or else advances the group epoch.
+ * Call this after members have left or were fenced.
+ */
 export function afterRemoval(draft: Draft): void {
   if (!downgradeIfReady(draft)) advanceEpoch(draft)
 }

@@ -31,7 +31,7 @@ export function validateCommit(group: ConsumerGroup, request: OffsetCommitReques
   return isClassic || !knowsGroupIdNotFound ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH'
 }
 
-/** Only a sender that identifies itself as a member is checked. */
+/** Validates the sender of an OffsetFetch request, if it identifies itself as a member. */
 export function validateFetch(group: ConsumerGroup, { member }: OffsetFetchRequest): ErrorName {
   if (member === undefined) return 'NONE'
   const known = group.members.get(member.memberId)

@@ -1,5 +1,5 @@
-// Subscriptions by regular expression. A heartbeat only notices that its member's pattern is out of
-// date; the driver matches it against the topic names and reports the result as an operation.
+// Subscriptions by regular expression. A heartbeat only detects that its member's pattern is out of
+// date. The coordinator then matches the topic names and submits the result as a new operation.
 
 import type { PatternResolvedOperation } from '../operation.ts'
 import type { Draft } from './draft.ts'
@@ -9,7 +9,8 @@ import { advanceEpoch } from './target.ts'
 import type { PatternRequest } from './types.ts'
 
 /**
- * Requests that the pattern be matched again if it is out of date. Returns whether that is pending.
+ * If the pattern's matched topics are out of date, requests that they be recomputed. Returns
+ * whether a recomputation is pending.
  */
 export function refreshPattern({ group, effects }: Draft, request: PatternRequest): boolean {
   const { groupId, pattern } = request

@@ -16,7 +16,7 @@ import {
 } from './partitions.ts'
 import type { MemberAssignment } from './records.ts'
 
-/** The member's state according to its request. */
+/** The epoch and the partitions that a member reports in its request. */
 export interface Report {
   readonly epoch: number
   /** Undefined if the member did not report its partitions, in which case it has revoked none. */
@@ -81,7 +81,10 @@ function isHeldByOthers(
   return group.holderCount(topicId, partition) > (has(revoking, topicId, partition) ? 1 : 0)
 }
 
-/** The target may be older than the member's subscription, or than the deletion of a topic. */
+/**
+ * The member's target assignment without topics that were deleted, or that the member unsubscribed
+ * from, since the target was computed.
+ */
 function wantedTarget(group: ConsumerGroup, memberId: string, context: GroupContext): PartitionSet {
   const member = group.members.get(memberId)
   if (member === undefined) return noPartitions

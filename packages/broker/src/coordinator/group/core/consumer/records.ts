@@ -24,7 +24,10 @@ export interface MemberMetadata {
   readonly rackId: string | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Set for in-process members: the run of the cluster that they belong to. */
+  /**
+   * Set for members in the embedded cluster's own process: an id that changes on each cluster
+   * start.
+   */
   readonly runId: string | undefined
   readonly topics: ReadonlySet<string>
   /** An RE2 regular expression; the member also subscribes to the topics that match it. */

@@ -73,7 +73,10 @@ function hashText(text: string, multiplier: number): number {
   return hash >>> 0
 }
 
-/** Removes the members of an earlier run of the cluster, so that no rebalance waits for them. */
+/**
+ * Removes in-process members from before the embedded cluster restarted, so that no rebalance waits
+ * for them.
+ */
 function removeOrphans(draft: Draft, requesterId: string): void {
   const orphans = [...draft.group.members].filter(([memberId, member]) => {
     return memberId !== requesterId && isOrphaned(member, draft.effects)
@@ -99,7 +102,7 @@ function assign(draft: Draft): void {
 function subscribersOf(group: ConsumerGroup, context: GroupContext): Subscriber[] {
   const existing = new Map<string, Topic | undefined>()
   for (const name of group.subscribedTopics()) existing.set(name, context.topicByName(name))
-  // A pattern may match thousands of topics, which must not be sorted again for each member.
+  // Cache the sorted lists: a pattern may match thousands of topics, too many to sort per member.
   const lists = new Map<string, readonly Topic[]>()
   const topicsOf = (member: MemberMetadata): readonly Topic[] => {
     const names = new Set([...member.topics, ...group.matchedTopics(member)])

@@ -57,7 +57,10 @@ export interface ConsumerHeartbeatRequest {
   readonly owned: readonly TopicPartitions[] | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Set when the client runs in the process that owns the cluster: the id of the current run. */
+  /**
+   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
+   * start.
+   */
   readonly runId: string | undefined
   /** Whether the client may describe a topic. Limits the topics that its pattern matches. */
   readonly mayDescribe: (topic: string) => boolean
@@ -84,7 +87,7 @@ export function failedHeartbeat({ error, message }: Failure): ConsumerHeartbeatR
   return { error, message, memberEpoch: 0, heartbeatIntervalMs: 0, ...nothing }
 }
 
-/** Asks the driver for the topics that match a pattern; it responds with `patternResolved`. */
+/** A request for the topics that match a pattern. The result is a `patternResolved` operation. */
 export interface PatternRequest {
   readonly groupId: string
   readonly pattern: string

@@ -8,7 +8,7 @@ import { memberTimersBytes } from '../group-bytes.ts'
 import { sharedPartitions } from './assignor.ts'
 import type { ShareGroupEpoch, ShareGroupRecord, ShareMember } from './types.ts'
 
-/** Approximate memory of a member, without its names. */
+/** Approximate memory used by a member, excluding its strings. */
 const overheadBytes = 512
 
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }

@@ -1,4 +1,4 @@
-// The shard's interface to a share group. A share group has no committed offsets and does not
+// The coordinator's interface to a share group. A share group has no committed offsets and does not
 // expire, and it rejects the requests of other group protocols with Kafka's errors.
 
 import type { ErrorName } from '@klamm/protocol/errors'

@@ -18,8 +18,8 @@ import type {
 const leaveEpoch = -1
 
 /**
- * Limited because every heartbeat compares the group's topics with the metadata, and a single
- * record lists them all.
+ * The maximum number of topics that a share group may subscribe to. Every heartbeat compares the
+ * group's topics with the metadata, and a single record lists them all.
  */
 const maxTopicsPerGroup = 10_000
 
@@ -29,7 +29,7 @@ const maxTopicNameLength = 249
 /** The shortest heartbeat interval of a member that subscribes to a missing topic. */
 const missingTopicIntervalMs = 50
 
-/** The checks that do not depend on the group's state. */
+/** Runs the checks of a heartbeat that do not depend on the group's state. */
 export function validateShareHeartbeat(request: ShareHeartbeatRequest): Failure | undefined {
   const message = problemWith(request)
   return message === undefined ? undefined : { error: 'INVALID_REQUEST', message }

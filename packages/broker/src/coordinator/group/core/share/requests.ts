@@ -1,5 +1,5 @@
-// Decides the requests that need a share group: heartbeats, descriptions, and the checks around a
-// change of its start offsets.
+// Handles the requests for a share group: heartbeats, descriptions, and the check that the group is
+// empty before its start offsets change.
 
 import { unreachable } from '@klamm/base'
 import { unknownMember } from '../consumer/members.ts'
@@ -28,7 +28,7 @@ export function decideShareRequest(
   switch (operation.kind) {
     case 'shareHeartbeat': {
       const reply = heartbeat(found, operation, effects)
-      // An error or assignment may reflect uncommitted records of an earlier request.
+      // A reply with an error or an assignment may depend on uncommitted records.
       if (reply.error !== 'NONE' || reply.assignment !== undefined) effects.waitForAppended()
       effects.answer(operation.replyTo, reply)
       break

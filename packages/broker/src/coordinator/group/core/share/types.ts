@@ -11,7 +11,10 @@ export interface ShareHeartbeatRequest {
   readonly topics: readonly string[] | undefined
   readonly clientId: string
   readonly clientHost: string
-  /** Set when the client runs in the process that owns the cluster: the id of the current run. */
+  /**
+   * Set if the client runs in the embedded cluster's process: an id that changes on each cluster
+   * start.
+   */
   readonly runId: string | undefined
 }
 

@@ -39,7 +39,7 @@ interface Share {
   quota: number
 }
 
-/** A member with its place in the order in which members get partitions. */
+/** A member and its position in the order in which members receive partitions. */
 interface Ranked {
   readonly member: Subscriber
   readonly cohort: Cohort
@@ -67,8 +67,8 @@ type Family = readonly [SubscribedTopic, ...SubscribedTopic[]]
 /**
  * The members that can get a partition, in order, each with the partition numbers that it
  * previously owned. They are the previous owners plus the first N members, where N is the partition
- * count. Visiting all subscribers for every family of topics would take time proportional to
- * members times topics.
+ * count. Visiting all subscribers for every set of co-assigned topics would take time proportional
+ * to members times topics.
  */
 function candidates(family: Family, owners: ReadonlyMap<string, readonly Ranked[]>) {
   const [{ partitionCount, cohorts }] = family

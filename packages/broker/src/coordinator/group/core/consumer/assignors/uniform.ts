@@ -88,7 +88,7 @@ class Holder {
 class Pool {
   readonly topicIds: ReadonlySet<string>
   readonly holders: readonly Holder[]
-  /** Also contains outdated entries, which `poorest` drops. */
+  /** Members by load. May contain outdated entries, which `poorest` discards. */
   readonly #byLoad = new Heap<{ readonly holder: Holder; readonly load: number }>()
 
   constructor({ topicIds, members }: Cohort) {
