@@ -10,7 +10,7 @@ export const maxConfiguredFrameBytes = 200 * 1024 * 1024
 /** Largest frame between brokers: a fetch response of many partitions with large batches. */
 export const maxPeerFrameBytes = 256 * 1024 * 1024
 
-/** Maximum in-flight requests per connection. Beyond this, its socket is paused. */
+/** Maximum in-flight requests per connection. Beyond this, reading from the socket is paused. */
 export const maxRequestsInFlightPerConnection = 128
 
 /**
@@ -26,8 +26,9 @@ export const maxClientRequestBytes = 256 * 1024 * 1024
 export const freeRequestBytesPerConnection = 64 * 1024
 
 /**
- * Bytes allocated for requests before they fully arrive, so that they are read in place: per
- * request (twice the producers' default maximum), and in total for all clients.
+ * Limits on the buffers that are preallocated for requests that have not fully arrived, so that
+ * those requests need not be copied. `each` is per request (twice the producers' default maximum
+ * request size), and `all` is the total for all clients.
  */
 export const advancedRequestBytes = { each: 2 * 1024 * 1024, all: 16 * 1024 * 1024 } as const
 
@@ -52,10 +53,10 @@ export const maxForwardedBytes = 64 * 1024 * 1024
 export const maxRequestBytesInFlightPerConnection = 64 * 1024 * 1024
 
 /**
- * Between brokers the sender limits the number of requests (`maxPeerRequestsInFlight`) and their
- * size (`maxForwardedBytes`), because pausing the connection would also block the Raft messages
- * that those requests may be waiting for. This limit is a backstop against senders that ignore
- * those two.
+ * Limit on the in-flight request bytes of an inter-broker connection. It is only a backstop:
+ * normally the sender limits the number of its requests (`maxPeerRequestsInFlight`) and their size
+ * (`maxForwardedBytes`), because pausing the connection would also block the Raft messages that
+ * those requests may be waiting for.
  */
 export const maxPeerRequestBytesInFlight = 256 * 1024 * 1024
 
@@ -90,9 +91,9 @@ export const maxPeerRequestsInFlight = 10_000
 export const maxPeerBytesQueued = 256 * 1024 * 1024
 
 /**
- * How long a broker that owes a response may send no data, in ms, before it is probed (first value)
- * and before it is considered dead (second value). A broken network link would otherwise go
- * unnoticed for minutes.
+ * How long another broker may send no data while a request to it is pending, in ms: before it is
+ * pinged (first value), and before it is considered dead (second value). A broken network link
+ * would otherwise go unnoticed for minutes.
  */
 export const peerSilenceMs = 3_000
 export const peerDeadMs = 10_000
@@ -108,13 +109,14 @@ export const peerConnectTimeoutMs = 3_000
 export const maxBytesWaitingForDisk = 256 * 1024 * 1024
 
 /**
- * The maximum record processing on the event loop, in bytes of decompressed output: per batch, and
- * for all requests in one iteration. The rest runs in the record worker. 4 MiB take about 10 ms.
+ * Limits on the record processing that runs on the event loop, in bytes of decompressed output: per
+ * batch, and for all requests in one iteration. Work beyond these limits runs in a worker thread.
+ * Processing 4 MiB takes about 10 ms.
  */
 export const inlineRecordBytes = {
   perTask: 4 * 1024 * 1024,
   perIteration: 8 * 1024 * 1024,
-  /** When the remaining allowance drops below this, a timer refills it for the next iteration. */
+  /** When less than this remains of `perIteration`, a timer resets it for the next iteration. */
   refillBelow: 7 * 1024 * 1024,
 } as const
 
@@ -131,7 +133,8 @@ export const maxDecompressedBytesPerRequest = 256 * 1024 * 1024
 export const decompressionCredit = { perRequestByte: 32, perPartition: 1024 * 1024 } as const
 
 /**
- * After this time, in ms, a request starts no more work on records; the client retries the rest.
+ * Time limit for decompressing, validating or searching the records of one request, in ms. After
+ * it, no further batch is started, and the client retries the remaining partitions.
  */
 export const maxRecordWorkMs = 30_000
 
@@ -170,7 +173,10 @@ export const maxCorrectedTimestamps = 10_000
  */
 export const maxGroupsBytes = 256 * 1024 * 1024
 
-/** The same limit for one group. The group leader receives all of this data in one response. */
+/**
+ * Memory for client-supplied data (subscriptions, assignments and offset metadata) in one group.
+ * The group leader receives all of this data in one response.
+ */
 export const maxBytesPerGroup = 32 * 1024 * 1024
 
 /**

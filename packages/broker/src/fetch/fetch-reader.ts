@@ -62,9 +62,9 @@ export interface FetchReaderOptions {
   readonly lookup: PartitionLookup
   /** See `BrokerServices`. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
-  /** The error if reading the topic is currently denied, else undefined. */
+  /** Returns the error for a topic that the client may not read right now; otherwise undefined. */
   readonly refusal: (topicName: string) => ErrorName | undefined
-  /** The reader sets `onWake`. */
+  /** The partitions to read. The reader assigns `onWake` to be notified when more are added. */
   readonly fetch: Pick<FetchContext, 'partitions' | 'onWake'>
   readonly limits: ReadPlanOptions
   readonly maxWaitMs: number
@@ -74,7 +74,7 @@ export interface FetchReaderOptions {
   readonly follower: FollowerId | undefined
   /** Applies to followers only. */
   readonly throttle: ReplicationThrottle
-  /** Where a follower's fetch waits. */
+  /** The registry of waiting follower fetches, through which a follower can end its wait early. */
   readonly parkedFetches: ParkedFetches
   /** Set for consumers that do not support follower fetching (KIP-392). */
   readonly leaderOnly: boolean
@@ -82,7 +82,7 @@ export interface FetchReaderOptions {
   readonly consumerZone:
     | { readonly name: string; readonly zoneOf: ReadonlyMap<number, string> }
     | undefined
-  /** If undefined, only `limits` applies. */
+  /** The shared response memory. If undefined, only `limits` restricts the response size. */
   readonly memory: ReadMemory | undefined
   readonly signal: AbortSignal
 }
@@ -99,12 +99,14 @@ export class FetchReader {
   readonly #readings: Reading[]
   /** Ends the current wait. */
   #endWait: (() => void) | undefined
-  /** The follower asked to end the wait, or there is an update for it. */
+  /**
+   * Set when the follower has asked for an immediate response, or there is an update to send it.
+   */
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
   #heldUpMs = Number.POSITIVE_INFINITY
 
-  /** Records a follower's progress immediately. */
+  /** If the fetch is from a follower, its progress is recorded here, before anything is read. */
   constructor(options: FetchReaderOptions) {
     this.#options = options
     options.fetch.onWake = this.#woken
@@ -118,7 +120,7 @@ export class FetchReader {
     let isCertain: boolean | undefined
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs()
-      // Data already read is not retained while waiting.
+      // If too little data was read, it is not kept in memory during the wait.
       const data = this.#dataUnless(remainingMs > 0, isCertain)
       if (data === 'too little') await this.#waitForUpdate(Math.min(remainingMs, this.#heldUpMs))
       else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
@@ -196,8 +198,9 @@ export class FetchReader {
   }
 
   /**
-   * Adds the partitions that have woken. They were idle when the request arrived, so the request
-   * has already been counted as a follower's fetch of them.
+   * Adds the partitions that were idle when the request arrived and have changed since. Their
+   * follower progress is not recorded again: the request already counted as a fetch of all idle
+   * partitions.
    */
   #addWoken(): void {
     const { fetch, lookup } = this.#options
@@ -300,7 +303,10 @@ export class FetchReader {
     return preferred
   }
 
-  /** If true, the response is sent immediately and carries the new high watermark. */
+  /**
+   * Whether the follower needs a newer high watermark. If so, the response is sent immediately to
+   * deliver it.
+   */
   #owesHighWatermark(partition: Partition | undefined): boolean {
     const { follower } = this.#options
     if (follower === undefined || partition?.leader === undefined) return false

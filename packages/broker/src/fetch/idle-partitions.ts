@@ -1,5 +1,5 @@
-// Decides which partitions of a response a fetch session may skip from now on, and registers them
-// with their replicas.
+// Decides which partitions in a fetch response are idle, so that the fetch session can skip them
+// from now on. Registers each with its replica, which notifies the session of the next change.
 
 import type { IdleFetch, IdleWatcher } from '../partition/core/idle-fetch.ts'
 import type { ReadableLog } from '../partition/core/readable-log.ts'
@@ -24,7 +24,8 @@ export function watchIfIdle(
   if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
-  // A log can be truncated above its high watermark without notice.
+  // An offset above the high watermark is never idle: the log may be truncated there without waking
+  // the session.
   if (fetchOffset < readableEnd(log, limits.isolation) || fetchOffset > log.highWatermark) {
     return undefined
   }
@@ -36,8 +37,8 @@ export function watchIfIdle(
   }
   const progress = leader?.followers.get(follower.replicaId)
   if (progress === undefined || !leader?.isFollowerIdle(follower.replicaId)) return undefined
-  // The leader's record of this follower may come from a different fetch by the same broker. In
-  // that case, repeating this fetch would change the record, so the partition is not idle.
+  // The progress that the leader has stored for this follower may come from a different fetch by
+  // the same broker. Repeating this fetch would then change it, so the partition is not idle.
   if (progress.brokerEpoch !== follower.brokerEpoch || !follower.hasDiskSpace) return undefined
   if (request.logStartOffset !== log.logStartOffset) return undefined
   idleFetches.addFollower(fetch, progress)

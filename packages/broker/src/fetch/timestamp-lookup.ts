@@ -13,20 +13,26 @@ import type { SearchTask, TaskFailure } from '../records/record-tasks.ts'
 import type { RecordWork, RequestBudget } from '../records/record-work.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 
-/** The number of index entries read in one step, and the cost of each entry; see TaskResult. */
+/**
+ * The number of index entries read in one step, and the CPU cost of each entry in the unit of
+ * `TaskResult.costBytes`.
+ */
 const stepBatches = 4_096
 const indexEntryCostBytes = 128
 
-/** The cost of reading a batch, besides its size. */
+/** The fixed CPU cost of reading a batch, which is charged in addition to the batch's size. */
 const readCostBytes = 4_096
 
-/** Batches that one pass over the index selects when it looks for the greatest timestamp. */
+/** Maximum candidate batches per pass over the index, when searching for the greatest timestamp. */
 const maxCandidates = 64
 
 /** Less than every timestamp, including -1. */
 const noRecords = -2
 
-/** True max timestamps by base offset. A leader's log is never truncated, so they stay true. */
+/**
+ * The actual max timestamps of batches, by base offset. They remain valid because a leader's log is
+ * never truncated.
+ */
 const corrections = new WeakMap<PartitionLeader, Map<number, number>>()
 
 /** One lookup among the records before `endOffset`. Its methods reject with KafkaError. */
@@ -93,7 +99,7 @@ export class TimestampLookup {
     return undefined
   }
 
-  /** The unopened batches that may have a greater timestamp than `best`, greatest first. */
+  /** The batches not yet read that may have a greater timestamp than `best`, greatest first. */
   async #candidates(best: TimestampedOffset | undefined, opened: ReadonlySet<number>) {
     let candidates: BatchInfo[] = []
     for await (const batches of this.#steps(0)) {
@@ -119,7 +125,9 @@ export class TimestampLookup {
     return known?.get(batch.baseOffset) ?? maxTimestampOf(batch)
   }
 
-  /** The index entries from an offset on. The log may change between two steps. */
+  /**
+   * Yields the index entries from `fromOffset` on, in chunks. The log may change between chunks.
+   */
   async *#steps(fromOffset: number): AsyncGenerator<BatchInfo[]> {
     const { log } = this.#partition
     for (let offset = fromOffset; ; ) {
@@ -136,7 +144,10 @@ export class TimestampLookup {
     }
   }
 
-  /** See Searched. Opens nothing if the batch is known to have no such record. */
+  /**
+   * Searches one batch for `timestamp`; see `Searched` for the result. The batch is not read if its
+   * max timestamp is known to be lower.
+   */
   async #search(batch: BatchInfo, timestamp: number): Promise<TimestampedOffset | undefined> {
     const [work, budget] = [this.#work, this.#budget]
     if (this.#maxTimestampOf(batch) < timestamp) return undefined
@@ -150,7 +161,8 @@ export class TimestampLookup {
     this.#checkLeader()
     const { record } = outcome
     if (timestampOf(record) < timestamp) this.#correct(batch, timestampOf(record))
-    // Refund the matching batch's cost, so the budget does not limit partitions per request.
+    // Refund the cost of the batch that matched. Otherwise the decompression budget would limit the
+    // number of partitions per request.
     else budget.remainingBytes = remainingBytes
     return record
   }
@@ -162,7 +174,8 @@ export class TimestampLookup {
     const found = this.#partition.read(startOffset, 1, logEndOffset, true)
     if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log is corrupt')
     this.#work.spendInline(readCostBytes + sizeInBytes)
-    // If retention or compaction removed the batch, a later batch was read. This range excludes it.
+    // If retention or compaction removed the batch, the read returned a later batch. Limiting the
+    // end offset excludes that batch's records from the search.
     const endOffset = Math.min(lastOffset + 1, this.#endOffset)
     const [batch = new Uint8Array()] = found.chunks
     return { kind: 'search', batch, timestamp, startOffset, endOffset }

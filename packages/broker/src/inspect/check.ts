@@ -31,8 +31,9 @@ export interface CheckOptions {
 }
 
 /**
- * Read-only: a broker started on the directory handles the reported problems. Rejects with
- * StorageError `inUse` while a broker is running, and `foreign` if this is not a data directory.
+ * Checks a data directory without modifying it; a broker that starts on the directory handles the
+ * reported problems. Rejects with StorageError `inUse` while a broker is running, and `foreign` if
+ * this is not a data directory.
  */
 export async function checkDataDirectory(
   path: string,
@@ -74,7 +75,7 @@ function checkReplica({ segments }: StoredData, replica: StoredReplica) {
       addTo(damaged, index.baseOffset(n), index.lastOffset(n))
     }
   }
-  // Compaction also leaves gaps, so report them only for a log that failed recovery.
+  // Compaction also leaves offset gaps, so report gaps only for a log that failed recovery.
   const missing = error === undefined ? [] : gapsOf(replica)
   const of = (spans: readonly Span[], message: string): DirectoryProblem[] =>
     spans.map(({ first, last }) => {

@@ -45,7 +45,9 @@ export class DerivedProducers {
     }
   }
 
-  /** The state at the log end offset. It may be restored once that offset is committed. */
+  /**
+   * Takes a snapshot at the log end offset. It may be restored only once that offset is committed.
+   */
   snapshot(): ProducersSnapshot {
     return {
       sourceOffsets: this.producers.sourceOffsets(),
@@ -60,7 +62,7 @@ export class DerivedProducers {
     return this.#batchCount
   }
 
-  /** No aborted batch has a record after this offset. */
+  /** An upper bound on the offsets of all records of aborted transactions. */
   get lastAbortedOffset(): number {
     return this.#lastAbortedOffset
   }
@@ -97,8 +99,8 @@ export class DerivedProducers {
     const log = this.#log
     const open = new Set(snapshot.openOffsets)
     const offsets = new Set([...snapshot.sourceOffsets, ...open])
-    // Skip the other retained headers: they belong to expired producers, and may not be the last
-    // batches of those producers.
+    // Skip retained batch headers that the snapshot does not list. They belong to expired
+    // producers, and may not be the last batches of those producers.
     for (const batch of log.retainedHeaders()) {
       if (offsets.has(batch.baseOffset)) this.#applyToProducers(batch, false, wallMs)
     }
@@ -113,7 +115,8 @@ export class DerivedProducers {
   }
 
   #replay(batch: BatchInfo, wallMs: number): void {
-    // The batch's abort marker may have been truncated. If not, the marker sets the flag again.
+    // Clear the aborted flag, because the abort marker may have been truncated. If the marker still
+    // exists, replaying it sets the flag again.
     if (batch.isAborted === true) this.#log.setAborted(batch.baseOffset, false)
     this.apply(batch, wallMs)
   }

@@ -21,7 +21,10 @@ import { DerivedProducers, type ProducersSnapshot } from './derived-producers.ts
 const noSnapshot = { batchCount: 0, size: 0 }
 const noneAborted: readonly AbortedTransaction[] = []
 
-/** Stored with the batch index: a change of its layout needs a new `indexVersion`. */
+/**
+ * A snapshot of the state derived from the log. It is stored with the batch index, so any change to
+ * its layout needs a new `indexVersion`.
+ */
 interface Snapshot {
   readonly offset: number
   readonly state: ProducersSnapshot & {
@@ -34,7 +37,7 @@ interface Snapshot {
 const defaultStepBatches = 20_000
 
 export class ReplicaLog {
-  /** Wall time of opening: an upper bound on the append time of the batches present then. */
+  /** When the log was opened, in wall-clock time. The batches that it held then are no newer. */
   readonly openedMs: number
   readonly #log: PartitionLog
   readonly #clock: Clock
@@ -91,7 +94,7 @@ export class ReplicaLog {
     return this.#log.cleanEndOffset
   }
 
-  /** Number of truncations and restarts. If it changes, data read earlier may be gone. */
+  /** How often the log was truncated or reset. If this changes, data read earlier may be gone. */
   get truncationCount(): number {
     return this.#truncationCount
   }
@@ -137,8 +140,9 @@ export class ReplicaLog {
   }
 
   /**
-   * See PartitionLog. Also takes a snapshot, which is saved only when its offset is committed: a
-   * truncation below the saved snapshot would have to replay the whole log.
+   * Checkpoints the high watermark (see PartitionLog) and snapshots the derived state. A snapshot
+   * is saved only once its offset is committed, because a truncation below the saved snapshot would
+   * force a replay of the whole log.
    */
   checkpointHighWatermark(highWatermark: number): void {
     this.#log.checkpointHighWatermark(highWatermark)
@@ -147,7 +151,7 @@ export class ReplicaLog {
     this.#saveSnapshotUpTo(highWatermark)
   }
 
-  /** Whole batches from the one that holds `fromOffset` on, see PartitionLog. */
+  /** Reads whole batches, starting with the one that contains `fromOffset`; see PartitionLog. */
   read(fromOffset: number, maxBytes: number, endOffset: number, minOneBatch: boolean): ReadResult {
     return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
   }
@@ -267,7 +271,8 @@ export class ReplicaLog {
 
   /** Resolves when `durableStartOffset` reaches the current log start offset. */
   whenStartDurable(): Promise<void> {
-    // Setting the same offset is a no-op that resolves when the last real change is durable.
+    // Setting the same offset changes nothing, but the promise resolves only when the previous
+    // change is durable.
     return this.#log.setLogStartOffset(this.logStartOffset)
   }
 
@@ -300,15 +305,16 @@ export class ReplicaLog {
     const batches = this.batches(snapshot?.offset ?? logStartOffset, logEndOffset)
     if (snapshot === undefined) return epochCacheOf(batches, logStartOffset)
     const epochs = new EpochCache(snapshot.state.epochs, snapshot.state.epochBeforeStart)
-    // Truncate before adding batches: a log that was emptied may continue with a lower epoch.
+    // Drop the deleted epochs before adding batches: a log that was emptied may continue with a
+    // lower epoch.
     epochs.truncateFromStart(logStartOffset, snapshot.offset)
     for (const batch of batches) epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
     return epochs
   }
 
   /**
-   * Takes a snapshot only after more new batches than the last snapshot listed, which keeps the
-   * amortized cost per batch constant.
+   * Takes a snapshot only once the number of new batches exceeds the number of offsets in the last
+   * snapshot. This keeps the amortized cost per batch constant.
    */
   #takeSnapshot(): void {
     const derived = this.#derived

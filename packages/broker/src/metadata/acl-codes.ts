@@ -9,7 +9,7 @@ import {
   aclResourceTypes,
 } from './index.ts'
 
-/** The values of one field in code order, and the code of the first. */
+/** The values of one ACL field, ordered by wire code, and the wire code of the first value. */
 interface CodeTable<T extends string> {
   readonly names: readonly T[]
   readonly firstCode: number

@@ -15,7 +15,7 @@ export class RecentParts<T> {
   #now: T
   #startedMs: number
 
-  /** The window covers between `partMs` and twice that. */
+  /** Each interval lasts `partMs`, so the window covers between `partMs` and `2 * partMs`. */
   constructor(partMs: number, nowMs: number, empty: () => T) {
     this.#partMs = partMs
     this.#empty = empty

@@ -88,7 +88,7 @@ export interface ScheduleReport {
    * How long the oldest due job has been waiting to reach its target topic. Excludes blocked jobs.
    */
   readonly overdueMs: number
-  /** Jobs moved in this leader epoch. */
+  /** Number of due jobs written to their target topics in this leader epoch. */
   readonly moved: number
 }
 
@@ -111,7 +111,10 @@ export interface SharePartitionReport {
   readonly partition: number
   readonly records: Readonly<Record<'waiting' | 'active' | 'backingOff' | 'deadLettering', number>>
   readonly oldestWaitingMs: number
-  /** Number of records per kind of event, since the share partition was loaded. */
+  /**
+   * For each event, such as `delivered`, the number of records that it has happened to since the
+   * share partition was loaded.
+   */
   readonly events: Readonly<Record<ShareEvent | 'incompleteDeadLetters', number>>
 }
 
@@ -151,6 +154,6 @@ export interface ClusterReport {
 
 export interface Partitions {
   readonly count: number
-  /** The first few affected partitions, in the form `orders-3`. */
+  /** The first few affected partitions, each as topic name and index, for example `orders-3`. */
   readonly examples: readonly string[]
 }

@@ -3,7 +3,7 @@
 
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** Requests count once for each partition they name, as in Kafka. */
+/** The traffic counters of one topic. As in Kafka, a request counts once per partition in it. */
 export interface TopicCounts {
   /** Records appended by clients and coordinators, excluding duplicate batches. */
   readonly messagesIn: number

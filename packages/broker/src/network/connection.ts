@@ -41,11 +41,11 @@ export interface ConnectionOptions {
   readonly id: number
   readonly stream: ByteStream
   readonly listener: ListenerKind
-  /** The advertised listener name; undefined if any listener's endpoints may be returned. */
+  /** The listener whose endpoints responses advertise; undefined if any listener's may be used. */
   readonly listenerName: string | undefined
   /** A fixed identity, or the SASL session that will establish it. */
   readonly identity: Identity
-  /** A longer request closes the connection. */
+  /** Maximum request size in bytes. A larger request closes the connection. */
   readonly maxFrameBytes: number
   readonly clock: Clock
   readonly log: Logger
@@ -107,15 +107,20 @@ export class Connection {
   /** Closing was requested; no more responses are sent. */
   #isClosing = false
   #isClosed = false
-  /** The next request is waiting for other connections to have their turn. */
+  /**
+   * Set while the next request waits for a later event loop iteration, so that other connections
+   * are served first.
+   */
   #awaitsTurn = false
-  /** Waiting for a turn or for request memory, which does not count as client idleness. */
+  /**
+   * Set while waiting for event loop time or request memory. The wait does not count as idle time.
+   */
   #isInLine = false
   readonly #openedMs: number
   #lastActiveMs: number
   #lastReceivedMs = 0
   #hasRequested = false
-  /** Bytes received since the last activity. */
+  /** Bytes received since the connection was last marked active. */
   #quietBytes = 0
   /** `write` returned false, and the stream has not drained yet. */
   #mustDrain = false
@@ -124,7 +129,7 @@ export class Connection {
   #mutedUntilMs = 0
   /** This connection's bytes as counted in `ResponseMemory`. */
   #answerBytes = 0
-  /** When `#answerBytes` last decreased or rose from zero. */
+  /** When the client last read response bytes, or when unread responses began to queue up. */
   #lastTakenMs = 0
 
   constructor(options: ConnectionOptions) {
@@ -149,7 +154,8 @@ export class Connection {
     this.#maxRequestBytes = isPeer
       ? maxPeerRequestBytesInFlight
       : maxRequestBytesInFlightPerConnection
-    // Brokers match responses by correlation id, so a waiting fetch does not block others.
+    // Responses to brokers are unordered, because brokers match them by correlation id. A waiting
+    // fetch therefore does not delay other responses.
     this.#responses = new ResponseQueue({
       ordered: !isPeer,
       send: chunks => this.#send(chunks),
@@ -312,7 +318,7 @@ export class Connection {
     )
   }
 
-  /** Closes the connection after flushing the rejection that was already written. */
+  /** Closes the connection after flushing the error response that was already written. */
   #end(): void {
     if (this.#isDisconnected) return
     this.#isClosing = true
@@ -376,8 +382,8 @@ export class Connection {
     if (this.#claim === undefined) return
     const receivingBytes = this.#isDisconnected ? 0 : this.#frames.bufferedBytes
     this.#requestMemory?.holds(this.#claim, receivingBytes, this.#requestBytesInFlight)
-    // Release the reservation only now: an in-flight request retains the socket, and with it the
-    // reserved buffer.
+    // Release the reserved memory only after the last request has finished: an in-flight request
+    // keeps the socket alive, and the socket holds the preallocated buffer.
     if (this.#isDisconnected && this.#requestsInFlight === 0)
       this.#requestMemory?.settle(this.#claim)
   }

@@ -46,7 +46,7 @@ export class ControllerChannel {
    * saturate the connection, which also carries Raft messages.
    */
   readonly #forwarded = new ByteBudget('forwarded requests', maxForwardedBytes)
-  /** Repeatable requests in flight, each with the id of the broker it was sent to. */
+  /** Idempotent requests in flight, each with the id of the broker it was sent to. */
   readonly #inFlight = new Map<AbortController, number>()
   /** Signaled when a controller is discovered. */
   readonly #controllerFound: Notifier
@@ -57,8 +57,8 @@ export class ControllerChannel {
   }
 
   /**
-   * Called when the controller may have changed. Retries repeatable requests that were sent to the
-   * old one, because a stalled broker keeps its connections open without responding.
+   * Called when the controller may have changed. Retries idempotent requests that were sent to the
+   * old controller, because a stalled broker keeps its connections open without responding.
    */
   controllerChanged(): void {
     const now = this.#options.controllerId()
@@ -171,7 +171,10 @@ export class ControllerChannel {
   }
 }
 
-/** Resolves once the bytes are acquired. On abort, rejects with the reason and acquires nothing. */
+/**
+ * Resolves once `bytes` are reserved from the budget. If the signal aborts first, rejects with its
+ * reason and reserves nothing.
+ */
 function acquired(budget: ByteBudget, bytes: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
@@ -195,8 +198,10 @@ function isRetriable(error: unknown): boolean {
 }
 
 /**
- * All other network errors occur before the request is sent. Kafka's brokers resend regardless
- * (NodeToControllerChannelManager), so CreateTopics there can fail on the topic it just created.
+ * Whether the controller may have received the request. Only a closed connection leaves that open;
+ * all other network errors occur before the request is sent. Kafka's brokers resend in either case
+ * (NodeToControllerChannelManager), so in Kafka CreateTopics can fail because of the topic that it
+ * just created.
  */
 function mayHaveArrived(error: unknown): boolean {
   return error instanceof NetworkError && error.code === 'closed'

@@ -19,7 +19,7 @@ import type { ListenerKind } from './listener-kind.ts'
 
 export interface BrokerListenerOptions {
   readonly kind: ListenerKind
-  /** The advertised listener name; undefined if any listener's endpoints may be returned. */
+  /** The listener whose endpoints responses advertise; undefined if any listener's may be used. */
   readonly name: string | undefined
   readonly network: Network
   readonly address: Address
@@ -49,7 +49,8 @@ export interface BrokerListenerOptions {
 export const refusalDelayMs = 1_000
 
 /**
- * The fraction of max.connections that may be held this way; further ones are closed immediately.
+ * The fraction of max.connections that may be rate-limited connections waiting to be closed.
+ * Further rate-limited connections are closed immediately.
  */
 const shareToDelay = 0.1
 

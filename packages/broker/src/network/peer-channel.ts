@@ -48,7 +48,9 @@ export class PeerChannel implements AsyncDisposable {
   #stream: ByteStream | undefined
   #connecting: Promise<ByteStream> | undefined
   #lastCorrelationId = 0
-  /** Start of the current silence while a response is due; undefined if none is due. */
+  /**
+   * Since when the peer has sent no data while a request is pending; undefined if none is pending.
+   */
   #silentSinceMs: number | undefined
   #isPinged = false
   #silence: Timer | undefined
@@ -198,7 +200,7 @@ export class PeerChannel implements AsyncDisposable {
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
         const correlationId = correlationIdOf(frame)
         const waiting = this.#waiting.get(correlationId)
-        // Absent if the request was aborted.
+        // `waiting` is undefined if the request was aborted.
         this.#waiting.delete(correlationId)
         waiting?.resolve(frame)
       }
@@ -227,7 +229,8 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   /**
-   * Starts the silence timeout, also for one-way frames: a peer that sends nothing back is pinged.
+   * Starts the timer that detects an unresponsive peer. This also applies to one-way frames: a peer
+   * that sends nothing back is pinged.
    */
   #owesAnswer(): void {
     this.#silentSinceMs ??= this.#options.clock.monotonicMs()

@@ -6,7 +6,7 @@ import { assert } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { advancedRequestBytes, freeRequestBytesPerConnection } from '../limits.ts'
 
-/** The connection that holds a claim. */
+/** A connection that uses request memory. */
 export interface RequestHolder {
   /** Resumes reading. */
   readOn(): void
@@ -33,8 +33,9 @@ interface Turn {
   bytes: number
   checks: number
   /**
-   * Whether the turn holder's frame is complete. If so, the turn passes to the next connection once
-   * one of the holder's requests finishes.
+   * Whether the connection that may read despite exhausted memory has received its whole frame. If
+   * so, that permission passes to the next connection once one of this connection's requests
+   * finishes.
    */
   isComplete: boolean
 }
@@ -47,10 +48,16 @@ export interface RequestMemoryOptions {
 /** Interval between checks for slow senders while connections are queued, in ms. */
 const checkMs = 2_000
 
-/** Minimum bytes that the turn holder must send between checks: 256 KiB/s. */
+/**
+ * Minimum bytes that a connection must send between checks while it is allowed to read despite
+ * exhausted memory: 256 KiB/s.
+ */
 const minTurnBytes = 512 * 1024
 
-/** Maximum checks per turn: 30 s for one request and its response. */
+/**
+ * How many checks a connection may go on reading despite exhausted memory: 30 s for one request and
+ * its response.
+ */
 const maxTurnChecks = 15
 
 /** A large partial frame without progress for this long is evicted if others are waiting, in ms. */
@@ -77,7 +84,10 @@ const stalledMs = 10_000
  */
 export class RequestMemory {
   readonly #limitBytes: number
-  /** Reading resumes at this level, so that the queue is not woken for every response. */
+  /**
+   * Paused connections resume only when memory use falls to this level, so that they are not woken
+   * after every response.
+   */
   readonly #lowBytes: number
   readonly #clock: Clock
   /** The queue of paused connections, in arrival order. */
@@ -141,9 +151,9 @@ export class RequestMemory {
   }
 
   /**
-   * Reserves memory to preallocate the whole frame, until `settle`. If this returns false, the
-   * frame is read in chunks and joined, so clients that announce large frames without sending them
-   * cost others only some speed.
+   * Reserves memory to preallocate a buffer for the whole frame, until `settle` is called. If this
+   * returns false, the frame is read in chunks that are joined afterwards. So a client that
+   * announces large frames without sending them only makes other clients' requests a little slower.
    */
   advance(claim: RequestClaim, frameBytes: number): boolean {
     if (claim.advancedBytes > 0) return true
@@ -164,8 +174,9 @@ export class RequestMemory {
   leave(claim: RequestClaim): void {
     this.#line.delete(claim)
     const turn = this.#turn
-    // A connection whose frame is complete keeps the turn until its request is answered. Otherwise
-    // many complete frames could exceed the limit.
+    // A connection that was allowed to exceed the limit and has completed its frame blocks the next
+    // connection until its request gets a response. Otherwise many complete frames could exceed the
+    // limit.
     if (turn?.claim !== claim || turn.isComplete) return
     this.#turn = undefined
     this.#giveTurn()
@@ -205,7 +216,7 @@ export class RequestMemory {
   #giveTurn(): void {
     if (this.#turn !== undefined || !this.#isShort) return
     for (const claim of this.#line) {
-      // A connection without a partial frame is only waiting for its own responses.
+      // Skip a connection without a partial frame: it is only waiting for its own responses.
       if (claim.receivingBytes === 0) continue
       this.#line.delete(claim)
       this.#turn = { claim, bytes: 0, checks: 0, isComplete: false }
@@ -218,7 +229,7 @@ export class RequestMemory {
   #enough(): void {
     this.#isShort = false
     const waiting = [...this.#line]
-    // The turn holder is also paused once its frame is complete.
+    // The connection that may exceed the limit is paused too, once its frame is complete.
     if (this.#turn !== undefined) waiting.unshift(this.#turn.claim)
     this.#turn = undefined
     this.#line.clear()

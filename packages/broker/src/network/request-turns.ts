@@ -6,14 +6,14 @@ import { type Clock, NextTurn } from '@klamm/base/env'
 import { clientTurnMs } from '../limits.ts'
 
 /**
- * For every this many request bytes, 1 ms of work is not counted against the turn, since other
- * connections are served while the bytes arrive. Appending records takes only a fraction of that
- * time, so producers never exhaust a turn.
+ * Each request gets 1 ms of uncounted processing time per this many bytes, because other
+ * connections are served while those bytes arrive. Appending records takes only a fraction of that
+ * time, so producers never use up the time limit of an event loop iteration.
  */
 const paidBytesPerMs = 100 * 1024
 
 /**
- * While the counted work is below this many ms, no new turn is scheduled, and the counted time
+ * While the counted processing time is below this many ms, no reset is scheduled, and the time
  * carries over to the next event loop iteration.
  */
 const countedMs = 1
@@ -42,8 +42,8 @@ export class RequestTurns {
   }
 
   /**
-   * Whether the connection may start another request. If not, `goOn` is called in a later turn and
-   * must call this again. Each callback is queued at most once.
+   * Whether the connection may start another request. If not, `goOn` is called in a later event
+   * loop iteration and must call this method again. Each callback is queued at most once.
    */
   mayBegin(goOn: () => void): boolean {
     if (this.#called === goOn) {

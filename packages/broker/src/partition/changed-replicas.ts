@@ -1,5 +1,5 @@
-// The replicas that the periodic lag checks and high watermark checkpoints have to visit. An idle
-// replica is in neither set, so it costs no time.
+// Tracks the replicas that have changed, and so need a periodic lag check or a high watermark
+// checkpoint. An idle replica needs neither, so it costs no CPU time.
 
 import type { PartitionLeader } from './core/partition-leader.ts'
 import type { Partition } from './partition.ts'

@@ -3,10 +3,13 @@
 
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 
-/** At most 2.5 MB of names; the oldest are evicted. */
+/** Maximum deleted topic names to remember (at most 2.5 MB); the oldest are evicted. */
 const maxNames = 10_000
 
-/** Invariant: a deleted topic is in `#names`, or all its producer ids are below `#unseenBelow`. */
+/**
+ * Invariant: for every deleted topic, either its name is in `#names`, or the ids of all producers
+ * that wrote to it are below `#unseenBelow`.
+ */
 export class DeletedTopics {
   readonly #names = new Set<string>()
   #unseenBelow = 0

@@ -1,5 +1,5 @@
-// The fetch sessions that currently skip one replica. Each is woken once, by the next change that
-// its client has to see.
+// The fetch sessions that currently skip one replica because it is idle. Each session is woken
+// once, by the next change that its client has to see.
 
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { FollowerProgress } from './core/follower-progress.ts'
@@ -10,7 +10,10 @@ import type { PartitionLeader } from './core/partition-leader.ts'
 export class IdleFetches implements IdleWatcher {
   readonly #traffic: TopicTraffic
   #followers: Map<IdleFetch, FollowerProgress> | undefined
-  /** The value is the session's response count when its fetches were last added to `#traffic`. */
+  /**
+   * Maps each idle consumer fetch to its session's response count at the time when its skipped
+   * fetches were last added to `#traffic`.
+   */
   #consumers: Map<IdleFetch, number> | undefined
 
   constructor(traffic: TopicTraffic) {
@@ -19,8 +22,8 @@ export class IdleFetches implements IdleWatcher {
 
   /** The follower must be idle; see `PartitionLeader.isFollowerIdle`. */
   addFollower(fetch: IdleFetch, follower: FollowerProgress): void {
-    // A follower can have the partition in two sessions, but only one session's requests count as
-    // its fetches, so wake the other session.
+    // A follower can have the partition in two fetch sessions, but only one of them can count as
+    // its idle fetch, so wake the earlier session.
     follower.idleFetch?.wake(false)
     follower.beginIdle(fetch)
     this.#followers ??= new Map()
@@ -41,8 +44,8 @@ export class IdleFetches implements IdleWatcher {
   }
 
   /**
-   * Wakes the followers that are no longer idle: all of them if `leader` is undefined. Call it
-   * after every input to the leader.
+   * Wakes the followers that are no longer idle, or all followers if `leader` is undefined. Call it
+   * after every input to the leader state machine.
    */
   checkFollowers(leader: PartitionLeader | undefined): void {
     if (this.#followers === undefined || this.#followers.size === 0) return

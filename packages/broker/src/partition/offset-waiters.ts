@@ -3,7 +3,7 @@
 import { Heap } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 
-/** Up to this many cancelled waiters are not worth purging. */
+/** Cancelled waiters are not purged while there are at most this many. */
 const keptAbandoned = 16
 
 interface Waiter {
@@ -55,7 +55,7 @@ export class OffsetWaiters {
     }
   }
 
-  /** Frees the memory that past waiters needed. */
+  /** Frees the heap's memory if no waiters remain. */
   trim(): void {
     if (this.size === 0) this.#heap = undefined
   }

@@ -37,9 +37,9 @@ export interface PartitionManagerOptions {
   /** Starts following a partition. Called again for each new leader epoch. */
   readonly follow: (partition: Partition, leaderId: number, leaderEpoch: number) => void
   readonly unfollow: (partition: Partition) => void
-  /** Leadership of an internal partition begins or ends. */
+  /** Called when this broker gains or loses the leadership of a partition of an internal topic. */
   readonly onLeadership: (partition: Partition, leads: boolean) => void
-  /** A replica was opened or removed, or its config may have changed. */
+  /** Called when a replica was opened or removed, or its config may have changed. */
   readonly onReplica?: (partition: Partition, exists: boolean) => void
   readonly onFailure: (error: unknown) => void
 }
@@ -83,8 +83,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Whether the controller knows of all data that this broker lost before it started. The broker
-   * must not lead any partition until the controller does.
+   * Whether all data loss that this broker found at startup has been reported to the controller.
+   * Until then the broker must not lead any partition.
    */
   get mayUnfence(): boolean {
     const { corruptLogs, lostTail } = this.#options.store
@@ -92,7 +92,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * This incarnation's epoch in the metadata. -1 until it is registered and can have partitions.
+   * The broker epoch of this process in the metadata. -1 until the broker is registered; it has no
+   * partitions before then.
    */
   get brokerEpoch(): number {
     return this.#brokers.brokerEpoch
@@ -144,7 +145,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     }
     this.#updateConfigs(changes)
     this.#apply(changes)
-    // All partitions were stopped when the id was taken over, so apply the unchanged ones too.
+    // All partitions were stopped when another process took over this broker's id, so restart the
+    // unchanged partitions too.
     if (wasReplaced) this.#apply(everything(latest))
     if (!isFirst) return
     this.#settle()
@@ -171,7 +173,10 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     for (const partition of this) this.#demote(partition)
   }
 
-  /** Includes updates that were skipped because they were for another incarnation. */
+  /**
+   * The metadata changes since the last applied image, including updates that were skipped because
+   * they referred to another process with this broker's id.
+   */
   #changesSinceLast(latest: MetadataChanges): MetadataChanges {
     if (this.#image === undefined) return everything(latest)
     return this.#image === latest.before ? latest : changesBetween(this.#image, latest.after)
@@ -231,8 +236,9 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Deletes stray logs once the controller knows of all losses. A store that lost its tail must not
-   * be written before then, or the loss could not be detected again.
+   * Deletes the logs of unassigned replicas once all data loss has been reported to the controller.
+   * A store that lost its most recent writes must not be written before then, or the loss could not
+   * be detected after another restart.
    */
   #settle(): void {
     if (this.#isSettled || !this.#held.areReported) return
@@ -407,7 +413,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
   }
 }
 
-/** Presents every topic as newly created, as for this incarnation's first metadata. */
+/** Returns changes in which every topic is newly created, as in the first update after startup. */
 function everything({ after }: MetadataChanges): MetadataChanges {
   const topics = [...after.topics.values()]
     .map(topic => ({ topicId: topic.id, before: undefined, after: topic }))

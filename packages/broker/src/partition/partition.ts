@@ -69,14 +69,16 @@ export interface BatchRejection {
 
 /** The hooks through which a schedule topic's index affects produce requests and compaction. */
 export interface ScheduleHooks {
-  /** The stored index needs the records from this offset on, including tombstones. */
+  /**
+   * Compaction must stop here: the stored schedule index needs all later records and tombstones.
+   */
   readonly compactableEndOffset: number
   /**
    * Returns undefined if the index has reached the log end, or if a request that started waiting at
    * `sinceMs` should stop waiting. Otherwise returns a promise; call again when it resolves.
    */
   whenReady(sinceMs: number): Promise<unknown> | undefined
-  /** Returns the batch that replaces a client's valid batch. It must be appended in this tick. */
+  /** Returns the batch to append in place of a client's valid batch. Append it in the same tick. */
   prepare(batch: Uint8Array, header: BatchHeader, wallMs: number): Uint8Array | BatchRejection
   /** The indexes of the records that `prepare` dropped from the batch at this offset. */
   droppedFrom(baseOffset: number): readonly number[]
@@ -97,7 +99,7 @@ export class Partition {
   #config: TopicConfig
   #leader: PartitionLeader | undefined
   #follower: PartitionFollower | undefined
-  /** Survives changes of role. */
+  /** Kept when the replica switches between leader and follower. */
   #highWatermark: number
   readonly #committed = new OffsetWaiters()
   readonly #durable = new OffsetWaiters()
@@ -168,7 +170,7 @@ export class Partition {
 
   /** Whether every assigned replica is in the ISR, and so has all committed records. */
   get isFullyReplicated(): boolean {
-    // A leader knows of an ISR change before its metadata does.
+    // The leader state machine learns of an ISR change before this broker's metadata does.
     const state = this.#leader?.partition
     return state === undefined ? this.#isFullyReplicated : state.isr.length >= state.replicas.length
   }
@@ -229,9 +231,9 @@ export class Partition {
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leave('NOT_LEADER_OR_FOLLOWER')
-    // A replica that was down during an unclean election may find the partition already recovered.
-    // A replica outside the ISR and ELR may truncate freely, because the ISR and ELR members hold
-    // all committed records.
+    // A replica that was down during an unclean election may find the partition already marked as
+    // recovered. It may still truncate committed records if it is outside the ISR and ELR, because
+    // the ISR and ELR members hold all committed records.
     const isCountedOn = [...isr, ...elr].includes(this.#options.brokerId)
     this.#follower = new PartitionFollower({
       leaderEpoch,
@@ -336,7 +338,7 @@ export class Partition {
       if (effect.kind === 'highWatermarkAdvanced') this.#highWatermarkIs(effect.highWatermark)
       else this.#advanceStart(effect.logStartOffset)
     }
-    // A truncation after accepted data loss may have lowered the high watermark.
+    // The high watermark may have decreased if an unclean election caused a truncation.
     if (this.#highWatermark !== follower.highWatermark) this.idleFetches.wakeConsumers()
     this.#highWatermark = follower.highWatermark
   }
@@ -457,7 +459,7 @@ export class Partition {
     this.#options.onChange?.(this)
     this.#leader = undefined
     this.#follower = undefined
-    // The log may have been truncated below the high watermark, or restarted above it.
+    // The log may have been truncated below the high watermark, or reset to an offset above it.
     const { logStartOffset, logEndOffset } = this.log
     this.#highWatermark = Math.min(Math.max(this.#highWatermark, logStartOffset), logEndOffset)
     this.#committed.fail(error)
@@ -471,7 +473,7 @@ export class Partition {
 
   #offsets(): LogOffsets {
     const { logStartOffset, logEndOffset } = this.log
-    // If the log starts inside its first batch, nothing is durable until that batch is.
+    // If the log start offset is inside the first batch, no record is durable until that batch is.
     const durableEndOffset = Math.max(this.log.durableEndOffset, logStartOffset)
     return { logStartOffset, highWatermark: this.#highWatermark, durableEndOffset, logEndOffset }
   }

@@ -13,7 +13,10 @@ export interface HeldReplicasOptions {
   readonly log: Logger
   /** Reports the loss to the controller; resolves once the controller has recorded it. */
   readonly report: (replicas: readonly ReplicaId[]) => Promise<void>
-  /** Called after the report. The replicas may be opened once their partitions have a leader. */
+  /**
+   * Called once the controller has recorded the loss. The replicas may then be opened as soon as
+   * their partitions have a leader.
+   */
   readonly onReported: (replicas: readonly ReplicaId[]) => void
   readonly onFailure: (error: unknown) => void
 }

@@ -38,7 +38,10 @@ export interface ProduceTransaction {
   readonly knowsAbortable: boolean
 }
 
-/** Shows that the coordinator knows of the transaction that a client's batch may open. */
+/**
+ * Proof that the transaction coordinator knows of the transaction, which a client's batch needs in
+ * order to open that transaction in the partition.
+ */
 export interface TransactionProof {
   readonly error: 'NONE'
   /** Whether a producer whose state was lost may continue at the batch's sequence. */

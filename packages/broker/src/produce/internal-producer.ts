@@ -33,7 +33,9 @@ export interface InternalBatch
   readonly partition: number
   /** At least one. */
   readonly records: readonly NewRecord[]
-  /** How often to try while errors are retriable. Default: 5, which waits about 150 ms in all. */
+  /**
+   * Maximum attempts while errors are retriable. Default: 5, with about 150 ms of total backoff.
+   */
   readonly attempts?: number
 }
 

@@ -28,7 +28,10 @@ export class ProduceQueue {
   readonly #clock: Clock
   readonly #work: RecordWork
   readonly #transactional: TransactionalBatches
-  /** For each key of `orderKeys`: resolves when its last queued batch has an outcome. */
+  /**
+   * For each ordering key (see `orderKeys`), a promise that resolves when the last batch queued
+   * with that key has been appended or rejected.
+   */
   readonly #tails = new Map<string, Promise<void>>()
   #queuedBytes = 0
 

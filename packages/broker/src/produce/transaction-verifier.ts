@@ -13,7 +13,9 @@ import {
 import { maxPendingVerifications, verificationTimeoutMs } from '../limits.ts'
 import type { Partition } from '../partition/partition.ts'
 
-/** A producer's claim to be in a transaction. */
+/**
+ * The transaction that a producer says its batch belongs to, before the coordinator verifies it.
+ */
 export interface TransactionClaim {
   readonly transactionalId: string
   readonly producerId: number
@@ -38,8 +40,9 @@ export type VerificationError = (typeof knownErrors)[number]
 export interface Verified {
   readonly error: VerificationError
   /**
-   * False if a marker of the producer was appended, or the leader changed, since the coordinator
-   * was asked (KAFKA-15626). Call it in the synchronous step that appends.
+   * Whether the verification is still valid. False if a marker of the producer was appended, or the
+   * leader changed, since the request to the coordinator (KAFKA-15626). Call it in the same tick as
+   * the append.
    */
   holds(): boolean
 }
@@ -64,7 +67,7 @@ export interface TransactionVerifierOptions {
   readonly signal: AbortSignal
 }
 
-/** The partitions of one claim that share a request. */
+/** The partitions of one transaction that are verified in the same request. */
 interface Pending {
   readonly partitions: Set<Partition>
   /** Resolves with each partition's error, keyed by `nameOf`. A missing entry is retriable. */
@@ -84,7 +87,8 @@ export class TransactionVerifier {
   /** Never rejects. Asks the coordinator only if the transaction is not open in the partition. */
   async verify(partition: Partition, claim: TransactionClaim): Promise<Verified> {
     const first = await this.#attempt(partition, claim)
-    // Under v2 a producer does not wait for the markers of its previous transaction.
+    // Under transaction protocol v2, a producer does not wait for the markers of its previous
+    // transaction. Such a marker may have invalidated the verification, so verify once more.
     const isOvertaken = claim.transactionVersion === 2 && first.error === 'NONE' && !first.holds()
     return isOvertaken ? this.#attempt(partition, claim) : first
   }

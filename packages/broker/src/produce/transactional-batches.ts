@@ -31,7 +31,9 @@ export class TransactionalBatches {
     return this.#verifier.verify(admitted.partition, claim)
   }
 
-  /** Call it in the synchronous step that appends. */
+  /**
+   * Converts a verification result to a proof or a rejection. Call it in the tick of the append.
+   */
   proofOf(admitted: Admitted, verified: Verified): TransactionProof | NotAppended {
     const { baseSequence } = admitted.header
     const key = keyOf(admitted)

@@ -22,7 +22,7 @@ const retry = { minMs: 100, spreadMs: 100 }
 export class Campaigns implements Disposable {
   readonly #options: CampaignsOptions
   #timer: Timer | undefined
-  /** The term at the last check. */
+  /** The Raft term at the last check. */
   #term = 0
 
   constructor(options: CampaignsOptions) {

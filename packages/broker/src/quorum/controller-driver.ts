@@ -109,10 +109,10 @@ export class ControllerDriver implements ControllerService {
     this.#resign()
   }
 
-  /** An entry was applied to the committed image. */
+  /** Called when an entry has been applied to the committed image. */
   applied(entry: Entry): void {
-    // The first entry of our own term: all earlier entries are committed and applied, so the image
-    // is complete.
+    // Become active on the first entry of our own term: all earlier entries are then committed and
+    // applied, so the image is complete.
     if (entry.term === this.#leadsTerm && this.#active === undefined) this.#activate(entry)
     // Another leader may have overwritten our proposal at this index.
     if (entry.term !== this.#active?.term) return
@@ -125,7 +125,7 @@ export class ControllerDriver implements ControllerService {
     if (released > 0) this.#waiting = this.#waiting.slice(released)
   }
 
-  /** Fences an incarnation whose process has exited, without waiting for its session to expire. */
+  /** Fences a broker whose process has exited, without waiting for its session to expire. */
   brokerEnded(brokerId: number, brokerEpoch: number): void {
     void this.#runInternal(controller => controller.brokerEnded(brokerId, brokerEpoch)).then(
       isNews => {

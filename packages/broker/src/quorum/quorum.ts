@@ -168,7 +168,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   start(): void {
     const { state } = this.#options
     this.#hasStarted = true
-    // The node only emits entries after its snapshot, so the snapshot must be restored here.
+    // The Raft node only emits the entries after its snapshot, so restore the snapshot here.
     if ('snapshot' in state && state.snapshot.index > 0) this.#loader.restore(state.snapshot)
     this.#raft.start()
     this.#campaigns.begin(this.#campaignDelayMs())
@@ -267,7 +267,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
     this.#options.onController()
   }
 
-  /** Detects brokers that exited together with the previous controller, or while there was none. */
+  /**
+   * Detects brokers that exited at the same time as the previous controller, or while there was no
+   * controller.
+   */
   #probeBrokers(): void {
     const { cluster } = this.image
     for (const id of cluster.brokers.keys()) {
@@ -286,7 +289,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   /**
-   * This node's campaign delay: one step per voter with a lower id, other than the voter `ended`.
+   * How long this node waits before starting an election: `stepMs` for each voter with a lower id.
+   * `ended` is the id of a voter that has exited, which is not counted.
    */
   #campaignDelayMs(ended?: number): number {
     const { id } = this.#options

@@ -90,7 +90,7 @@ export class RaftDriver implements AsyncDisposable {
     return this.#meter.rates()
   }
 
-  /** Processes the output of the loaded state and starts the timer. */
+  /** Processes the Raft node's initial output after loading, and starts the timer. */
   start(): void {
     this.#pump()
   }
@@ -111,7 +111,7 @@ export class RaftDriver implements AsyncDisposable {
     })
   }
 
-  /** A packet from another node. */
+  /** Handles a packet from another node. */
   step(packet: Packet): void {
     this.#input(nowMs => this.node.step(packet, nowMs))
   }
@@ -131,7 +131,10 @@ export class RaftDriver implements AsyncDisposable {
     return result
   }
 
-  /** Confirms with a majority, after the call, that this node is still the leader (ReadIndex). */
+  /**
+   * Confirms that this node is still the leader, using only responses that a majority sends after
+   * this call (ReadIndex).
+   */
   async leads(): Promise<boolean> {
     if (this.#isStopped) return false
     const { promise, resolve } = Promise.withResolvers<boolean>()
@@ -225,8 +228,9 @@ export class RaftDriver implements AsyncDisposable {
   }
 
   /**
-   * Uses one timer, which is rescheduled only if it must fire earlier. So on most wake-ups the
-   * deadline has been postponed in the meantime.
+   * Schedules the node's next wake-up. The single timer is rescheduled only if it must fire
+   * earlier, so it often fires before the current deadline, which has been postponed in the
+   * meantime.
    */
   #setTimer(): void {
     if (this.#isStopped) return

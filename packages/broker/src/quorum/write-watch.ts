@@ -8,14 +8,18 @@ export interface WriteWatchOptions {
   /** `onSlow` is called once when writes are in flight and none has completed for this many ms. */
   readonly slowAfterMs: number
   readonly onSlow: () => void
-  /** The same threshold for `onHung`, after which monitoring stops. */
+  /**
+   * `onHung` is called when writes are in flight and none has completed for this many ms.
+   * Monitoring then stops.
+   */
   readonly hungAfterMs: number
   readonly onHung: () => void
 }
 
 /**
- * Time is counted in checks, one per second, rather than by the clock. After a process pause or
- * system sleep only one check runs, and completed writes are seen before the next.
+ * Stall time is measured by counting checks, one per second, rather than by the clock. A process
+ * pause or system sleep then counts as only one check, and completed writes are seen before the
+ * next check.
  */
 const checkIntervalMs = 1_000
 

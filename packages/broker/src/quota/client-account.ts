@@ -3,7 +3,7 @@
 import type { TokenBucket } from './token-bucket.ts'
 
 export interface AccountOptions {
-  /** All of these buckets apply; they may be shared with other clients. */
+  /** The token buckets for produced bytes. All of them apply, and other clients may share them. */
   readonly produced: readonly TokenBucket[]
   readonly fetched: readonly TokenBucket[]
   /** Event loop time, in ms. */

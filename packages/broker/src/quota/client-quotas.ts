@@ -4,7 +4,10 @@
 import { ClientAccount } from './client-account.ts'
 import { TokenBucket } from './token-bucket.ts'
 
-/** A part of an entity: a name, null for the default, undefined when the part is left out. */
+/**
+ * The user or client id of a quota entity: a name, null for the default, or undefined if the entity
+ * has no such part.
+ */
 export type EntityName = string | null | undefined
 
 /** Returns the quotas set on exactly this entity. */
@@ -41,7 +44,7 @@ export class ClientQuotas {
 
   #totals: { readonly [K in keyof TotalRates]: TokenBucket | undefined } = noTotals
 
-  /** The quota for a whole window can be used in one burst. */
+  /** A client may use the quota of a whole window (`windowSeconds`) in one burst. */
   constructor(windowSeconds: number, mutationWindowSeconds = windowSeconds) {
     this.#mutationWindowSeconds = mutationWindowSeconds
     this.#windowSeconds = windowSeconds

@@ -50,8 +50,8 @@ export interface SearchTask {
 
 export interface Searched {
   /**
-   * The first record at or after the requested timestamp, or else the first one with the greatest
-   * timestamp. Negative timestamps count as -1. Undefined when there are no records.
+   * The first record at or after the requested timestamp. If there is none, the first record with
+   * the greatest timestamp. Negative timestamps count as -1. Undefined if there are no records.
    */
   readonly record: TimestampedOffset | undefined
 }
@@ -75,20 +75,27 @@ export interface TaskResult<T extends RecordTask> {
    * The CPU time spent, expressed as the number of bytes that could be decompressed in that time.
    */
   readonly costBytes: number
-  /** The part of the cost that decompression caused. */
+  /** The part of `costBytes` that was spent on decompression. */
   readonly decompressedBytes: number
 }
 
-/** The cost of compressing one byte, and of one step of a RecordCursor at its slowest. */
+/**
+ * CPU costs, in the unit of `TaskResult.costBytes`: of compressing one byte, and of the slowest
+ * step of a RecordCursor.
+ */
 const compressionCostBytes = 32
 const cursorCostBytes = 128
 
 /**
- * The minimum cost of one compressed byte: crafted input is slow to decode and produces nothing.
+ * The minimum CPU cost charged per compressed byte, because crafted input can be slow to decode
+ * while producing no output.
  */
 const compressedInputCostBytes = 4
 
-/** Never changes `task.batch`. Without a limit there is always an outcome. */
+/**
+ * Runs the task without modifying `task.batch`. The result lacks an outcome only if the task would
+ * cost more than `maxCostBytes`.
+ */
 export function runRecordTask<T extends RecordTask>(
   task: T,
   maxCostBytes = Number.POSITIVE_INFINITY,
@@ -111,7 +118,8 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   const records = meter.open(batch, header)
   if (records === undefined) return undefined
   if (meter.javaProblem !== undefined) throw new RecordsError('INVALID_RECORD', meter.javaProblem)
-  // The scan is not counted: it takes less time than receiving or decompressing the bytes did.
+  // The scan is not charged to the cost meter: it takes less time than receiving or decompressing
+  // the bytes did.
   let maxTimestamp: number | bigint | undefined = scanRecords(records, header, rules)
   if (maxTimestamp === undefined) {
     if (!meter.spend(header.recordCount * cursorCostBytes)) return undefined
@@ -128,7 +136,7 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   if (!meter.spend(records.length * (isCopy ? 1 : compressionCostBytes))) return undefined
   const recompressed = recompressBatch(batch, records, recompressTo, compressionLevel)
   if (recompressed.length > maxMessageBytes) {
-    const size = `with the topic's compression.type the batch has ${recompressed.length} bytes`
+    const size = `recompressed with compression.type, the batch has ${recompressed.length} bytes`
     throw new RecordsError(
       'MESSAGE_TOO_LARGE',
       `${size}, more than max.message.bytes=${maxMessageBytes}`,

@@ -10,7 +10,7 @@ import type { AssignorName } from './core/consumer/assignors/index.ts'
 import type { ConsumerGroupConfig } from './core/consumer/types.ts'
 import type { GroupConfig } from './core/types.ts'
 
-/** 90 days, unless the topic's config is changed. */
+/** Retention of the audit log topic: 90 days, unless the topic's config is changed. */
 const auditRetentionMs = 90 * 86_400_000
 const auditMessageBytes = 1024 * 1024
 

@@ -1,4 +1,4 @@
-// Gives the group shards of a broker their view of the cluster's metadata.
+// Provides the cluster metadata to the group coordinator shards on this broker.
 
 import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
 import { consumerProtocol } from './consumer-protocol.ts'
@@ -17,7 +17,10 @@ export class ImageContext implements GroupContext {
     this.runId = runId
   }
 
-  /** Leader and ISR changes, which are the most frequent, do not change the version. */
+  /**
+   * A counter that increases when a metadata change may affect subscriptions. Leader and ISR
+   * changes, which are the most frequent, do not increase it.
+   */
   metadataVersion(): number {
     const image = this.#image()
     if (image === this.#seen) return this.#version

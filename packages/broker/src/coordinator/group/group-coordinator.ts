@@ -29,7 +29,8 @@ import type {
 
 export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
   /**
-   * Whether the client runs in the process that owns the cluster, and so exits with the cluster.
+   * Whether the client runs in the same process as an embedded cluster, and therefore exits when
+   * the cluster does.
    */
   readonly isInProcess?: boolean
 }
@@ -71,7 +72,7 @@ export interface GroupCoordinator {
     groupIds: readonly string[],
     signal: AbortSignal,
   ): Promise<readonly DescribedGroup[]>
-  /** Like the method above, for consumer groups (KIP-848). */
+  /** Describes groups that use the consumer protocol (KIP-848). One result per group, in order. */
   describeConsumerGroups(
     groupIds: readonly string[],
     signal: AbortSignal,

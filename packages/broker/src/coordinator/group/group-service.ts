@@ -50,7 +50,10 @@ export interface GroupServiceOptions extends CoordinatorContext {
   readonly runId?: string | undefined
 }
 
-/** A longer client or instance id is omitted from the member id, which must fit in 32767 bytes. */
+/**
+ * Maximum length of a client id or instance id that is included in a generated member id. Longer
+ * ids are omitted, because the member id must fit in 32767 bytes.
+ */
 const maxMemberNameLength = 10_000
 
 export class GroupService implements GroupCoordinator, AsyncDisposable {
@@ -267,7 +270,10 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return Math.max(0, maxGroupsBytes - heldBytes)
   }
 
-  /** What an operation that can create a group or an offset must know about the memory limits. */
+  /**
+   * The remaining memory budget, and whether the limit on stored groups and offsets is reached.
+   * Needed by operations that can create a group or an offset.
+   */
   memory(): { readonly availableBytes: number; readonly isFull: boolean } {
     let retainedBytes = 0
     for (const { retainedBytes: bytes } of this.runtime.machines()) retainedBytes += bytes

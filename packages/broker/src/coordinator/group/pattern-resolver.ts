@@ -6,8 +6,8 @@ import type { PatternRequest } from './core/consumer/types.ts'
 import { compilePattern } from './topic-pattern.ts'
 
 /**
- * The work limit per event loop iteration, as pattern size times name length. At least one name is
- * always matched.
+ * Limit on the matching work per event loop iteration, measured as pattern size times topic name
+ * length. At least one name is checked in each iteration.
  */
 const stepsPerTurn = 200_000
 

@@ -13,7 +13,10 @@ export function encodeShareGroupRecord(record: ShareGroupRecord): ShardLogRecord
   return { key: types.memberMetadata.encodeKey(record), value }
 }
 
-/** `type` is the version prefix of the key. Returns undefined for another kind of record. */
+/**
+ * Decodes a share group record, or returns undefined for any other kind of record. `type` is the
+ * version prefix of the record's key.
+ */
 export function decodeShareGroupRecord(
   type: number,
   key: Uint8Array,

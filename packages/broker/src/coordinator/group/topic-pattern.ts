@@ -15,13 +15,13 @@ export interface TopicPattern {
 /** Returns the pattern, or an error message. */
 export function compilePattern(pattern: string): TopicPattern | string {
   const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
-  // Case folding over a wide range of code points takes milliseconds per range.
+  // Reject non-ASCII patterns: case folding a wide range of code points takes milliseconds.
   if (/[^ -~]|\\x\{/.test(pattern)) {
     return invalid('it must consist of printable ASCII without \\x{...}, as topic names do')
   }
   const size = expandedSize(pattern)
   if (size > maxPatternSize) {
-    return invalid(`with repetitions expanded it must have at most ${maxPatternSize} characters`)
+    return invalid(`it must have at most ${maxPatternSize} characters with repetitions expanded`)
   }
   try {
     const compiled = RE2JS.compile(pattern)
@@ -46,7 +46,7 @@ const token = new RegExp(
   'g',
 )
 
-/** Compiling a class such as `\pL` costs as much as this many characters. */
+/** A Unicode class such as `\pL` is as costly to compile as this many ordinary characters. */
 const unicodeClassSize = 32
 
 /** The length of the pattern if each `x{n,m}` were m copies of `x`. */
@@ -65,7 +65,7 @@ function expandedSize(pattern: string): number {
       outer.push(size)
       size += 1
     } else {
-      // A character class is one step, however long it is.
+      // A character class counts as a single character, regardless of its length.
       const added = text.startsWith('[') ? 1 : text.length
       size += added
       if (text === ')') lastSize = size - (outer.pop() ?? 0)

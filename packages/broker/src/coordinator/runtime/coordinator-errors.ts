@@ -3,7 +3,7 @@
 
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 
-/** Returns the client's error for a log error. Other errors pass through unchanged. */
+/** Converts a log error to the error that the client receives. Other errors are not changed. */
 export function coordinatorError(error: ErrorName): ErrorName {
   switch (error) {
     // The client retries, on the broker that FindCoordinator returns.

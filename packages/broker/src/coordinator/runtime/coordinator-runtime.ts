@@ -28,7 +28,8 @@ export interface CoordinatorRuntimeOptions<M, Operation, Entry, Request>
   readonly topic: string
   readonly codec: ShardCodec<Entry>
   /**
-   * Creates a shard's empty state machine. The epoch is the leader epoch of the shard's partition.
+   * Creates a shard's empty state machine. `coordinatorEpoch` is the leader epoch of the shard's
+   * partition.
    */
   readonly createMachine: (coordinatorEpoch: number) => M
   /** See `ShardDriverOptions`. Read when a shard starts. */
@@ -148,7 +149,7 @@ export class CoordinatorRuntime<
     const lists = await Promise.all(
       shards.map(shard =>
         shard.run(make, signal).catch((error: unknown): readonly Item[] => {
-          // If the shard moved meanwhile, its new coordinator lists its items.
+          // If the shard has moved to another broker, that broker lists the shard's items.
           if (error instanceof KafkaError && error.errorName === 'NOT_COORDINATOR') return []
           throw error
         }),

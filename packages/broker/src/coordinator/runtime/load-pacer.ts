@@ -12,7 +12,7 @@ export class LoadPacer {
     this.#clock = clock
   }
 
-  /** Resolves in a later event loop iteration than every earlier call. */
+  /** Calls resolve in order, at most one per event loop iteration. */
   nextTurn(): Promise<void> {
     this.#lastTurn = this.#lastTurn.then(() => this.#clock.sleep(0))
     return this.#lastTurn

@@ -76,7 +76,7 @@ export class PartitionShardLog implements ShardLog {
         return
       }
       this.#partition.whenCommitted(offset, error => {
-        // The ISR may have shrunk since the append, but all that matters is that it is committed.
+        // The records are committed, so it does not matter that the ISR shrank after the append.
         if (error === 'NONE' || error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') resolve()
         else reject(new KafkaError(error, 'the records of a coordinator were not committed'))
       })

@@ -172,7 +172,8 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     try {
       begin(request)
     } catch (error) {
-      // The caller never receives this promise, so a later rejection would be unhandled.
+      // The caller never receives this request's promise, so resolve it now: a later rejection
+      // would be unhandled.
       this.#parked.delete(request)
       request.resolve(undefined)
       throw error
@@ -263,7 +264,10 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
     if (name === 'NOT_COORDINATOR') this.resign()
   }
 
-  /** Call after any change to the shard: sends responses, awaits commits and sets the timer. */
+  /**
+   * Sends the responses that are ready, starts waiting for the next commit, and sets the timer.
+   * Call it after any change to the shard.
+   */
   #settle(): void {
     for (const { replyTo, reply, error } of this.#shard.takeAnswers()) {
       if (!(replyTo instanceof ParkedRequest) || !this.#parked.delete(replyTo)) continue
@@ -297,7 +301,7 @@ export class ShardDriver<Operation extends AnyOperation, Entry, Change, Request 
         const offset = this.#shard.nextPendingOffset
         if (offset === undefined) break
         await untilAborted(log.whenCommitted(offset), signal)
-        // Leadership may have moved during the wait, making the high watermark meaningless here.
+        // If this broker lost leadership during the wait, the high watermark must not be used.
         if (this.#state !== 'active') return
         this.#shard.committed(Math.max(offset, log.highWatermark), this.#at)
         this.#settle()

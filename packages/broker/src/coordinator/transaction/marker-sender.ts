@@ -46,27 +46,31 @@ interface Job {
   lastError: string
 }
 
-/** The partitions of a job that one broker leads. */
+/** The partitions of one transaction that have the same leader. */
 interface Part {
   readonly job: Job
   readonly topics: readonly { readonly name: string; readonly partitionIndexes: number[] }[]
 }
 
 /**
- * Longer than the leader's own timeout, so that its response names the partitions to retry, and
- * abandoned requests do not pile up on the connection, which Raft and replication share.
+ * Timeout of a WriteTxnMarkers request. It is longer than the leader's own timeout, so that the
+ * leader's response can name the partitions to retry, and so that abandoned requests do not pile up
+ * on the connection, which Raft and replication also use.
  */
 const requestTimeoutMs = markerTimeoutMs + 1_000
 const retryDelayMs = { first: 5, max: 500 } as const
 
 /**
- * Limited because a leader appends all markers of a request without yielding, and closes the
- * connection if the request exceeds `maxListedItems`. A transaction with more partitions than this
- * gets a request of its own.
+ * Maximum partitions per WriteTxnMarkers request. A leader appends all markers of a request without
+ * yielding, and closes the connection if the request exceeds `maxListedItems`. A transaction with
+ * more partitions than this gets a request of its own.
  */
 const maxPartitionsPerRequest = 2_000
 
-/** Log a warning after this many attempts, which take a few seconds: longer than a failover. */
+/**
+ * Log a warning after this many attempts. They take a few seconds in total, which is longer than a
+ * normal leader failover.
+ */
 const attemptsBeforeWarning = 16
 const warningPauseMs = 30_000
 
@@ -162,7 +166,8 @@ export class MarkerSender implements AsyncDisposable {
   }
 
   async #flush(): Promise<void> {
-    // Wait to collect more markers: one commit of the coordinator's log may release many.
+    // Wait for more markers to be queued: one commit of the coordinator's log may end many
+    // transactions.
     await Promise.resolve()
     const queued = this.#queued
     this.#queued = new Map()

@@ -118,7 +118,7 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // A shard closes only after its marker requests have ended.
+    // Dispose both concurrently, because a shard cannot close until its marker requests have ended.
     await Promise.all([this.runtime[Symbol.asyncDispose](), this.#markers[Symbol.asyncDispose]()])
   }
 

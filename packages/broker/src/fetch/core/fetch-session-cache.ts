@@ -18,7 +18,7 @@ import {
 } from './fetch-session.ts'
 
 export interface SessionRequest {
-  /** 0: none. */
+  /** 0 if the request has no session. */
   readonly sessionId: number
   /** 0: full fetch, opens a session; -1: full fetch, closes it; otherwise the expected epoch. */
   readonly sessionEpoch: number
@@ -52,7 +52,7 @@ export interface FetchSessionCacheOptions {
 export interface FetchAnswer {
   /** The top-level error. If set, the response has no partitions. */
   readonly error: ErrorName
-  /** 0: no session. */
+  /** 0 if there is no session. */
   readonly sessionId: number
   /** Indexes into the context's partitions, in order. */
   readonly included: readonly number[]
@@ -62,9 +62,15 @@ export interface FetchAnswer {
 export interface FetchContext {
   /** The top-level error. If set, there are no partitions. */
   readonly error: ErrorName
-  /** The partitions to read, in this order. Grows when an idle partition of the session wakes. */
+  /**
+   * The partitions to read, in order. A partition that the session was skipping as idle is added
+   * when it changes.
+   */
   readonly partitions: readonly FetchPartition[]
-  /** Called when `partitions` has grown. With `hasNews`, the fetch should respond now. */
+  /**
+   * Called when a partition was added to `partitions`. If `hasNews` is true, the fetch should
+   * respond now.
+   */
   onWake?: ((hasNews: boolean) => void) | undefined
   /**
    * Selects the partitions to include in the response. Call it once, right before sending;
@@ -74,7 +80,7 @@ export interface FetchContext {
   respond(answers: readonly PartitionAnswer[], nowMs: number, watch: WatchAt): FetchAnswer
 }
 
-/** `WatchIfIdle` for `partitions[index]`. */
+/** Returns the watcher that will wake `fetch`, or undefined if `partitions[index]` is not idle. */
 type WatchAt = (index: number, fetch: IdleFetch) => IdleWatcher | undefined
 
 /** Invariants: at most `maxSlots` sessions; ids are unpredictable and positive. */
@@ -273,7 +279,10 @@ class IncrementalFetch implements FetchContext {
   onWake: FetchContext['onWake']
   readonly #cached: CachedPartition[]
   readonly #session: FetchSession
-  /** If the session's epoch differs at response time, the request was sent twice. */
+  /**
+   * The session's epoch when this fetch began. If it has changed by the time of the response, the
+   * request was sent twice.
+   */
   readonly #epoch: number
 
   constructor(session: FetchSession) {

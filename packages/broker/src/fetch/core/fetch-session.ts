@@ -37,7 +37,7 @@ export interface PartitionAnswer {
   readonly logStartOffset: number
   readonly sizeInBytes: number
   readonly hasDivergingEpoch: boolean
-  /** -1: none. */
+  /** -1 if there is none. */
   readonly preferredReadReplica: number
 }
 
@@ -47,7 +47,10 @@ export const initialEpoch = 0
 /** Epoch of a request that closes its session, if any, and opens none. */
 export const finalEpoch = -1
 
-/** 1, 2, …, 2^31 - 1, 1, …: 0 opens a session and -1 closes it. */
+/**
+ * Session epochs run from 1 to 2^31 - 1 and then wrap to 1. They skip 0, which opens a session, and
+ * -1, which closes it.
+ */
 export function nextSessionEpoch(epoch: number): number {
   if (epoch < 0) return finalEpoch
   return epoch === 0x7fffffff ? 1 : epoch + 1
@@ -89,7 +92,10 @@ export class CachedPartition implements IdleFetch {
     this.session.wake(this, hasNews)
   }
 
-  /** Whether an incremental response must include the partition. Records the values as sent. */
+  /**
+   * Returns whether an incremental response must include the partition, and remembers the values in
+   * `answer` as the last ones sent.
+   */
   updateResponseData(answer: PartitionAnswer): boolean {
     // A follower discards a response to a fetch from an earlier leader epoch, so resend the offsets
     // in a new epoch: the follower needs the log start offset to join the ISR. Consumers send -1.
@@ -113,7 +119,7 @@ export class CachedPartition implements IdleFetch {
   }
 }
 
-/** An AbortSignal: aborted when the connection has closed. */
+/** A client connection, represented by an AbortSignal that aborts when the connection closes. */
 export interface Connection {
   readonly aborted: boolean
 }
@@ -133,7 +139,7 @@ export interface FetchConditions {
   /** The client attributes that ACLs match on, other than the principal that owns the session. */
   readonly host: string
   readonly alias: string | undefined
-  /** Compared by identity. */
+  /** The access rules in effect. Only compared by object identity, to detect a change. */
   readonly accessRules: unknown
 }
 
@@ -178,7 +184,10 @@ export class FetchSession implements SessionActivity {
   lastUsedMs: number
   lastFetchMs = Number.NEGATIVE_INFINITY
   responseCount = 0
-  /** Set by the fetch in progress, which then reads the woken partition too. */
+  /**
+   * Called when an idle partition changes. The fetch in progress sets this callback so that it can
+   * read that partition too.
+   */
   onWake: ((partition: CachedPartition, hasNews: boolean) => void) | undefined
   /** The connection last used. A client that reconnects can continue the session. */
   connection: Connection
@@ -252,7 +261,10 @@ export class FetchSession implements SessionActivity {
     }
   }
 
-  /** Call after `update`: this request counts as a fetch of the partitions that are still idle. */
+  /**
+   * Starts a fetch; call it after `update`. The request also counts as a fetch of the partitions
+   * that are skipped as idle.
+   */
   beginFetch(conditions: FetchConditions, nowMs: number): void {
     if (!sameConditions(conditions, this.#conditions)) this.#wakeAll()
     this.#conditions = conditions
@@ -293,7 +305,10 @@ export class FetchSession implements SessionActivity {
   }
 }
 
-/** False for an error, a diverging epoch or a redirect, which every response must repeat. */
+/**
+ * Whether the partition's response has no error, diverging epoch or preferred read replica. Any of
+ * those must be repeated in every response.
+ */
 function isPlain({ error, hasDivergingEpoch, preferredReadReplica }: PartitionAnswer): boolean {
   return error === 'NONE' && !hasDivergingEpoch && preferredReadReplica < 0
 }

@@ -1,8 +1,8 @@
 // How long a follower's fetch waits at the leader. New records end the wait immediately.
 
 /**
- * Bounds the delay of events that do not wake a waiting fetch: a new high watermark, or a follower
- * becoming eligible for the ISR.
+ * The normal max wait. It limits how late a follower learns of events that do not wake a waiting
+ * fetch: a new high watermark, or the follower becoming eligible for the ISR.
  */
 export const defaultWaitMs = 500
 const longestWaitMs = 3_000
@@ -18,15 +18,18 @@ export function wantedWaitMs(
   { asked, followed }: { readonly asked: number; readonly followed: number },
   quietMs: number,
 ): number {
-  // Omitted partitions, such as throttled ones, have to wait until this request completes.
+  // Use the short wait if the request omits partitions (for example throttled ones), because they
+  // cannot be fetched until this request completes.
   if (asked < manyPartitions || asked < followed) return defaultWaitMs
-  // Use one normal wait first: its response reports that the last records are committed.
+  // Use the short wait once more after the last data, because that response reports that the last
+  // records are committed.
   return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 
 /**
- * The longest wait that a leader grants an idle follower. When records arrive, the follower's lag
- * counts from the start of its fetch, so the wait must be a small part of the allowed lag.
+ * The longest time that a leader lets an idle follower's fetch wait. When records arrive, the
+ * follower's lag is measured from the start of that fetch, so the wait must be a small fraction of
+ * the allowed lag.
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)

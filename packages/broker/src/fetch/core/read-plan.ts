@@ -5,7 +5,10 @@ import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ReadableLog } from '../../partition/core/readable-log.ts'
 
-/** `replica`: a follower reads up to the log end offset, including uncommitted records. */
+/**
+ * Which records a fetch may read. `replica` is for followers, which read up to the log end offset,
+ * including uncommitted records.
+ */
 export type Isolation = 'readUncommitted' | 'readCommitted' | 'replica'
 
 export interface ReadPlanOptions {

@@ -21,7 +21,7 @@ export function preferredReadReplica(
     if (follower === undefined || zoneOf.get(brokerId) !== clientZone) continue
     const { logStartOffset, logEndOffset } = follower
     if (logStartOffset < 0 || logStartOffset > fetchOffset || logEndOffset < fetchOffset) continue
-    // The replica with the highest log end offset has the least lagging high watermark.
+    // Prefer the replica with the highest log end offset: its high watermark lags the least.
     if (logEndOffset > bestEnd) {
       best = brokerId
       bestEnd = logEndOffset

@@ -7,7 +7,10 @@ interface Timed {
   readonly maxTimestamp: number
 }
 
-/** The header to store in the index. */
+/**
+ * Returns the header to store in the index. If the batch has no timestamp, `maxTimestamp` is
+ * replaced with the negated append time.
+ */
 export function withAppendTime<H extends Timed>(header: H, appendedMs: number): H {
   if (header.maxTimestamp >= 0) return header
   return { ...header, maxTimestamp: Math.min(-1, -Math.floor(appendedMs)) }

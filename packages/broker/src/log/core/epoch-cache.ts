@@ -12,7 +12,7 @@ export interface EpochEntry {
 
 /** The end offset of an epoch in a log. */
 export interface EpochEnd {
-  /** The greatest epoch in that log that is not greater than the requested one. */
+  /** The greatest epoch in the log that does not exceed the requested epoch. */
   readonly leaderEpoch: number
   /** Exclusive. */
   readonly endOffset: number

@@ -14,7 +14,10 @@ interface Decided {
   readonly markerOffset: number
 }
 
-/** Invariants: `#open` is ordered by first offset, and `#decided` by both of its offsets. */
+/**
+ * Invariants: `#open` is sorted by first offset. `#decided` is sorted by first offset and also by
+ * marker offset.
+ */
 export class OpenTransactions {
   /** By producer id. */
   #open = new Map<number, Open>()
@@ -47,14 +50,17 @@ export class OpenTransactions {
     else open.offsets.push(baseOffset)
   }
 
-  /** Applies a marker. Returns the base offsets of the batches that it decides, if any. */
+  /**
+   * Applies a marker. Returns the base offsets of the batches that it commits or aborts, if any.
+   */
   appliedMarker(producerId: number, markerOffset: number): readonly number[] {
     const offsets = this.#open.get(producerId)?.offsets ?? []
     const [firstOffset] = offsets
     if (firstOffset === undefined) return offsets
     this.#open.delete(producerId)
     const decided = this.#decided
-    // A transaction that started later and has already ended cannot affect the last stable offset.
+    // Drop transactions that started after this one and ended before it: they cannot affect the
+    // last stable offset.
     while ((decided.at(-1)?.firstOffset ?? -1) > firstOffset) decided.pop()
     decided.push({ firstOffset, markerOffset })
     return offsets

@@ -86,15 +86,19 @@ export class ProducerRecord {
     return this.#lastMarkerOffset
   }
 
-  /** False if the producer is known only from markers, so its sequences may have been lost. */
+  /**
+   * False if only markers of this producer were seen, in which case its sequence numbers may have
+   * been lost.
+   */
   get hasSeenSequence(): boolean {
     return this.#lastSequencedOffset >= 0
   }
 
-  /** The base offsets of the batches and the marker whose replay rebuilds this state. */
+  /** The base offsets of the batches and the marker that must be replayed to rebuild this state. */
   get sourceOffsets(): number[] {
     const offsets = this.#batches.map(({ baseOffset }) => baseOffset)
-    // Without a batch in this epoch, keep an earlier one as proof that the producer uses sequences.
+    // If the current epoch has no batch, list one from an earlier epoch, so that a replay still
+    // shows that the producer uses sequence numbers.
     if (offsets.length === 0 && this.hasSeenSequence) offsets.push(this.#lastSequencedOffset)
     if (this.#lastMarkerOffset >= 0) offsets.push(this.#lastMarkerOffset)
     return offsets
@@ -110,7 +114,7 @@ export class ProducerRecord {
     return last === undefined ? 0 : addToSequence(last.lastSequence, 1)
   }
 
-  /** The remembered batch with exactly these sequences. */
+  /** Finds the recent batch that has exactly this first and last sequence number. */
   find(batch: {
     readonly producerEpoch: number
     readonly baseSequence: number

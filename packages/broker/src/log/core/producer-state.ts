@@ -45,7 +45,7 @@ export interface MarkerToAppend extends Omit<LoggedMarker, 'offset' | 'timestamp
   readonly transactionVersion?: number
 }
 
-/** The state after everything before `offset`. */
+/** The producer state that results from all batches before `offset`. */
 export interface ProducerSnapshot {
   readonly offset: number
   readonly producers: readonly ProducerEntry[]
@@ -66,7 +66,7 @@ const accept: SequenceVerdict = { kind: 'accept' }
 export class ProducerStates {
   #producers = new Map<number, ProducerRecord>()
   #endOffset = 0
-  /** The highest offset of a marker among all the producers that have expired. */
+  /** The offset of the latest marker that belongs to any expired producer. */
   #expiredMarkerOffset = -1
 
   /** End (exclusive) of the part of the log that the state covers. */
@@ -163,8 +163,8 @@ export class ProducerStates {
   }
 
   /**
-   * Moves the start of an open transaction whose first batches were deleted. `offset` is undefined
-   * if all of them were.
+   * Updates the first offset of an open transaction after its first batches were deleted. `offset`
+   * is undefined if all of its batches were deleted.
    */
   transactionStartsAt(producerId: number, offset: number | undefined): void {
     const producer = this.#producers.get(producerId)
@@ -198,12 +198,15 @@ export class ProducerStates {
     return false
   }
 
-  /** See ProducerRecord. In no order. */
+  /** The base offsets of the batches and markers needed to rebuild all producers, unsorted. */
   sourceOffsets(): number[] {
     return [...this.#producers.values()].flatMap(producer => producer.sourceOffsets)
   }
 
-  /** Advances `endOffset` to that of a snapshot, after only the batches it lists were replayed. */
+  /**
+   * Sets `endOffset` to the end offset of a snapshot. Needed because restoring a snapshot replays
+   * only the batches that the snapshot lists.
+   */
   skipTo(endOffset: number): void {
     this.#endOffset = Math.max(this.#endOffset, endOffset)
   }

@@ -7,7 +7,7 @@ import { isHostMatching } from './hosts.ts'
 
 /** The principal and host of a request. */
 export interface Requester {
-  /** `User:alice`. */
+  /** For example `User:alice`. */
   readonly principal: string
   /** A second principal of the same client: the rules for either one apply, DENY included. */
   readonly alias?: string | undefined
@@ -68,7 +68,8 @@ export function isAnyAllowed(
 ): boolean {
   const isOpen = (name: string): boolean =>
     isAllowed(acls, policy, asker, operation, resourceType, name)
-  // A suffix that yields a name which matches the prefix but has no ACL of its own.
+  // Appending this suffix to a prefix gives a name that matches the prefix but has no ACL of its
+  // own.
   const unnamed = '\0'
   if (isOpen(unnamed)) return true
   return acls.all().some(acl => {

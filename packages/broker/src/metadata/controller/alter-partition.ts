@@ -39,8 +39,8 @@ export function alterPartition(
       topicId,
       partitions: partitions.map(proposed => {
         if (topic === undefined) return failed(proposed, 'UNKNOWN_TOPIC_ID')
-        // Reject a second proposal for the same partition: it cannot be based on the first's
-        // result.
+        // Reject a second proposal for the same partition in one request: it cannot have been based
+        // on the result of the first.
         const key = `${topicId}/${proposed.partitionIndex}`
         if (seen.has(key)) return failed(proposed, 'INVALID_REQUEST')
         seen.add(key)
@@ -81,7 +81,7 @@ function alterOne(
       mayLead: id => state.image.cluster.isActive(id),
     },
   )
-  // A retry that proposes the current state succeeds without a record.
+  // A retry that proposes the current state succeeds without writing a metadata record.
   if (record === undefined) return altered(proposed, before)
   records.push(record)
   const after = partitionAfter(before, record)
@@ -107,7 +107,7 @@ function endOfEpoch(topicId: TopicId, partitionIndex: number): PartitionChangeRe
   }
 }
 
-/** An epoch newer than ours means that this controller is no longer the active one. */
+/** If the request's epoch is newer than ours, this controller is no longer the active one. */
 function problemWithEpochs(
   brokerId: number,
   partition: PartitionImage,

@@ -65,8 +65,9 @@ export function checked(
 
 /**
  * The initial ISR consists of the active replicas; the first of them is the leader. If that ISR is
- * smaller than min.insync.replicas, no record can be committed. The other replicas then lack no
- * committed record either, and can take over if the leader loses its disk (decision 21).
+ * smaller than min.insync.replicas, no record can be committed. In that case the replicas outside
+ * the ISR are not missing any committed record, so they can take over if the leader loses its disk
+ * (decision 21).
  */
 export function newPartition(
   state: ControllerState,

@@ -8,7 +8,9 @@ import { type ControllerState, ElectionConfigs } from './state.ts'
 export interface BrokerMoves {
   /** Brokers that leave every ISR and lose their leaderships. */
   readonly leaving: ReadonlySet<number>
-  /** A broker that may lead from now on, although the image does not show that yet. */
+  /**
+   * A broker that this change unfences, so it may lead although the image still shows it fenced.
+   */
   readonly joining?: number
   /** A broker in `leaving` that may have lost data (unclean shutdown): it also leaves every ELR. */
   readonly lost?: number

@@ -34,9 +34,9 @@ export function registerBroker(
 }
 
 /**
- * A broker that later reuses the id may have any data, so the replicas are treated as empty.
- * Rejected for an active broker that is the only possible leader of a partition, to prevent
- * accidental data loss.
+ * Unregisters a broker. Its replicas are treated as empty, because a broker that later reuses the
+ * id may have different data. To prevent accidental data loss, the request is rejected for an
+ * active broker that is the only possible leader of a partition.
  */
 export function unregisterBroker(state: ControllerState, brokerId: number): Outcome<ItemResult> {
   const broker = state.image.cluster.broker(brokerId)
@@ -157,8 +157,9 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
 }
 
 /**
- * A new incarnation leads nothing and is in no ISR until it has caught up. Without proof of a clean
- * shutdown (its previous epoch), it may have lost the tail of its logs (KIP-966).
+ * The partition changes for a restarted broker: it leads nothing and is in no ISR until it has
+ * caught up. Unless it proves a clean shutdown by sending its previous broker epoch, it may have
+ * lost the tail of its logs (KIP-966).
  */
 function movesOfRestart(request: RegisterBrokerRequest, existing: BrokerImage): BrokerMoves {
   const { brokerId } = request

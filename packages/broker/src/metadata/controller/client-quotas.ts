@@ -25,8 +25,8 @@ const limits: ReadonlyMap<string, Limit> = new Map([
 ])
 
 /**
- * A client id can be 32 KiB long, and brokers keep the id of every client with a quota in memory.
- * Ids longer than this cannot have their own quota.
+ * Maximum length of a client id that can have its own quota. A client id can be 32 KiB long, and
+ * brokers keep the id of every client with a quota in memory.
  */
 export const maxClientIdLength = 255
 

@@ -25,7 +25,7 @@ import type { ConfigResource, ItemResult } from './types.ts'
  */
 const maxBrokerConfigs = 1_000
 
-/** In bytes of UTF-8: the longest string that a DescribeConfigs response can hold. */
+/** Maximum size of a config value in UTF-8 bytes: the longest string DescribeConfigs can return. */
 const maxValueBytes = 32_767
 
 export function configDefinition(
@@ -134,7 +134,7 @@ export function problemWithBrokerConfigs(
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
 
-/** The group configs that have a range, with the broker configs of its minimum and maximum. */
+/** The group configs that have a range, each with the broker configs that set its bounds. */
 const rangedGroupConfigs = [
   ...['session.timeout.ms', 'heartbeat.interval.ms', 'assignment.interval.ms'].map(
     suffix =>
@@ -147,7 +147,7 @@ const rangedGroupConfigs = [
   ...[...shareRanges].map(([name, [, minName, maxName]]) => [name, minName, maxName] as const),
 ]
 
-/** Validates the values of a group that differ from `before`. */
+/** Validates a group's config values, but only those that differ from `before`. */
 export function problemWithGroupConfigs(
   values: ReadonlyMap<string, string>,
   before: ReadonlyMap<string, string>,

@@ -89,8 +89,9 @@ export class Controller {
       const isPredecessor = id === predecessor?.brokerId
       const sinceMs = isPredecessor ? sessionStartMs(predecessor, options, nowMs) : nowMs
       this.#heartbeats.touch(id, epoch, -1, sinceMs)
-      // A shutdown in progress was decided no later than this offset. Waiting for the current log
-      // end instead might never finish, because the log keeps growing.
+      // Any controlled shutdown in progress began at or before this offset, so wait for brokers to
+      // reach it. Waiting for the current log end offset instead might never finish, because the
+      // log keeps growing.
       if (inControlledShutdown) this.#heartbeats.shuttingDown(id, image.position.offset)
       this.#heartbeats.lost(id, image.position.offset)
     }
@@ -109,7 +110,10 @@ export class Controller {
     for (const record of records) this.#note(record, before, position.offset)
   }
 
-  /** Tracks the offsets of changes that brokers must have applied before they proceed. */
+  /**
+   * Remembers the offsets of controlled shutdowns, fencings and leadership losses. Brokers must
+   * have applied those offsets before a shutdown completes or a broker is unfenced.
+   */
   #note(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
     if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
     else if (record.kind === 'brokerChange') {
@@ -174,7 +178,10 @@ export class Controller {
     return deleteAcls(this.#state(), filters)
   }
 
-  /** `newDecoyKey` is a random key, used only if the cluster has none yet. */
+  /**
+   * `newDecoyKey` is a random key for deriving fake salts for unknown users. It is used only if the
+   * cluster has no such key yet.
+   */
   alterScramCredentials(
     alterations: readonly CredentialAlteration[],
     newDecoyKey: string,
@@ -194,7 +201,10 @@ export class Controller {
     return lostReplicas(this.#state(), request)
   }
 
-  /** `nextOffset` is where the records of the outcome will be appended: the broker's epoch. */
+  /**
+   * Registers a broker. `nextOffset` is the offset at which the resulting records will be appended,
+   * and becomes the broker's epoch.
+   */
   registerBroker(
     request: RegisterBrokerRequest,
     nextOffset: number,
@@ -230,7 +240,7 @@ export class Controller {
     return expireSessions(this.#state(), nowMs)
   }
 
-  /** Fences an incarnation whose process has exited. The reply is whether it was still unfenced. */
+  /** Fences a broker whose process has exited. Replies with true if it was still unfenced. */
   brokerEnded(brokerId: number, brokerEpoch: number): Outcome<boolean> {
     return brokerEnded(this.#state(), brokerId, brokerEpoch)
   }
@@ -266,9 +276,9 @@ export class Controller {
 }
 
 /**
- * The previous controller's session counts from its last contact, but it is left at least a third
- * of the session timeout to send a heartbeat. If its process has exited, the session counts as
- * expired.
+ * The session start time for the broker that was the previous controller. The session counts from
+ * that broker's last contact, but the broker gets at least a third of the session timeout to send a
+ * heartbeat. If its process has exited, the session counts as expired.
  */
 function sessionStartMs(
   { lastContactMs }: Predecessor,

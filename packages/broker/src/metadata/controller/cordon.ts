@@ -8,8 +8,8 @@ import { changePartition, without } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
 /**
- * How long a broker must be cordoned before load is moved, in ms. Brokers that share a disk have
- * all reported by then, so nothing moves between them.
+ * How long a broker must be cordoned (report a full disk) before load is moved off it, in ms. By
+ * then all brokers that share the disk have reported it, so no load moves between them.
  */
 const graceMs = 5_000
 

@@ -8,7 +8,10 @@ import { changePartition, type Election } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
 import type { ElectedPartition, ElectLeadersRequest, ItemResult, Outcome } from './types.ts'
 
-/** If the request lists no partitions, the reply omits those that need no election. */
+/**
+ * Handles ElectLeaders. A request without a partition list covers all partitions, and its reply
+ * omits those that need no election.
+ */
 export function electLeaders(
   state: ControllerState,
   request: ElectLeadersRequest,

@@ -15,7 +15,7 @@ export function updateFeatures(
   const twice = repeated(updates.map(({ name }) => name))
   for (const update of updates) {
     const { name, level } = update
-    const problem = twice.has(name) ? 'It appears more than once.' : problemWith(state, update)
+    const problem = twice.has(name) ? 'It is listed more than once.' : problemWith(state, update)
     if (problem !== undefined) {
       const message = `${name} cannot be set to ${level}, and nothing was changed: ${problem}`
       return { records: [], reply: refused('INVALID_UPDATE_VERSION', message) }

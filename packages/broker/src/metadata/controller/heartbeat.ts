@@ -94,7 +94,10 @@ function unfencingRecords(state: ControllerState, broker: BrokerImage): Metadata
   return records
 }
 
-/** The broker also leaves every ISR; otherwise leaders would wait for its session to expire. */
+/**
+ * The records that start a controlled shutdown. They also remove the broker from every ISR;
+ * otherwise partition leaders would wait for its session to expire.
+ */
 function shutdownRecords(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
   const records: MetadataRecord[] = [change(broker, { inControlledShutdown: true })]
   for (const record of partitionChangesFor(state, { leaving: new Set([broker.id]) })) {

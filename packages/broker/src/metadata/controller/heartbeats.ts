@@ -11,16 +11,18 @@ interface Session {
    * The highest metadata offset that the broker reported as applied; -1 before its first report.
    */
   metadataOffset: number
-  /** Offset at which its controlled shutdown began; undefined if it is not shutting down. */
+  /**
+   * Offset at which the broker's controlled shutdown began; undefined if it is not shutting down.
+   */
   shutdownOffset: number | undefined
   /**
    * Offset at which the broker was last fenced or lost a leadership; -1 if neither has happened in
    * this session.
    */
   lossOffset: number
-  /** Time since which it has reported a full disk; undefined if it has free space. */
+  /** When the broker began to report a full disk; undefined if it has free space. */
   cordonedSinceMs: number | undefined
-  /** Whether it has been removed from ISRs (where possible) since its disk filled up. */
+  /** Whether the broker has been removed from ISRs (where possible) since its disk filled up. */
   isCordonApplied: boolean
 }
 
@@ -62,7 +64,7 @@ export class BrokerHeartbeats {
     if (!isCordoned) session.isCordonApplied = false
   }
 
-  /** Returns true on the first call after the broker was cordoned. */
+  /** Returns true only on the first call after the broker reported a full disk. */
   markCordonApplied(brokerId: number): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined || session.isCordonApplied) return false
@@ -76,7 +78,7 @@ export class BrokerHeartbeats {
     return since !== undefined && since <= sinceMs
   }
 
-  /** The controlled shutdown of the broker was decided at `offset`. */
+  /** Records that the broker's controlled shutdown began at `offset`. */
   shuttingDown(brokerId: number, offset: number): void {
     const session = this.#sessions.get(brokerId)
     if (session !== undefined) session.shutdownOffset ??= offset
@@ -93,7 +95,10 @@ export class BrokerHeartbeats {
     if (session !== undefined) session.lossOffset = offset
   }
 
-  /** The offset of the latest leadership loss, or a later one; -1 if none in this session. */
+  /**
+   * An offset at or after the broker's latest loss of leadership; -1 if it has lost none in this
+   * session.
+   */
   lossOffset(brokerId: number): number {
     return this.#sessions.get(brokerId)?.lossOffset ?? -1
   }

@@ -26,7 +26,7 @@ export interface ElectionContext {
   mayLead(brokerId: number): boolean
 }
 
-/** The target state of a partition. Omitted fields keep their value. */
+/** The requested change to a partition. Omitted fields keep their current value. */
 export interface PartitionTarget {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
@@ -41,9 +41,9 @@ export interface PartitionTarget {
    */
   readonly emptied?: number
   /**
-   * A replica whose log is corrupt: like `emptied`, but also if it is the only replica. The broker
-   * epoch is unchanged, so the leader could still propose it for the ISR based on its earlier
-   * progress. The leader epoch is bumped to make the leader discard that progress.
+   * A replica whose log is corrupt. It is treated like `emptied`, even if it is the only replica.
+   * Its broker epoch is unchanged, so the leader could still propose it for the ISR based on its
+   * earlier progress. The leader epoch is bumped to make the leader discard that progress.
    */
   readonly damaged?: number
 }
@@ -130,8 +130,9 @@ function withCompletedReassignment(partition: PartitionImage): PartitionImage {
 }
 
 /**
- * Nothing is committed while the ISR is smaller than min.insync.replicas, so a replica that leaves
- * the ISR holds all committed records for as long as the ISR stays that small.
+ * Computes the new ELR. Nothing is committed while the ISR is smaller than min.insync.replicas, so
+ * a replica that leaves the ISR holds all committed records for as long as the ISR stays that
+ * small.
  */
 function eligibleAfter(
   before: PartitionImage,
@@ -147,8 +148,9 @@ function eligibleAfter(
 }
 
 /**
- * The last leader, which had the longest log, followed by replicas that would be eligible had they
- * shut down cleanly. They are the only candidates if the leader's disk never returns (decision 21).
+ * Computes the new last known ELR: the last leader, which had the longest log, followed by the
+ * replicas that would be in the ELR if they had shut down cleanly. Those replicas are the only
+ * candidates if the leader's disk never returns (decision 21).
  */
 function lastKnownAfter(
   before: PartitionImage,
@@ -194,8 +196,8 @@ function cleanLeader(partition: PartitionImage, context: ElectionContext): numbe
 
 /**
  * Chooses a leader that may lack records. The first replica of the last known ELR had all records
- * when it stopped, but may have lost some since. It is elected without opt-in if ISR and ELR are
- * empty (KIP-966's balanced recovery).
+ * when it stopped, but may have lost some since. If the ISR and ELR are empty, that replica is
+ * elected even when unclean elections are disabled (KIP-966's balanced recovery).
  */
 function uncleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, lastKnownElr } = partition

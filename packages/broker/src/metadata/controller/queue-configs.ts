@@ -12,10 +12,13 @@ import type { ConfigResource, ItemResult } from './types.ts'
 
 type Values = ReadonlyMap<string, string>
 
-/** Each priority is a topic that every worker fetches from. */
+/** Maximum priority levels of a queue. Each level is a topic that every consumer fetches from. */
 const maxPriorityTopics = 10
 
-/** `values` are the resulting configs of a topic or group, each of which is valid on its own. */
+/**
+ * Validates the queue configs of a topic or group against each other. `values` are its configs
+ * after the change; each value has already been validated on its own.
+ */
 export function problemWithQueueConfigs(
   state: ControllerState,
   resource: ConfigResource,

@@ -112,7 +112,10 @@ function cancel(
   return noError
 }
 
-/** Whether `replicas` excludes every replica that is most likely to hold all committed records. */
+/**
+ * Whether `replicas` contains none of the replicas that hold the committed records: the ISR and ELR
+ * or, if both are empty, the last known ELR.
+ */
 function losesAll(partition: PartitionImage, replicas: readonly number[]): boolean {
   if (replicas.length === 0) return true
   const proven = [...partition.isr, ...partition.elr]

@@ -1,5 +1,5 @@
-// Enforces max.partitions, the number of replicas that a broker's machine can handle. Existing
-// replicas stay even if they exceed the limit.
+// Enforces max.partitions, the maximum number of replicas on one broker. Existing replicas stay
+// even if they exceed the limit.
 
 import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'

@@ -19,15 +19,16 @@ const noSaslListener =
 const saslProtocols: readonly number[] = [2, 3]
 
 /**
- * Kafka's bounds: a lower count is too easy to brute-force, and a higher count costs clients too
- * much CPU.
+ * Kafka's bounds on the SCRAM iteration count: a lower count is too easy to brute-force, and a
+ * higher count costs clients too much CPU.
  */
 const minIterations = 4_096
 const maxIterations = 16_384
 
 /**
- * One result per user, in order of first appearance. A user's alterations are atomic. `newDecoyKey`
- * is used only once; see `UsersImage`.
+ * Returns one result per user, in order of first appearance. A user's alterations are atomic.
+ * `newDecoyKey` (for the fake salts of unknown users) is stored only when the first user is
+ * created; see `UsersImage`.
  */
 export function alterScramCredentials(
   state: ControllerState,

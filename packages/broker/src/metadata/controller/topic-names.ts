@@ -43,7 +43,7 @@ export function canCollide(name: string): boolean {
   return name.includes('.') || name.includes('_')
 }
 
-/** Equal for names that collide. */
+/** Returns a key that is the same for topic names that collide. */
 export function collisionKey(name: string): string {
   return name.replaceAll('.', '_')
 }

@@ -14,9 +14,9 @@ import type {
 } from '../records/records.ts'
 
 /**
- * The result of an operation. The records are appended as one Raft entry and replayed into the
- * controller immediately. The reply is sent once all earlier decisions are committed, even if there
- * are no records, because it may reflect uncommitted state.
+ * The result of an operation. The records are appended as one Raft entry and applied to the
+ * controller's image immediately. The reply may reflect uncommitted state, so it is sent only once
+ * all earlier decisions are committed, even if this operation has no records.
  */
 export interface Outcome<Reply> {
   readonly records: readonly MetadataRecord[]
@@ -37,11 +37,11 @@ export interface NewConfig {
 
 export interface NewTopic {
   readonly name: string
-  /** -1: the cluster's default, or given by `assignments`. */
+  /** -1 means the cluster's default, or the number implied by `assignments`. */
   readonly partitionCount: number
-  /** -1: the cluster's default, or given by `assignments`. */
+  /** -1 means the cluster's default, or the number implied by `assignments`. */
   readonly replicationFactor: number
-  /** Empty: the controller places the replicas. */
+  /** If empty, the controller places the replicas. */
   readonly assignments: readonly {
     readonly partitionIndex: number
     readonly brokerIds: readonly number[]
@@ -77,7 +77,7 @@ export interface MorePartitions {
   readonly name: string
   /** The new total number of partitions. */
   readonly partitionCount: number
-  /** Replicas of each added partition; undefined: the controller places them. */
+  /** The replicas of each added partition. If undefined, the controller places them. */
   readonly assignments: readonly (readonly number[])[] | undefined
 }
 
@@ -159,7 +159,7 @@ export interface FeatureUpdate {
   readonly name: string
   /** Level 0 disables the feature. */
   readonly level: number
-  /** The intended direction, which guards against accidental downgrades. */
+  /** Whether an upgrade or a downgrade is intended. Guards against accidental downgrades. */
   readonly direction: 'up' | 'down'
 }
 
@@ -263,7 +263,7 @@ export type ElectionType = 'preferred' | 'unclean'
 
 export interface ElectLeadersRequest {
   readonly electionType: ElectionType
-  /** Undefined: all partitions of the cluster. */
+  /** Undefined means all partitions of the cluster. */
   readonly partitions:
     | readonly { readonly topicName: string; readonly partitionIndex: number }[]
     | undefined

@@ -11,7 +11,7 @@ export interface LocalPartition {
   readonly topicName: string
   readonly partitionIndex: number
   readonly partition: PartitionImage
-  /** Before the change; undefined: the partition is new, or new to this broker. */
+  /** The partition before the change; undefined if it is new, or new to this broker. */
   readonly previous: PartitionImage | undefined
 }
 

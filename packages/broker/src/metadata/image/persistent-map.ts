@@ -99,7 +99,7 @@ export class PersistentMap<V> {
     return present(this.#buckets[bucketOf(key, this.#buckets.length)], 'the bucket must exist')
   }
 
-  /** A copy of the list of buckets, with enough of them for `size` entries. */
+  /** Returns a copy of the bucket list, with more buckets if `size` entries need them. */
   #grown(size: number): Map<string, V>[] {
     let count = this.#buckets.length
     // The cast is safe: a bucket is modified only after it has been copied; see `with`.

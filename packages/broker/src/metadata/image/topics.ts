@@ -93,7 +93,7 @@ export class TopicsImage {
       partitionCount += (topic?.partitions.length ?? 0) - (before?.partitions.length ?? 0)
       if (before === undefined && topic !== undefined) ids.set(topic.name, topicId)
       if (before === undefined || topic !== undefined) continue
-      // The name may have been reused in the same delta.
+      // Keep the name if a new topic in the same delta has reused it.
       if (!ids.has(before.name)) ids.set(before.name, undefined)
     }
     return new TopicsImage(this.#byId.with(topics), this.#idByName.with(ids), partitionCount)

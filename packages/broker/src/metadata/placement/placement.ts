@@ -7,7 +7,8 @@ export interface PlacementBroker {
   readonly id: number
   readonly zone: string | undefined
   /**
-   * A fenced broker gets replicas only if there are too few others, and never the first replica.
+   * A fenced broker gets replicas only if there are too few unfenced brokers, and is never the
+   * preferred leader.
    */
   readonly fenced: boolean
 }
@@ -32,7 +33,10 @@ interface Candidate {
   readonly id: number
   readonly zone: number
   readonly fenced: boolean
-  /** Number of partitions with this broker at each replica position; 0 is the preferred leader. */
+  /**
+   * For each position in a replica list, how many partitions have this broker there. Position 0 is
+   * the preferred leader.
+   */
   readonly atPlace: number[]
   replicas: number
   /** Random tie-breaker, drawn again for every partition. */

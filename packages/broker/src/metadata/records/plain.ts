@@ -8,7 +8,10 @@ export type Plain = null | boolean | number | string | readonly Plain[]
 
 const invariant = 'metadata records must match their schema'
 
-/** The codec of one field. An invalid value throws an InvariantError that names `where`. */
+/**
+ * The codec of one field. For an invalid value it throws an InvariantError whose message includes
+ * `where`, the field's name.
+ */
 export interface PlainCodec<T> {
   write(value: unknown, where: string): Plain
   read(plain: unknown, where: string): T

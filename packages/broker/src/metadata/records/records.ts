@@ -115,7 +115,7 @@ export interface ConfigRecord {
   /** For a broker, its id; the empty name is the cluster-wide default. */
   readonly resourceName: string
   readonly name: string
-  /** Undefined: the key goes back to its default. */
+  /** Undefined resets the config to its default. */
   readonly value: string | undefined
 }
 
@@ -127,7 +127,10 @@ export type QuotaEntityType = (typeof quotaEntityTypes)[number]
 /** A user, client id or IP. An entity is one part, or a user combined with a client id. */
 export interface QuotaEntityPart {
   readonly type: QuotaEntityType
-  /** Undefined means the default entity, which applies to those without a quota of their own. */
+  /**
+   * Undefined means the default entity, whose quota applies to every user, client id or IP that has
+   * none of its own.
+   */
   readonly name: string | undefined
 }
 
@@ -172,7 +175,10 @@ export interface ScramCredentialRecord {
   readonly credential: ScramCredential | undefined
 }
 
-/** Random, in base64; see `UsersImage`. Written once, with the first user. */
+/**
+ * The random key for deriving the fake salts of unknown users, in base64; see `UsersImage`. Written
+ * once, with the first user.
+ */
 export interface DecoyKeyRecord {
   readonly kind: 'decoyKey'
   readonly key: string
@@ -193,7 +199,7 @@ export interface FeatureLevelRecord {
   readonly level: number
 }
 
-/** Changes nothing but the position of the log. */
+/** A no-op record: it only advances the position of the log. */
 export interface NoOpRecord {
   readonly kind: 'noOp'
 }

@@ -180,7 +180,7 @@ const tables: { readonly [K in Kind]: RecordTable<RecordOf<K>> } = {
 
 interface AnyField {
   readonly name: string
-  /** `kind.name`, for messages. */
+  /** The record kind and field name, as `kind.name`, for error messages. */
   readonly where: string
   readonly codec: PlainCodec<unknown>
 }
@@ -210,7 +210,7 @@ for (const [kind, { code, version, fields }] of Object.entries(tables)) {
 
 /** `[code, version, ...fields]`. */
 export function toPlain(record: MetadataRecord): Plain {
-  const { code, version, fields } = present(byKind.get(record.kind), 'the kind must be known')
+  const { code, version, fields } = present(byKind.get(record.kind), 'record kind must be known')
   const values: Readonly<Record<string, unknown>> = { ...record }
   const plain: Plain[] = [code, version]
   for (const { name, where, codec } of fields) plain.push(codec.write(values[name], where))
@@ -235,7 +235,7 @@ export function fromPlain(value: unknown): MetadataRecord {
   fields.forEach(({ name, where, codec }, index) => {
     read[name] = codec.read(values[index], where)
   })
-  // The fields were checked one by one against the table, which has the type of the record.
+  // The cast is safe: every field was checked by the codec table of this record type.
   return { kind, ...read } as MetadataRecord
 }
 

@@ -37,7 +37,7 @@ export class FollowerProgress {
   /** Consumers were redirected to this follower, so it needs a new high watermark promptly. */
   hasConsumers = false
 
-  /** An ISR member is assumed to have been caught up at `caughtUpMs`. */
+  /** For an ISR member, `caughtUpMs` is the time at which it is assumed to have been caught up. */
   constructor(brokerId: number, caughtUpMs: number | undefined) {
     this.brokerId = brokerId
     this.#lastCaughtUpMs = caughtUpMs ?? Number.NEGATIVE_INFINITY
@@ -66,7 +66,7 @@ export class FollowerProgress {
     return Math.max(this.#lastFetchMs, this.#idleFetch?.session.lastFetchMs ?? this.#lastFetchMs)
   }
 
-  /** Set between `beginIdle` and `endIdle`. */
+  /** Set while the follower's fetch session skips this partition, from `beginIdle` to `endIdle`. */
   get idleFetch(): IdleFetch | undefined {
     return this.#idleFetch
   }

@@ -1,6 +1,9 @@
 // A partition that a fetch session skips, because another fetch of it would return nothing new.
 
-/** The fetch session's activity, from which replicas account for the fetches that skipped them. */
+/**
+ * The activity of a fetch session. A replica that the session skips as idle uses it to account for
+ * the fetches that it did not see.
+ */
 export interface SessionActivity {
   /** When the last incremental request arrived; -Infinity before the first. */
   readonly lastFetchMs: number
@@ -11,13 +14,13 @@ export interface SessionActivity {
 export interface IdleFetch {
   readonly session: SessionActivity
   /**
-   * Makes the session read the partition again. With `hasNews`, a parked fetch should respond even
-   * if there are no records.
+   * Makes the session read the partition again. If `hasNews` is true, a waiting fetch should
+   * respond even if there are no records.
    */
   wake(hasNews: boolean): void
 }
 
-/** The replica that wakes an idle fetch. */
+/** A replica that a fetch session skips as idle, and that wakes the session when it changes. */
 export interface IdleWatcher {
   /** Call when the session reads or drops the partition without being woken by the replica. */
   remove(fetch: IdleFetch): void

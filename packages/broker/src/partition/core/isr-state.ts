@@ -26,7 +26,7 @@ export interface IsrProposal {
 
 export interface IsrMember {
   readonly brokerId: number
-  /** The broker epoch in which the member was seen in sync; -1 if it has not fetched yet. */
+  /** The member's broker epoch when it was seen in sync; -1 if it has not fetched yet. */
   readonly brokerEpoch: number
 }
 

@@ -29,7 +29,7 @@ export interface LeaderOptions {
 /** Actions for the driver to perform, in order. */
 export type LeaderEffect =
   | { readonly kind: 'highWatermarkAdvanced'; readonly highWatermark: number }
-  /** Records before this offset may be deleted, because an earlier leader deleted them. */
+  /** An earlier leader deleted the records before this offset, so this replica may delete them. */
   | { readonly kind: 'logStartAdvanced'; readonly logStartOffset: number }
   | IsrProposal
 

@@ -99,7 +99,9 @@ export class PartitionFollower {
   #highWatermark: number
   #durableEndOffset: number
   #logEndOffset: number
-  /** Taken from the last response in which the leader found no divergence; -1 until then. */
+  /**
+   * The leader's high watermark, from the last response without a diverging epoch; initially -1.
+   */
   #leaderHighWatermark = -1
   #leaderLogStartOffset = -1
   #state: FollowerState = 'fetching'
@@ -181,8 +183,9 @@ export class PartitionFollower {
   }
 
   /**
-   * Whether a flush notification applies to this state. During a truncation or restart the log is
-   * already shorter than recorded here; `truncated` or `restarted` reports the new end.
+   * Whether a notification that the log is flushed up to `durableEndOffset` can be applied. While
+   * the log is being truncated or reset, it is already shorter than this object records;
+   * `truncated` or `restarted` then reports the new end.
    */
   mayBecomeDurable(durableEndOffset: number): boolean {
     return this.#state !== 'truncating' && durableEndOffset <= this.#logEndOffset
@@ -215,7 +218,7 @@ export class PartitionFollower {
     assert(this.#state === 'truncating', 'restarted() requires the truncating state')
     assert(
       logStartOffset >= this.#highWatermark || this.#lossIsAccepted,
-      'a log must not restart below its high watermark',
+      'a log must not be reset to an offset below its high watermark',
     )
     this.#logStartOffset = logStartOffset
     this.#highWatermark = logStartOffset

@@ -68,7 +68,8 @@ export function truncationOffset(
   leaderEnd: EpochEnd,
 ): number {
   const localEnd = epochs.endOffsetFor(leaderEnd.leaderEpoch, logEndOffset)
-  // All local records are from that epoch or earlier ones, so it has no end in the local cache.
+  // All local records are from the leader's epoch `leaderEnd.leaderEpoch` or earlier, and the local
+  // epoch cache has no end offset for that epoch.
   if (localEnd === undefined) return Math.min(leaderEnd.endOffset, logEndOffset)
   const offset =
     localEnd.leaderEpoch === leaderEnd.leaderEpoch

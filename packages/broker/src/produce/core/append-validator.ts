@@ -14,8 +14,9 @@ import {
 import type { ErrorName } from '@klamm/protocol/errors'
 
 /**
- * Some producers omit the max timestamp. Retention and lookups depend on that field, so a batch
- * whose header claims an age above this many ms is validated even if validation is turned off.
+ * A batch whose max timestamp is older than this many ms is validated even if validation is turned
+ * off. Some producers do not set the max timestamp, and retention and timestamp lookups depend on
+ * it.
  */
 const trustedAgeMs = 3_600_000
 
@@ -158,7 +159,10 @@ function problemWithCompression(
   return undefined
 }
 
-/** As in Kafka, a CreateTime topic clears the flag instead. */
+/**
+ * Rejects a client's batch that is flagged LogAppendTime, but only on a LogAppendTime topic. On a
+ * CreateTime topic the flag is cleared instead, as in Kafka.
+ */
 function problemWithTimestampType(
   header: BatchHeader,
   { origin, rules }: AppendContext,
@@ -208,7 +212,8 @@ function timestampRange(rules: AppendRules, wallMs: number): TimestampRange {
   const { messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = rules
   const max = afterMs < Number.MAX_SAFE_INTEGER ? wallMs + afterMs : anyTimestamp.max
   if (beforeMs < Number.MAX_SAFE_INTEGER) return { min: wallMs - beforeMs, max }
-  // Kafka's subtraction overflows near Long.MIN_VALUE, which puts such timestamps in the future.
+  // Match Kafka, whose subtraction overflows for timestamps near Long.MIN_VALUE and so treats them
+  // as being in the future.
   return max === anyTimestamp.max ? anyTimestamp : { min: wallMs - 2 ** 63, max }
 }
 

@@ -7,7 +7,7 @@ import type { ErrorName } from '@klamm/protocol/errors'
 export interface Instant {
   /** Monotonic time, used for all timeouts. */
   readonly nowMs: number
-  /** Since the Unix epoch; only for timestamps that go into records and for retention. */
+  /** Milliseconds since the Unix epoch. Used only for record timestamps and for retention. */
   readonly wallMs: number
 }
 
@@ -18,7 +18,7 @@ export interface Instant {
 export interface ReplyTo<Reply> {
   /** Unique within the life of the shard. */
   readonly id: number
-  /** Never set; ties the handle to its response type. */
+  /** Never set at run time. It exists only so that the handle's type includes the reply type. */
   readonly reply?: Reply
 }
 
@@ -78,8 +78,11 @@ export interface Outcome<Operation, Entry, Change, Request = never> {
   readonly waitsForAppended: boolean
   /** If set, `records` are appended as a transactional batch of this producer. */
   readonly producer?: Producer | undefined
-  /** Outgoing requests. They are sent at the same point as `answers`, but never time out. */
+  /**
+   * Outgoing requests. Like `answers`, they are sent once the records are committed, but the commit
+   * timeout does not apply to them.
+   */
   readonly requests?: readonly Request[]
-  /** Operations to run as soon as the outcome of `decide` is applied, such as held requests. */
+  /** Operations to run right after this outcome is applied, such as requests that were waiting. */
   readonly followUps?: readonly Operation[]
 }

@@ -1,5 +1,6 @@
-// The runtime of a coordinator's state machine: decide, append, replay, park the responses, and
-// release them on commit. The driver does the I/O and the waiting; this class enforces the order.
+// Runs a coordinator's state machine. For each operation it computes the outcome, applies the
+// records once they are appended, and holds the responses until the records are committed.
+// ShardDriver does the I/O and the waiting; this class enforces the order of these steps.
 
 import { assert } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -25,7 +26,10 @@ export interface Machine<Operation, Entry, Change, Request = never> {
    * records of a transactional batch.
    */
   replay(record: Entry, producer?: Producer): void
-  /** Called when a replayed record is committed. The outcome must have no records. */
+  /**
+   * Called when a record that was passed to `replay` is committed. The returned outcome must have
+   * no records.
+   */
   committed(
     record: Entry,
     at: Instant,
@@ -38,7 +42,10 @@ export interface Machine<Operation, Entry, Change, Request = never> {
   replayMarker?(marker: Marker): void
   /** Like `committed`, for a marker. */
   committedMarker?(marker: Marker, at: Instant): Outcome<Operation, Entry, Change, Request>
-  /** Called after a metadata change, once loaded. The outcome must have no records. */
+  /**
+   * Called after a metadata change, but only once the shard is loaded. The returned outcome must
+   * have no records.
+   */
   metadataChanged?(
     changes: MetadataChanges,
     at: Instant,
@@ -68,7 +75,7 @@ interface Pending<Entry, Request> {
   readonly deadlineMs: number
 }
 
-/** An operation from a request, which has `replyTo`, or from a timer, which does not. */
+/** A shard operation. `replyTo` is set if a request caused it, and unset if a timer did. */
 export interface AnyOperation {
   readonly replyTo?: ReplyTo<unknown> | undefined
 }
@@ -78,7 +85,8 @@ export interface AnyOperation {
  *
  * To run an operation, the driver synchronously calls `decide`, appends the outcome's records,
  * calls `appended` (or `refused` if the append failed), then `takeAnswers` and
- * `takeRequests`. When the high watermark advances, it calls `committed`, then takes both again.
+ * `takeRequests`. When the high watermark advances, it calls `committed`, then
+ * `takeAnswers` and `takeRequests` again.
  *
  * Invariants: a response is released only after all state that it reflects is committed; a failed
  * append changes nothing.
@@ -231,7 +239,10 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
     return Math.min(timer, parked)
   }
 
-  /** Fails responses past the commit timeout, and returns a due timer for the caller to run. */
+  /**
+   * Fails the responses that have exceeded the commit timeout. Also returns a timer that is due, if
+   * any, for the caller to run.
+   */
   takeDue(nowMs: number): DueTimer<Operation> | undefined {
     for (const pending of this.#pending) {
       if (pending.deadlineMs > nowMs) break
@@ -269,8 +280,8 @@ export class Shard<Operation extends AnyOperation, Entry, Change, Request = neve
 
   #release({ answers, requests }: Pick<Pending<Entry, Request>, 'answers' | 'requests'>): void {
     for (const answer of answers) this.#answers.push(answer)
-    // Send no requests while loading: an earlier coordinator already sent them, and `loaded`
-    // resumes the unfinished ones.
+    // Send no requests while loading: an earlier coordinator already sent them, and the state
+    // machine's `loaded` method resends those that did not finish.
     if (requests === undefined || !this.#isLoaded) return
     for (const request of requests) this.#requests.push(request)
   }

@@ -35,7 +35,7 @@ export type Decision =
   | { readonly kind: 'reject'; readonly error: ErrorName }
   /** The request is invalid in any state, or exceeds a limit. */
   | { readonly kind: 'invalid'; readonly error: ErrorName }
-  /** Append `next`, if any, and decide again when the markers are written. */
+  /** Append `next`, if set, and retry the request once the transaction's markers are written. */
   | { readonly kind: 'hold'; readonly next?: Transaction }
   | { readonly kind: 'needsProducerId' }
 
@@ -104,7 +104,8 @@ export const decisions = {
     if (known.state === 'Ongoing') {
       return accept({ ...known, state: isCommit ? 'PrepareCommit' : 'PrepareAbort', version: 1 })
     }
-    // A retry also succeeds in the Prepare state, since the original request is answered in it.
+    // A retry also succeeds in a Prepare state, because the original request gets its response in
+    // that state too.
     return endedWith(known, isCommit) ? accept(known) : reject('INVALID_TXN_STATE')
   },
 
@@ -115,7 +116,7 @@ export const decisions = {
     return preparedWithBump(known, false, previousProducer(known, 'timeout'))
   },
 
-  /** Undefined if `producer` is the current owner of the transactional id. */
+  /** Returns an error unless `producer` is the current owner of the transactional id. */
   problemWithProducer(
     known: Transaction,
     producer: Producer,
@@ -129,8 +130,9 @@ export const decisions = {
 }
 
 /**
- * An unknown transactional id gets epoch 0, whatever its producer expected. The expected id and
- * epoch cannot be used to detect a retry, because some clients send 0 and 0 from every instance.
+ * Initializes an unknown transactional id with epoch 0, regardless of the producer id and epoch in
+ * the request. Those fields cannot be used to detect a retry, because some clients send id 0 and
+ * epoch 0 from every instance.
  */
 function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionContext): Decision {
   const { unusedProducerId, usedBytes, wallMs } = context
@@ -150,7 +152,7 @@ function created({ transactionalId, timeoutMs }: InitRequest, context: DecisionC
   })
 }
 
-/** Handles an EndTxn request that has the epoch from before the last bump. */
+/** Handles an EndTxn request whose producer epoch is the one from before the last epoch bump. */
 function endedBefore(
   known: Transaction,
   { isCommit, version }: EndRequest,
@@ -179,7 +181,10 @@ function endWithBump(known: Transaction, request: EndRequest, context: DecisionC
   return nextProducerId === undefined ? needsProducerId : accept({ ...prepared, nextProducerId })
 }
 
-/** Accepts a state without pending markers, with a new producer id if the epochs are exhausted. */
+/**
+ * Accepts `next`, which must have no pending markers. If its epoch has reached the maximum, it gets
+ * a new producer id.
+ */
 function withUsableEpoch(
   next: Transaction,
   { config, unusedProducerId }: DecisionContext,

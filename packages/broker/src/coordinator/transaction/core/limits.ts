@@ -1,8 +1,9 @@
 // The resource limits of the transaction coordinator.
 
 /**
- * Memory for the transactional ids that one broker coordinates. Beyond `newIds`, new ids are
- * rejected; beyond `all`, transactions cannot add partitions either.
+ * Memory limits, in bytes, for the transactional ids that one broker coordinates. Above `newIds`,
+ * new transactional ids are rejected. Above `all`, adding partitions to a transaction is rejected
+ * too.
  */
 export const maxTransactionsBytes = { newIds: 128 * 1024 * 1024, all: 192 * 1024 * 1024 } as const
 

@@ -54,7 +54,10 @@ export interface Transaction extends Producer {
   readonly startedMs: number
   /** Wall-clock time. */
   readonly updatedMs: number
-  /** 2 if the epoch was bumped for the markers of the last transaction (KIP-890). */
+  /**
+   * The protocol version of the last transaction: 2 if the epoch was bumped for its markers
+   * (KIP-890).
+   */
   readonly version: 1 | 2
 }
 
@@ -69,7 +72,7 @@ export function isPreparing({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'
 }
 
-/** Whether the last transaction was committed or aborted, as `isCommit` specifies. */
+/** Whether the last transaction ended with the given result: commit if `isCommit`, else abort. */
 export function endedWith({ state }: Transaction, isCommit: boolean): boolean {
   if (isCommit) return state === 'PrepareCommit' || state === 'CompleteCommit'
   return state === 'PrepareAbort' || state === 'CompleteAbort'
@@ -96,7 +99,10 @@ export function previousProducer(
   return { producerId, producerEpoch, cause }
 }
 
-/** The Prepare state with a bumped epoch, so that the markers fence the old epoch. */
+/**
+ * Returns the transaction in a Prepare state with a bumped producer epoch, so that its markers
+ * fence the old epoch.
+ */
 export function preparedWithBump(
   transaction: Transaction,
   isCommit: boolean,

@@ -59,7 +59,10 @@ const nothing: TransactionOutcome = {
   waitsForAppended: false,
 }
 
-/** Each batch of tombstones frees at most this much memory; the next batch follows a pause. */
+/**
+ * Expired transactional ids are deleted in batches that each free at most this much memory, with a
+ * pause between batches.
+ */
 const maxExpiredBytes = 512 * 1024
 const expiryPauseMs = 10
 
@@ -167,8 +170,8 @@ export class Transactions
   }
 
   /**
-   * Returns the partitions that may accept the producer's batches. This is the only producer
-   * request that succeeds without appending a record.
+   * Returns the partitions to which the producer may write in its ongoing transaction. This is the
+   * only producer request that succeeds without appending a record.
    */
   verify({ request, replyTo }: Operation<'verify'>, at: Instant): TransactionOutcome {
     const { transactionalId } = request
@@ -244,7 +247,10 @@ export class Transactions
     return [{ kind: 'connection', transactionalId, connectionId }]
   }
 
-  /** Appends a state, with the timeout and the markers that entering it requires. */
+  /**
+   * Appends a new transaction state, and sets the timeout and requests the markers that the new
+   * state requires.
+   */
   #write(transactionalId: string, next: Transaction | undefined, at: Instant): TransactionOutcome {
     const transaction = next && { ...next, updatedMs: at.wallMs }
     const records = [{ transactionalId, transaction }]
@@ -308,8 +314,8 @@ export class Transactions
   }
 
   /**
-   * Held requests can run before the Complete record is committed, because their records come after
-   * it in the log.
+   * Requests that were waiting for the markers can run before the Complete record is committed,
+   * because their own records come after it in the log.
    */
   #markersWritten(transactionalId: string, at: Instant): TransactionOutcome {
     const known = present(

@@ -11,14 +11,14 @@ export interface TransactionConfig {
   readonly idExpirationMs: number
   /** transaction.remove.expired.transaction.cleanup.interval.ms */
   readonly expirationCheckIntervalMs: number
-  /** transaction.max.producer.epoch. Only markers have this epoch; producers stay below it. */
+  /** transaction.max.producer.epoch. Only markers use this epoch; producer epochs stay below it. */
   readonly maxEpoch: number
 }
 
 export interface InitRequest {
   readonly transactionalId: string
   readonly timeoutMs: number
-  /** The id and epoch that the producer has, if it wants them bumped (KIP-360). */
+  /** The producer's current id and epoch, if it requests an epoch bump (KIP-360). */
   readonly expected: Producer | undefined
 }
 
@@ -73,7 +73,10 @@ export type ProducerCall =
   | { readonly kind: 'addPartitions'; readonly request: PartitionsRequest }
   | { readonly kind: 'end'; readonly request: EndRequest }
 
-/** `needsProducerId`: nothing was changed; run the operation again with `unusedProducerId`. */
+/**
+ * A producer's request as a shard operation. The reply `needsProducerId` means that nothing was
+ * changed, and that the caller must run the operation again with `unusedProducerId` set.
+ */
 export type ProducerOperation = ProducerCall & {
   readonly replyTo: ReplyTo<ProducerReply | 'needsProducerId'>
   readonly unusedProducerId: number | undefined
