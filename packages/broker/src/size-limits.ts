@@ -17,7 +17,7 @@ export interface SizeLimits {
 export function sizeLimits(config: ReadonlyMap<string, string>): SizeLimits {
   const number = (name: string): number => numberOf(brokerValue(name, staticLayers(config)) ?? '')
   const bytes = (name: string): number => Math.min(number(name), maxConfiguredFrameBytes)
-  // Stay above `diskFullFetchBytes`, which tells the leader that the follower's disk is full.
+  // Stay above `diskFullFetchBytes`: a fetch of that size signals that the follower's disk is full.
   const replicaBytes = (name: string): number => Math.max(bytes(name), diskFullFetchBytes + 1)
   return {
     requestBytes: bytes('socket.request.max.bytes'),

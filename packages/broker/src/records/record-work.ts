@@ -1,7 +1,7 @@
-// Schedules record tasks so that no client can block the event loop or starve the others. Cheap
-// tasks run on the event loop, up to an allowance per iteration that all requests share. The rest
-// run in the worker one at a time, with connections taking turns. Each request has one budget for
-// decompression and one deadline. See decision 25.
+// Schedules tasks that read record batches so that no client can block the event loop or starve the
+// others. Cheap tasks run on the event loop, up to an allowance per iteration that all requests
+// share. The rest run in a worker thread one at a time, with connections taking turns. Each request
+// has one budget for decompression and one deadline. See decision 25.
 
 import { present } from '@klamm/base'
 import { type Clock, type Logger, NextTurn } from '@klamm/base/env'
@@ -55,10 +55,10 @@ export class RecordWork implements AsyncDisposable {
     return this.#inlineBytes >= inlineRecordBytes.perTask
   }
 
-  /** Counts other work on the event loop, such as reading a batch, against the allowance. */
+  /** Charges other work, such as reading a batch, to this event loop iteration's allowance. */
   spendInline(costBytes: number): void {
     this.#inlineBytes -= costBytes
-    // The threshold keeps light traffic from setting a timer in every iteration.
+    // Refill only below a threshold, so that light traffic does not set a timer in every iteration.
     if (this.#inlineBytes < inlineRecordBytes.refillBelow) this.#refill.schedule()
   }
 
@@ -68,7 +68,10 @@ export class RecordWork implements AsyncDisposable {
     return this.#refusal(budget)
   }
 
-  /** Runs the task now if it is cheap enough; otherwise returns undefined: use `runLater`. */
+  /**
+   * Runs the task now if it is cheap enough. Otherwise returns undefined, and the caller must use
+   * `runLater`.
+   */
   runInline<T extends RecordTask>(task: T, budget: RequestBudget): TaskOutcome<T> | undefined {
     const allowedBytes = Math.min(this.#inlineBytes, inlineRecordBytes.perTask)
     const maxCostBytes = budget.remainingBytes > 0 ? Math.max(0, allowedBytes) : 0
@@ -80,9 +83,9 @@ export class RecordWork implements AsyncDisposable {
 
   /**
    * Runs the task after the earlier tasks of its connection. `makeTask` is called only when the
-   * task's turn comes, so a waiting lookup holds no batch; the promise rejects if `makeTask`
-   * throws. Set `mayBeCheap` if the task was deferred only because the iteration's allowance was
-   * used up: it then gets another try on the event loop.
+   * task's turn comes, so a waiting task keeps no batch in memory; the promise rejects if
+   * `makeTask` throws. Set `mayBeCheap` if the task was deferred only because the event loop
+   * iteration's allowance was used up: the task then gets another try on the event loop.
    */
   runLater<T extends RecordTask>(
     makeTask: () => T,

@@ -9,12 +9,12 @@ export interface RecordWorker extends AsyncDisposable {
   run<T extends RecordTask>(task: T): Promise<TaskResult<T>>
 }
 
-/** Uses a separate thread from the cleaner's, so that producers do not wait for compaction. */
+/** Does not share the log cleaner's thread, so that producers do not wait for compaction. */
 export class PooledRecordWorker implements RecordWorker {
   readonly #thread = new WorkerThread(siblingUrl('record-tasks', import.meta.url))
 
   run<T extends RecordTask>(task: T): Promise<TaskResult<T>> {
-    // Posting a view would copy the whole request buffer behind the view.
+    // Copy the batch: posting a view to the thread would copy the whole underlying request buffer.
     const batch = new Uint8Array(task.batch)
     return this.#thread.run('runRecordTask', { ...task, batch }, [batch.buffer])
   }

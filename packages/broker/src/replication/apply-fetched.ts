@@ -9,8 +9,8 @@ type Applicable = Exclude<FollowerAction, { readonly kind: 'retry' | 'fail' }>
 
 /**
  * Returns undefined if the action completed synchronously, otherwise a promise that resolves when
- * its result is durable. If the role changes meanwhile, the state machine is a different object and
- * the result is ignored.
+ * its result is durable. If the replica's role changes meanwhile, the partition has a new state
+ * machine and the result is ignored.
  */
 export function applyFetched(
   partition: Partition,
@@ -18,7 +18,7 @@ export function applyFetched(
   action: Applicable,
   bytes: Uint8Array,
 ): Promise<void> | undefined {
-  // Truncating or restarting the log can change the offsets that consumers see.
+  // Truncating the log, partly or fully, can change the offsets that consumers see.
   const onlyGrows = action.kind === 'append' && action.restartAt === undefined
   const keepsLog = onlyGrows || action.kind === 'idle' || action.kind === 'ignored'
   if (!keepsLog) partition.idleFetches.wakeConsumers()
@@ -63,7 +63,7 @@ function append(
 ): Promise<void> {
   const { log } = partition
   const { logStartOffset } = log
-  // The store reports a failure itself, which stops the broker.
+  // A write failure needs no handling here: the store reports it, which stops the broker.
   if (restartAt !== undefined) log.restart(restartAt).catch(() => undefined)
   let at = 0
   for (const header of readBatches(bytes).slice(0, batchCount)) {

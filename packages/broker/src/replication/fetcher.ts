@@ -47,15 +47,15 @@ const answerTimeoutMs = 2_000
 /** The delay after a partition error or a failed request. */
 const backoffMs = 100
 /**
- * The pause between requests while the disk is full. Those requests only serve to learn the
- * leaders' log start offsets, since deleting records frees space.
+ * The pause between fetch requests while the disk is full. Those requests only serve to learn the
+ * leaders' log start offsets, so that this follower can delete old records and free space.
  */
 const fullPauseMs = 1_000
 /** How often to check whether the disk has caught up with the pending writes. */
 const behindPauseMs = 20
 /** See FetchPlannerOptions. */
 const busyWaitMs = 100
-/** Bounds the time for which opening a session blocks the event loops. */
+/** Limits how long opening a fetch session blocks the event loop of the follower or the leader. */
 const maxAddedPerRequest = 2_000
 
 const fetchVersion = 17
@@ -139,8 +139,9 @@ export class Fetcher implements AsyncDisposable {
   }
 
   /**
-   * Called when a partition becomes ready that the in-flight request omits. The leader may have
-   * parked that request, so ask it to respond now; the next request then includes all partitions.
+   * Called when a partition that is not in the in-flight fetch request becomes ready. The leader
+   * may be holding that request until it has data, so ask the leader to respond now; the next
+   * request then includes all partitions.
    */
   #releaseInFlight(): void {
     if (!this.#mayBeParked) return
@@ -148,7 +149,7 @@ export class Fetcher implements AsyncDisposable {
     this.#scope.spawn('releasing a parked fetch', signal => this.#release(signal))
   }
 
-  /** Sends an empty fetch outside the session; see ParkedFetches. */
+  /** Sends an empty, sessionless fetch, which makes the leader respond; see ParkedFetches. */
   async #release(signal: AbortSignal): Promise<void> {
     const { clock, channel } = this.#options
     const nothing = { sessionId: 0, sessionEpoch: -1, partitions: [], forgotten: [] }
@@ -157,7 +158,7 @@ export class Fetcher implements AsyncDisposable {
       const body = this.#request(nothing, 0)
       await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
-      // The parked fetch has then failed too, or will time out.
+      // If this request failed, the fetch that the leader holds has failed too, or will time out.
       if (!signal.aborted && !isPeersFault(error)) throw error
     }
   }
@@ -202,7 +203,7 @@ export class Fetcher implements AsyncDisposable {
       response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
     } catch (error) {
       if (signal.aborted) return
-      // An unreachable leader is normal. Any other error goes to the owner of the scope.
+      // An unreachable leader is normal. Any other error is rethrown to the task scope's owner.
       if (!isPeersFault(error)) throw error
       log.debug('fetch from a leader failed', { leader: channel.brokerId, error })
       this.#planner.failed(clock.monotonicMs())

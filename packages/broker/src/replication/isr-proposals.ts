@@ -123,9 +123,9 @@ export class IsrProposals implements AsyncDisposable {
         leader.isrProposalFailed(errorNameOf(errorCode), proposal)
       } else {
         const { leaderEpoch, partitionEpoch, isr } = answer
-        // If the response has a newer partition epoch, wait for that change to arrive through the
-        // metadata, which is ordered: the controller may have decided under a min.insync.replicas
-        // that this leader has not seen yet (REP-7).
+        // If the response has a newer partition epoch, wait for that change to arrive in order
+        // through the metadata log: the controller may have based its decision on a
+        // min.insync.replicas that this leader has not seen yet (REP-7).
         if (partitionEpoch <= leader.partition.partitionEpoch) {
           leader.isrCommitted({ leaderEpoch, partitionEpoch, isr }, proposal)
         }

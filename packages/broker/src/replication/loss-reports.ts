@@ -14,7 +14,7 @@ export interface LossReportsOptions {
   readonly clock: Clock
   readonly log: Logger
   readonly controller: ControllerChannel
-  /** Whether this broker has learned of every leadership that it lost before the call. */
+  /** Whether this broker knows of every partition leadership that it lost before this call. */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }

@@ -59,11 +59,14 @@ export interface DispatchOptions<Services> {
   readonly intercept?: Intercept | undefined
   /** A private one-way message between brokers. */
   readonly onPeerMessage: (frame: Uint8Array) => void
-  /** Called on a bug, after which the broker's state cannot be trusted. */
+  /** Called when a bug is detected, after which the broker's state cannot be trusted. */
   readonly onBug: (error: unknown) => void
 }
 
-/** The private API key of raft messages: one-way, peer network only, the body is the message. */
+/**
+ * The private API key for Raft messages. They get no response and are accepted only on the
+ * inter-broker network. The request body is the Raft message.
+ */
 export const raftMessageKey = 32_000
 
 export class Dispatch<Services> {
@@ -90,7 +93,7 @@ export class Dispatch<Services> {
     const isClient = connection.listener === 'client'
     const interception = isClient ? this.#options.intercept?.(apiKeyOf(frame)) : undefined
     if (interception !== undefined) return this.#intercepted(interception, connection, frame)
-    // The synchronous part runs now; a throw becomes a rejection.
+    // The synchronous part of the handling runs now; an exception becomes a rejected promise.
     try {
       return this.#answer(connection, frame)
     } catch (error) {
@@ -99,8 +102,8 @@ export class Dispatch<Services> {
   }
 
   /**
-   * Handles a request from this broker to itself like an inter-broker request, including error
-   * responses. The only KafkaError it rejects with is NOT_CONTROLLER.
+   * Handles a request that this broker sends to itself. As for an inter-broker request, errors are
+   * returned in the response. The only KafkaError that the promise rejects with is NOT_CONTROLLER.
    */
   async call<S extends ApiSchema>(
     schema: S,
@@ -269,7 +272,7 @@ export class Dispatch<Services> {
     const ownMs = response === noResponse ? 0 : throttleIn(response)
     const throttleTimeMs = Math.max(ownMs, this.#charge(handler, context, chunks))
     if (throttleTimeMs === 0) return chunks
-    // Respond first and then mute, so that the client learns its throttle time (KIP-219).
+    // Respond before muting the connection, so that the client learns its throttle time (KIP-219).
     connection.mute(throttleTimeMs)
     if (response === noResponse) return undefined
     return this.#encode(schema, context, { ...response, throttleTimeMs })

@@ -21,7 +21,10 @@ export function classify(error: unknown, signal: AbortSignal): Failure {
   return { kind: 'crash', bug: error }
 }
 
-/** Maps an unknown outcome of a repeatable controller request to NOT_CONTROLLER, to get a retry. */
+/**
+ * Maps REQUEST_TIMED_OUT (outcome unknown) to NOT_CONTROLLER if the controller request is
+ * idempotent, so that the client retries.
+ */
 export function clientErrorName(
   { runsOn, isRepeatable }: Handler<never>,
   errorName: ErrorName,

@@ -1,5 +1,5 @@
-// Enforces the access table, in this one place: passes only the authorized items of a request to
-// the handler, adds errors for the denied ones, and filters the response.
+// The one place that enforces the required ACLs in acl-table.ts. Passes only the authorized items
+// of a request to the handler, adds errors for the denied items, and filters the response.
 
 import {
   type ApiSchema,
@@ -26,7 +26,7 @@ interface Refused {
 }
 
 /**
- * Calls `handler.handle` subject to the API's row in the access table. Throws KafkaError if the
+ * Calls `handler.handle` after checking the ACLs that the API requires. Throws KafkaError if the
  * whole request is denied. The handler's synchronous part runs before this returns.
  */
 export function handleAllowed<Services>(

@@ -16,7 +16,10 @@ export interface RequestContext {
   readonly listener: ListenerKind
   /** The authenticated principal; for a forwarded request, that of the original client. */
   readonly principal: Principal
-  /** The client's listener, which selects the broker endpoints returned to it. Undefined: any. */
+  /**
+   * The listener that the client connected to, which selects the broker endpoints returned to the
+   * client. If undefined, any listener's endpoints may be returned.
+   */
   readonly listenerName: string | undefined
   /** Undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
@@ -25,7 +28,7 @@ export interface RequestContext {
   readonly remoteAddress: string
   /** Size of the request frame, which stays in memory until the response is ready. */
   readonly requestBytes: number
-  /** The client's permissions. Those that the access table requires are already checked. */
+  /** The client's permissions. The ACLs that acl-table.ts requires are already checked. */
   readonly access: Access
   /** Undefined: the client has no quota. */
   readonly account: ClientAccount | undefined
@@ -33,7 +36,7 @@ export interface RequestContext {
   readonly signal: AbortSignal
 }
 
-/** The schema of an API that has a row in the access table. */
+/** The schema of an API whose required ACLs are listed in acl-table.ts. */
 export type ServedSchema = ApiSchema & { readonly name: GuardedApi }
 
 type Awaitable<T> = T | Promise<T>

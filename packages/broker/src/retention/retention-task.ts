@@ -13,14 +13,14 @@ export interface RetentionOptions {
   readonly clock: Clock
   /** All online replicas. */
   readonly partitions: Iterable<Partition>
-  /** log.retention.check.interval.ms, which may change. */
+  /** The current value of log.retention.check.interval.ms. */
   readonly checkIntervalMs: () => number
-  /** producer.id.expiration.ms, which may change. */
+  /** The current value of producer.id.expiration.ms. */
   readonly producerExpirationMs: () => number
   readonly onFailure: (error: unknown) => void
 }
 
-/** Batches scanned per step, which blocks the event loop for a few ms. */
+/** Batches scanned per step. A step blocks the event loop for a few ms. */
 const stepBatches = 20_000
 /** Partitions checked per step. Each check may read an index page from disk. */
 const stepPartitions = 64

@@ -37,7 +37,7 @@ function tickAfter(cron: Cron, ms: number): number | undefined {
   }
 }
 
-/** In lower case, so the set is bounded by the time zone database. */
+/** Validated time zone names, in lower case so that the set cannot outgrow the tz database. */
 const knownZones = new Set<string>()
 
 function isTimeZone(timeZone: string): boolean {

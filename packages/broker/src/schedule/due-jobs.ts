@@ -1,7 +1,8 @@
-// Moves the due jobs of one schedule partition to their target, for one leader epoch (decision 49).
-// It replaces the jobs with move records. Once a move record is committed, the leader produces the
-// record's jobs to the target and deletes the record. A new leader repeats unfinished moves with
-// the same producer id and sequence, which the target recognizes as a retry.
+// Moves the due jobs of one schedule partition to their target topic, for one leader epoch
+// (decision 49). The leader first replaces the jobs with move records, which contain them. Once a
+// move record is committed, the leader produces its jobs to the target and deletes the record. A
+// new leader repeats unfinished moves with the same producer id and sequence, which the target
+// recognizes as a retry.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, type LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
@@ -37,7 +38,7 @@ export interface MoveServices {
   readonly log: Logger
   readonly warnings: LogThrottle
   readonly producer: Pick<InternalProducer, 'produce'>
-  /** Rejects with KafkaError if no id is available now. */
+  /** Allocates a producer id. Rejects with KafkaError if none is available now. */
   readonly newProducerId: (signal: AbortSignal) => Promise<number>
   /** The total size of the move records whose jobs are being produced to their targets. */
   readonly inFlight: { bytes: number }
@@ -47,7 +48,7 @@ export interface DueJobsOptions extends MoveServices {
   readonly partition: Partition
   readonly indexer: LogIndexer
   readonly targets: () => Targets
-  /** Requests a call of `step`. */
+  /** Schedules a call of `step`. */
   readonly wake: () => void
   readonly onError: (error: unknown) => void
 }
@@ -63,17 +64,21 @@ const maxJobsPerRound = 2_000
 const maxReadBytesPerRound = 16 * 1024 * 1024
 const maxOpenMoves = 64
 const maxInFlightBytes = 32 * 1024 * 1024
-/** How long the next round waits for unfinished moves before it starts without them, in ms. */
+/**
+ * How long to wait for jobs that are still being written to their target topic before moving the
+ * next due jobs anyway, in ms.
+ */
 const slowMoveMs = 200
-/** The pause while a partition is unavailable, or the schedule partition accepts no appends. */
+/**
+ * The retry delay while a target partition is unavailable or the schedule partition rejects
+ * appends, in ms.
+ */
 const pauseMs = 100
 const retryBackoff = { initialMs: 10, maxMs: 1_000 }
 
 interface OpenMove extends Destination {
   readonly startedMs: number
-  /**
-   * Whether the target rejected this move. If so, later jobs do not wait for the move to finish.
-   */
+  /** Whether the target topic rejected these jobs. If so, later jobs do not wait for them. */
   isRefused: boolean
   /** One scope per move, because Node 20 warns about a signal with more than ten listeners. */
   readonly scope: TaskScope
@@ -84,15 +89,15 @@ export class DueJobs implements AsyncDisposable {
   movedCount = 0
   readonly #options: DueJobsOptions
   readonly #scope: TaskScope
-  /** The unfinished moves, keyed by the offset of their move record. */
+  /** The writes to target partitions that are unfinished, by the offset of their move record. */
   readonly #open = new Map<number, OpenMove>()
   /**
-   * The producer id for new moves. It is used in this leader epoch only, so its sequences need not
-   * be stored.
+   * The producer id for new writes to the target topic. It is used in this leader epoch only, so
+   * its sequence numbers need not be stored.
    */
   #producer: { readonly id: number; readonly sequences: Map<string, number> } | undefined
   #isRequestingId = false
-  /** The result of `rulesOf(targets)` at the time when jobs were last blocked. */
+  /** The fingerprint of the target topics (`rulesOf`) when jobs were last marked as blocked. */
   #rules = ''
   #rounds = 0
   #pause: Timer | undefined
@@ -103,7 +108,7 @@ export class DueJobs implements AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onError(error))
   }
 
-  /** Call only while the index is current. */
+  /** Call only while the schedule index is up to date with the log end offset. */
   step(): Step {
     const { indexer, clock } = this.#options
     for (const entry of indexer.index.list('move', maxOpenMoves)) this.#startMove(entry)
@@ -124,7 +129,7 @@ export class DueJobs implements AsyncDisposable {
     await Promise.all(scopes.map(scope => scope[Symbol.asyncDispose]()))
   }
 
-  /** Moves blocked jobs back to the list `waiting` if their target has changed. */
+  /** Moves blocked jobs back to the list `waiting` if their target topic has changed. */
   #unblock(limit: number): Step | undefined {
     const { indexer, targets, wake } = this.#options
     const { index } = indexer
@@ -163,7 +168,7 @@ export class DueJobs implements AsyncDisposable {
     const records = plan.replacements.concat(ended.map(({ record }) => tombstone(record.key)))
     const isAppended = records.length > 0 && this.#appendMoves(records, plan)
     const work = due.length + ended.length + (maxReadBytesPerRound - budget.readBytes) / 4_096
-    // Without a pause, every produced batch would trigger a round that rereads the skipped jobs.
+    // Without a pause, every produced batch would cause the skipped jobs to be read again.
     if (plan.hasSkipped) this.#skippedUntilMs = clock.monotonicMs() + pauseMs / 10
     if (!isAppended && plan.blocked.length === 0) return { ...this.#paused(pauseMs), work }
     wake()
@@ -228,10 +233,10 @@ export class DueJobs implements AsyncDisposable {
     })
   }
 
-  /** Returns true when the move record has been deleted. */
+  /** Tries once to produce a move record's jobs. Returns true if the record is now deleted. */
   async #attempt(entry: ListedEntry, open: OpenMove, signal: AbortSignal): Promise<boolean> {
     const { partition, inFlight, targets } = this.#options
-    // An uncommitted move may be truncated, and the next leader would move its jobs again.
+    // An uncommitted move record may be truncated; the next leader would then move its jobs again.
     const committed = await whenCommitted(partition, entry.offset + 1, signal)
     signal.throwIfAborted()
     if (committed !== 'NONE' || inFlight.bytes >= maxInFlightBytes) return false

@@ -1,16 +1,17 @@
-// Stores the indexes of all schedule partitions of a broker in one environment, which exists only
-// while there is an index. A key starts with the number of its table. Table 0 maps each number to
-// the id of its log, or to nothing once the table is being deleted. A value ends with a checksum.
+// Stores the indexes of all schedule partitions of a broker in one LMDB environment, which exists
+// only while there is an index. Each index is a numbered table, and a key starts with the number of
+// its table. Table 0 maps each number to the id of its log, or to nothing once the table is being
+// deleted. A value ends with a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import type { Changes, StoredTable } from './core/layered-table.ts'
 
-/** A new format needs a new name, and must drop the environments with the earlier names. */
+/** When the format changes, use a new name and drop the environments with the earlier names. */
 const environmentName = 'schedule-1'
 /**
- * Sized for a few million jobs. A memory map that grows stays mapped twice, which inflates resident
- * memory.
+ * Sized for a few million jobs, because when a memory map grows the old mapping is kept too, which
+ * inflates resident memory.
  */
 const environmentOptions = { isDerived: true, expectedBytes: 512 * 1024 * 1024 }
 
@@ -88,7 +89,7 @@ export class IndexStore implements AsyncDisposable {
     this.#catalogChanges.clear()
   }
 
-  /** Stores the changes atomically, except those to a deleted table. One call at a time. */
+  /** Stores the changes atomically, except those to a deleted table. Calls must not overlap. */
   async commit(changed: ReadonlyMap<IndexTable, Changes>): Promise<void> {
     if (this.#tables.size === 0) this.discard()
     if (this.#isDiscarded) await this.#drop()

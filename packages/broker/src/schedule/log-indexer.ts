@@ -1,6 +1,6 @@
-// Keeps the index of one replica up to date with its log, up to the log end. Index changes stay in
-// memory until their records are committed. After a truncation it is therefore enough to discard
-// those changes and read the log again from the last checkpoint.
+// Keeps the schedule index of one replica up to date with its log, up to the log end. Index changes
+// stay in memory until their records are committed. After a truncation it is therefore enough to
+// discard those changes and read the log again from the last checkpoint.
 
 import { isControlBatch, isTransactionalBatch, readBatchHeader } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
@@ -25,7 +25,7 @@ interface Checkpoint {
   readonly nextOffset: number
   /** The end of the last batch that has changed the index; may be above `nextOffset`. */
   readonly seenEndOffset: number
-  /** The leader epoch of that batch. */
+  /** The leader epoch of the last batch that has changed the index. */
   readonly epoch: number
   readonly counts: ScheduleCounts
 }
@@ -61,7 +61,10 @@ export class LogIndexer {
     if (!this.#resume() || isCompacted) this.#rebuild()
   }
 
-  /** The index. It covers the whole log only while `isCurrent`, and `advance` may replace it. */
+  /**
+   * The schedule index. It covers the whole log only while `isCurrent` is true. `advance` may
+   * replace it with a new object.
+   */
   get index(): ScheduleIndex {
     return this.#index
   }
@@ -109,8 +112,8 @@ export class LogIndexer {
   }
 
   /**
-   * Returns the index changes whose records are committed, if any; call `stored` once the store has
-   * them. Repeated calls eventually return all changes.
+   * Returns the index changes whose records are committed, if any. Call `stored` once the changes
+   * are written to the store. Repeated calls eventually return all changes.
    */
   takeChanges(): readonly [IndexTable, Changes] | undefined {
     this.#followTruncation()
@@ -131,7 +134,7 @@ export class LogIndexer {
     this.#table.stored()
   }
 
-  /** Releases the memory. The stored index stays. */
+  /** Discards the changes in memory. The stored index is kept. */
   close(): void {
     this.#sealed = undefined
     this.#table.discard(false)

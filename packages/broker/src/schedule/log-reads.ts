@@ -1,4 +1,5 @@
-// Reads the records of a schedule partition, in sequence for the index and by offset for moves.
+// Reads the records of a schedule partition: sequentially to index them, and by offset to move due
+// jobs to their target topic.
 
 import { StorageError } from '@klamm/base/env'
 import {
@@ -18,9 +19,14 @@ import { idOf, indexedRecordOf, type KeyedRecord, keyedRecordAt } from './schedu
 const compressionRatio = 8
 
 export interface ReadBudget {
-  /** Bytes left to read; a record costs its whole batch. Both budgets may become negative. */
+  /**
+   * Bytes that may still be read. Reading a record costs the size of its whole batch. This and
+   * `recordBytes` may become negative.
+   */
   readBytes: number
-  /** Bytes left for the returned records, each estimated as the average of its batch. */
+  /**
+   * Bytes of records that may still be returned. Each counts as its batch's average record size.
+   */
   recordBytes: number
 }
 
@@ -74,8 +80,8 @@ export function readCostOf(header: Pick<BatchHeader, 'attributes' | 'sizeInBytes
 
 /**
  * Reads the records of `entries`, in the given order. Once the read budget is used up, only entries
- * in the batches already chosen are read. Each record is checked against its entry, so that an
- * error in the index cannot cause a job to be moved early.
+ * in batches that are being read anyway are returned. Each record is checked against its index
+ * entry, so that an error in the index cannot cause a job to be moved early.
  */
 export function readEntries(
   partition: Partition,

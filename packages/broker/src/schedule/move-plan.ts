@@ -1,6 +1,6 @@
-// Plans one round of moves: which due jobs go to which partition, and the records that replace them
-// in the schedule topic. The leader appends all these records as one batch, so a job is always
-// either waiting or part of a move.
+// Plans one pass that moves due jobs to their target topic: which jobs go to which partition, and
+// the records that replace them in the schedule topic. The leader appends all these records as one
+// batch, so a job is always either still waiting or contained in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
 import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
@@ -20,15 +20,21 @@ import {
 } from './schedule-records.ts'
 import { refusalOf, type Target, type Targets } from './targets.ts'
 
-/** The limits of a round. It may exceed `bytes` by one job. */
+/**
+ * Limits for one pass that writes due jobs to their target partitions. A pass may exceed `bytes` by
+ * one job.
+ */
 export const roundLimits = { bytes: 512 * 1024, cronTicks: 100 }
-/** Headroom in a batch, because recompression by the target topic may make the batch larger. */
+/**
+ * The fraction of max.message.bytes that a batch may fill. The rest is headroom, because
+ * recompression by the target topic may make the batch larger.
+ */
 const batchFill = 0.75
 
 export interface RoundContext {
   readonly targets: Targets
   readonly wallMs: number
-  /** Whether an earlier move to this destination is unfinished. */
+  /** Whether earlier jobs are still being written to this target partition. */
   readonly isBusy: (destination: Destination) => boolean
   readonly maxMoves: number
   /** Jobs without a key go to the first available partition, searching from this index. */
@@ -42,10 +48,10 @@ export interface PlannedMove extends Destination {
 
 export class MovePlan {
   readonly moves: PlannedMove[] = []
-  /** The tombstones and other records that replace the planned entries. */
+  /** The tombstones and other records that replace the moved jobs in the schedule topic. */
   readonly replacements: NewRecord[] = []
   readonly blocked: { readonly entry: ListedEntry; readonly reason: string }[] = []
-  /** Whether a job has to wait for a partition. */
+  /** Whether a job was skipped because its target partition is busy or has no leader. */
   hasSkipped = false
   readonly #context: RoundContext
   #bytes = 0
@@ -56,7 +62,8 @@ export class MovePlan {
   }
 
   /**
-   * Call in due order. Returns false if the round is full; this job and all later ones must wait.
+   * Adds a due job to the plan; call in order of due time. Returns false if the plan is full, in
+   * which case this job and all later ones must wait.
    */
   add(read: ReadEntry): boolean {
     if (this.#bytes >= roundLimits.bytes || this.#cronTicks >= roundLimits.cronTicks) return false
@@ -67,7 +74,7 @@ export class MovePlan {
       return true
     }
     const { schedule, job, target, tickAfter } = due
-    // A job may overtake earlier ones that were too costly to read, unless it has an order key.
+    // Earlier jobs were too costly to read. Only a job without an order key may overtake them.
     if (read.isAhead && job.key !== null) return true
     const move = this.#moveFor(target, schedule.priority, job)
     if (move === undefined) {
@@ -100,8 +107,8 @@ export class MovePlan {
   }
 
   /**
-   * Returns the planned move to the job's partition, creating it if needed; undefined if the
-   * partition is unavailable.
+   * Returns the planned batch for the job's target partition, creating it if needed; undefined if
+   * that partition is unavailable.
    */
   #moveFor(
     { partitions }: Target,
@@ -124,7 +131,7 @@ export class MovePlan {
   }
 }
 
-/** Returns the reason if the job cannot move. */
+/** Prepares a due job for its target topic, or returns the reason why it cannot be written. */
 export function dueJobOf({ record }: ReadEntry, targets: Targets) {
   const schedule = parseJobSchedule(record.headers)
   assert(typeof schedule !== 'string', 'an indexed job must have valid headers')

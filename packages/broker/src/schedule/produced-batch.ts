@@ -42,7 +42,10 @@ export interface ProduceContext {
 export interface AcceptedBatch {
   readonly error: 'NONE'
   readonly batch: Uint8Array
-  /** The keys of already moved jobs whose deduplication window is ended by a dropped tombstone. */
+  /**
+   * The keys of already moved jobs whose deduplication window this batch ends. The batch's
+   * tombstones for these keys were dropped, so the caller must append its own.
+   */
   readonly endedWindows: readonly Uint8Array[]
 }
 
@@ -114,7 +117,7 @@ class BatchCheck {
     const schedule = parseJobSchedule(headers)
     if (typeof schedule === 'string') return invalid(schedule)
     if (schedule.dedupMs !== undefined && isTransactional) {
-      return invalid('header klamm.dedup is not allowed in a transaction, which might abort')
+      return invalid('header klamm.dedup is not allowed in a transaction, because it might abort')
     }
     if (!this.#admission.admitsJob(id, schedule.dedupMs)) this.#dropped.add(batchIndex)
     const tickMs = schedule.cron && this.#firstTick(id, schedule, schedule.cron)
@@ -157,8 +160,9 @@ class BatchCheck {
   }
 
   /**
-   * Applications write their cron schedules again at every start. If the tick times are unchanged,
-   * the new record must neither skip an overdue tick nor repeat a tick.
+   * Returns the pending tick of an existing schedule with the same tick times. Applications write
+   * their cron schedules again at every start, and the new record must neither skip an overdue tick
+   * nor repeat a tick.
    */
   #pendingTick(id: string, { pattern, timeZone }: CronSchedule): number | undefined {
     const { index, partition } = this.#context

@@ -34,7 +34,7 @@ export interface KeyedRecord extends StoredRecord {
   readonly key: Uint8Array
 }
 
-/** A partition of a schedule topic's target, or of one of its priority topics. */
+/** A partition of a schedule topic's target topic, or of one of the target's priority topics. */
 export interface Destination {
   readonly priority: JobPriority
   readonly partition: number
@@ -75,7 +75,10 @@ export function keyedRecordAt(cursor: RecordCursor, baseOffset: number): KeyedRe
   return { offset: baseOffset + offsetDelta, timestamp, key, value, headers: cursor.headers() }
 }
 
-/** A record may be invalid if it was written before the topic became a schedule topic. */
+/**
+ * Converts a record for the index. The record may be invalid if it was written before the topic
+ * became a schedule topic.
+ */
 export function indexedRecordOf(id: string, record: KeyedRecord): IndexedRecord {
   const { offset, value, headers } = record
   const appendedMs = Math.min(Math.max(record.timestamp, 0), maxScheduleTimeMs)
@@ -121,7 +124,7 @@ export function dedupRecord(key: Uint8Array, untilMs: number): NewRecord {
   return { key, value: new Uint8Array(0), headers, timestamp: 0 }
 }
 
-/** The cron schedule with `tick` as its pending tick. */
+/** Returns a copy of a cron schedule's record, with the given tick as its next one. */
 export function cronRecord(
   { key, value, headers }: KeyedRecord,
   { tickMs, missedCount }: Omit<DueTick, 'policy'>,

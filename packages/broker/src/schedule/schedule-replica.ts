@@ -16,7 +16,7 @@ export interface ScheduleReplicaOptions extends MoveServices {
   readonly partition: Partition
   readonly indexer: LogIndexer
   readonly targets: () => Targets
-  /** Requests a call of `step`. */
+  /** Schedules a call of `step`. */
   readonly wake: () => void
   /** Reports an error. The callback may close this replica. */
   readonly onError: (error: unknown) => void
@@ -24,7 +24,7 @@ export interface ScheduleReplicaOptions extends MoveServices {
   readonly release: (owned: AsyncDisposable) => void
 }
 
-/** How many records one call indexes. */
+/** The maximum number of records that one call of `step` indexes. */
 export const recordsPerStep = 2_500
 /** How long a request waits for the index before it gets a retriable error. */
 const maxIndexWaitMs = 10_000
@@ -128,7 +128,10 @@ export class ScheduleReplica implements ScheduleHooks {
     return [...dropped]
   }
 
-  /** Calls `use` with the index at the log end. Returns undefined if that is not available now. */
+  /**
+   * Calls `use` with the schedule index. Returns undefined instead if the replica is closed, or the
+   * index is behind the log end offset or cannot be read.
+   */
   read<T>(use: (context: Omit<ProduceContext, 'wallMs'>) => T): T | undefined {
     const { partition, indexer } = this
     if (this.#isClosed || !indexer.isCurrent) return undefined

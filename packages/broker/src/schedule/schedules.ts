@@ -34,10 +34,13 @@ export interface SchedulesOptions extends Omit<MoveServices, 'warnings' | 'inFli
   readonly onFailure: (error: unknown) => void
 }
 
-/** Index changes are stored after this time, or as soon as there are `manyChanges`. */
+/** Index changes are stored after this time, or as soon as their number reaches `manyChanges`. */
 const storeIntervalMs = 2_000
 const manyChanges = 7_000
-/** The pause between attempts to store many changes whose records are not committed yet, in ms. */
+/**
+ * The retry delay, in ms, when many index changes are waiting but cannot be stored because their
+ * records are not committed yet.
+ */
 const storeRetryMs = 10
 /** The wall clock may jump, so it is checked this often (in ms) while waiting for a due time. */
 const wallCheckMs = 1_000
@@ -180,7 +183,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
         work += 1 + step.work
         this.#stepped(replica, step.nextMs)
       } catch (error) {
-        // A corrupt log closes its replica before the read fails.
+        // If the log is corrupt, the replica was already closed before the read threw.
         if (this.#isOpen(replica)) this.#failed(error)
       }
     }
@@ -265,7 +268,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     }
   }
 
-  /** Damage may affect the whole store, so all indexes are rebuilt. Other errors are fatal. */
+  /** Corruption may affect the whole store, so all indexes are rebuilt. Other errors are fatal. */
   #failed(error: unknown, opening?: Partition): void {
     if (!isDamage(error)) {
       this.#options.onFailure(error)

@@ -49,7 +49,7 @@ export interface BrokerListenersOptions {
 type ListenerSpec = Pick<BrokerListenerOptions, 'name' | 'network' | 'address' | 'identify'>
 
 export class BrokerListeners implements AsyncDisposable {
-  /** Shared by the responses to all clients. */
+  /** The memory budget that the responses to all clients share. */
   readonly responseMemory: ResponseMemory
   readonly quotas: QuotaPublisher
   readonly #options: BrokerListenersOptions
@@ -72,7 +72,7 @@ export class BrokerListeners implements AsyncDisposable {
     )
     this.#meters = {
       client: new RequestMeter({ clock, log, slowRequestMs: options.slowRequestMs }),
-      // Long waits are normal for inter-broker requests.
+      // Never log inter-broker requests as slow: long waits are normal for them.
       peer: new RequestMeter({ clock, log, slowRequestMs: Number.POSITIVE_INFINITY }),
     }
   }

@@ -40,12 +40,15 @@ export interface BrokerOptions extends StoresOptions {
    * address of the first listener.
    */
   readonly listeners: readonly ListenerOptions[]
-  /** The network for in-process clients, which connect by `peer` addresses and act as the owner. */
+  /**
+   * The network for in-process clients. They connect to the brokers' `peer` addresses and have all
+   * permissions.
+   */
   readonly inProcessNetwork?: Network | undefined
   /**
-   * Identifies the process: the same for all brokers that it starts, across their restarts. Group
-   * members that joined through `inProcessNetwork` under another run id belonged to a process that
-   * has exited.
+   * Identifies one run of the process. All brokers that the process starts have the same run id,
+   * even after a broker restart. Group members that joined through `inProcessNetwork` under another
+   * run id belonged to a process that has exited.
    */
   readonly runId?: string | undefined
   /** The initial users of a new cluster. */
@@ -60,7 +63,7 @@ export interface BrokerOptions extends StoresOptions {
   readonly config: ReadonlyMap<string, string>
   /** Compacts batches, for example in a worker thread. Default: on the event loop. */
   readonly cleaner?: Cleaner
-  /** Decompresses large batches for requests. Default: a simulated one, on the event loop. */
+  /** Decompresses large batches for requests. Default: a simulated worker on the event loop. */
   readonly recordWorker?: RecordWorker
   /**
    * Called once on a fatal error (a disk failure or a bug). The caller must then stop the broker.

@@ -1,5 +1,5 @@
 // Owns the broker's components: constructs them in dependency order, and closes them in reverse.
-// Each one's options are in `wiring/`. Nothing runs until the broker starts it.
+// The options for each component are in `wiring/`. No component runs until the broker starts it.
 
 import { uuidFrom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
@@ -155,7 +155,7 @@ export class BrokerParts implements AsyncDisposable {
     all.defer(() => this.#stopping.abort(new Error('the broker is stopping')))
   }
 
-  /** Constructs the components that only requests use. */
+  /** Constructs the components that are used only to handle requests. */
   #createDispatch(
     context: WiringContext,
     { send, producer, producerIds }: Senders,

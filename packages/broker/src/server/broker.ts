@@ -13,8 +13,9 @@ import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 
 /**
- * A graceful shutdown stops waiting after this long without a controller, in ms. When brokers stop
- * one by one, the last ones have no quorum and no broker to transfer leadership to.
+ * A graceful shutdown stops waiting for the leadership transfer once there has been no controller
+ * for this long, in ms. When brokers stop one by one, the last ones have no quorum and no broker to
+ * transfer leadership to.
  */
 const leaderlessMs = 3_000
 

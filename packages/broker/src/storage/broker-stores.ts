@@ -9,10 +9,10 @@ import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments
 
 /** Keys in the meta store. */
 const lastBrokerEpoch = 'lastBrokerEpoch'
-/** The segment store's end sequence at the last clean shutdown. */
+/** The key of the segment store's `endSequence` (its end position) at the last clean shutdown. */
 const cleanEndSequence = 'cleanEndSequence'
 
-/** The end sequence of a cleanly closed directory, read from the meta store's `facts`. */
+/** Reads the segment store's `endSequence` at the last clean shutdown; 0 if none is recorded. */
 export function knownEndSequence(facts: { get(name: string): unknown }): number {
   const sequence = facts.get(cleanEndSequence)
   return typeof sequence === 'number' ? sequence : 0
@@ -27,8 +27,8 @@ export interface StoresOptions {
    */
   readonly directoryId: string
   /**
-   * Whether an empty data directory is this broker's initial one. If false, the previous contents
-   * count as lost and the directory gets a new id. Default: true.
+   * Whether an empty data directory means that this broker starts for the first time. If false, the
+   * previous contents count as lost and the directory gets a new id. Default: true.
    */
   readonly mayFormat?: boolean
   /** The initial voters of the metadata quorum. Later changes are in the metadata log. */
@@ -115,7 +115,9 @@ export class BrokerStores implements AsyncDisposable {
     return new BrokerStores(env, meta, raft, { segments, pace })
   }
 
-  /** Makes disposal record a clean shutdown under this epoch, as its last write. */
+  /**
+   * Makes closing the stores record a clean shutdown under this broker epoch, as the last write.
+   */
   closeCleanly(brokerEpoch: number): void {
     if (brokerEpoch >= 0 && this.#mayBeClean) this.#cleanEpoch = brokerEpoch
   }

@@ -1,6 +1,6 @@
-// Stores the identity of the data directory, the clean shutdown marker, and a few broker facts that
-// no log holds. It is one small environment with a single checksummed value, so no field can be
-// lost on its own.
+// Stores the identity of the data directory, the clean shutdown marker, and a few named values
+// ("facts") that no log holds. It is one small LMDB environment with a single checksummed value, so
+// no field can be lost on its own.
 
 import { assert, isUuid, type Random, type Uuid, uuidFrom } from '@klamm/base'
 import { type Environment, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -111,12 +111,12 @@ export class MetaStore {
     return this.#meta.directoryId
   }
 
-  /** Returns a fact stored with `set`, as plain msgpack data. */
+  /** Returns a value stored with `set`, as plain msgpack data. */
   get(name: string): unknown {
     return this.#meta.facts.get(name)
   }
 
-  /** Resolves when the fact is flushed, regardless of the engine's durability. */
+  /** Stores a named value. Resolves when it is flushed, regardless of the engine's durability. */
   set(name: string, value: unknown): Promise<void> {
     const facts = new Map(this.#meta.facts)
     facts.set(name, value)

@@ -5,7 +5,7 @@ import { StorageError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { Packr } from 'msgpackr'
 
-// Records are disabled: msgpackr would otherwise generate code from strings in its input.
+// msgpackr's record extension is disabled: it would generate code from strings in its input.
 const packr = new Packr({ useRecords: false, variableMapSize: true })
 
 const checksumBytes = 4

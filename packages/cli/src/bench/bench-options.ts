@@ -1,11 +1,12 @@
-// The options of a run: their defaults and limits, and each thread's share of them.
+// The options of a benchmark run: their defaults and limits, and how the load is split among the
+// threads.
 
 import { accessSync, constants, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import type { LoadSettings, Workload } from './settings.ts'
 
-/** As parsed. A flag that a subcommand does not have is undefined. */
+/** The flags as parsed. A flag that a subcommand does not have is undefined. */
 export interface BenchFlags {
   readonly topic?: string
   readonly partitions: number
@@ -29,7 +30,7 @@ export interface BenchOptions extends BenchFlags {
   readonly inFlight: number
 }
 
-/** Per thread: enough for full speed on a local network. */
+/** Default limits on in-flight data, per thread: enough for full speed on a local network. */
 const defaultInFlight = { records: 20_000, waitingJobs: 2_000, bytes: 16 * 2 ** 20 }
 
 /** Throws InvalidArgumentError for flags that contradict each other. */
@@ -50,7 +51,7 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
   return { ...flags, workload, inFlight }
 }
 
-/** Checked before the run, so that its result is not lost. */
+/** Checks before the run that the output file can be written, so that the result is not lost. */
 function checkWritable(path: string): void {
   try {
     const existing = statSync(path, { throwIfNoEntry: false })
@@ -61,7 +62,10 @@ function checkWritable(path: string): void {
   }
 }
 
-/** Thread `i` of `n` gets the partitions `i`, `i + n`, ... and its share of every amount. */
+/**
+ * Thread `i` of `n` gets the partitions `i`, `i + n`, ... and its share of the rate and of the
+ * other totals.
+ */
 export function threadSettings(
   options: BenchOptions,
   run: Pick<LoadSettings, 'id' | 'timeoutMs'> & { names: readonly string[]; partitions: number },

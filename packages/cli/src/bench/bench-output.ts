@@ -57,7 +57,7 @@ export function printResult(
   else if (result.records === 0)
     printStatus(`klamm: no ${unitOf(run)} completed in the measured time`)
   if (result.unsent > 0) {
-    const effect = 'they count in the latencies with the time that they had waited'
+    const effect = 'the time that they had waited is included in the latencies'
     printStatus(`--rate ${run.rate} was not reached: ${result.unsent} were never sent; ${effect}`)
   }
   for (const { code, count, message } of result.errors) {
@@ -72,7 +72,7 @@ export function progressLine(options: BenchOptions) {
     if (!stderr.isTTY) return
     stderr.cursorTo(0)
     stderr.clearLine(0)
-    // A line that wraps could not be cleared.
+    // Keep the progress line within the terminal's width: a wrapped line could not be cleared.
     stderr.write(text.slice(0, (stderr.columns || 80) - 1))
   }
   const totalSeconds = figure((options.warmUp + options.duration) / 1_000)

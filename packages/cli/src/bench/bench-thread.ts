@@ -1,4 +1,4 @@
-// The entry of a load thread in the Piscina pool. It has its own clients and connections.
+// The entry point of a load thread in the Piscina pool. Each has its own clients and connections.
 
 import type { MessagePort } from 'node:worker_threads'
 import { nodeClock } from '@klamm/base/node'
@@ -15,7 +15,10 @@ export interface ThreadTask {
 
 export type ToThread = 'start' | 'stop'
 
-/** `done` is the last message. An error's class would be lost on the way. */
+/**
+ * Messages from a load thread; `done` is the last. An error is sent as code and message, because
+ * its class would be lost between threads.
+ */
 export type FromThread =
   | { readonly type: 'ready' }
   | { readonly type: 'interval'; readonly interval: Interval }

@@ -10,7 +10,7 @@ import type { LoadSettings } from './settings.ts'
 export interface Sink {
   /** Whether a record is complete when `arrived` reports it, instead of when `send` resolves. */
   readonly isEndToEnd: boolean
-  /** Sends the records with the sequence numbers from `first`. */
+  /** Sends `count` records with consecutive sequence numbers, starting at `first`. */
   send(first: number, count: number): Promise<unknown>
 }
 
@@ -22,13 +22,16 @@ interface Pending {
 type PacerSettings = Pick<LoadSettings, 'rate' | 'maxInFlight' | 'recordBytes'>
 
 /**
- * Timers have a resolution of 1 ms. A record leaves up to that much early and is measured from
- * then, so that the timer's delay is not added to every latency.
+ * Timers have a resolution of 1 ms. A record is sent up to that much early and is measured from its
+ * actual send time, so that the timer's delay is not added to every latency.
  */
 const earlyMs = 1
-/** Larger sends save no more time per record. */
+/** Limits for one `send` call. Larger calls would not reduce the time per record any further. */
 const maxSend = { records: 1_000, bytes: 256 * 1_024 }
-/** A longer range of records is recorded as this many groups of equal latency. */
+/**
+ * The latencies of a range with more records than this are recorded in this many groups, with one
+ * latency per group.
+ */
 const maxGroups = 10_000
 
 export class Pacer {
@@ -37,7 +40,7 @@ export class Pacer {
   readonly #meter: Meter
   readonly #sink: Sink
   readonly #nextTurn: NextTurn
-  /** By first sequence number: each send, or each record if they complete end to end. */
+  /** The incomplete sends, by first sequence number. End-to-end runs have one entry per record. */
   readonly #pending = new Map<number, Pending>()
   #inFlight = 0
   #next = 0
@@ -63,7 +66,7 @@ export class Pacer {
     this.#sendDue()
   }
 
-  /** Sends no more. Overdue records enter the latencies with the time that they have waited. */
+  /** Stops sending. For each overdue record, the time it has waited is recorded as its latency. */
   stop(): void {
     const nowMs = this.#clock.monotonicMs()
     this.#sendDue()
@@ -75,7 +78,7 @@ export class Pacer {
     this.#recordLatencies(this.#next, { count, sentMs: nowMs })
   }
 
-  /** Ends the wait for the records in flight; they too count with their time so far. */
+  /** Stops waiting for the records in flight, and records their time so far as their latency. */
   abandon(message: string | undefined): void {
     if (message !== undefined && this.#inFlight > 0) {
       this.#meter.failed(new KafkaError('ERR_DELIVERY_TIMEOUT', message), this.#inFlight)
@@ -104,7 +107,7 @@ export class Pacer {
     while (this.#next < due && this.#inFlight < maxInFlight) {
       this.#send(Math.min(perSend, due - this.#next, maxInFlight - this.#inFlight))
     }
-    // Otherwise the next record that completes continues.
+    // At the in-flight limit no timer is needed: sending resumes when a record completes.
     if (this.#inFlight === maxInFlight) return
     const waitMs = Math.floor(this.#dueMs(this.#next) - this.#clock.monotonicMs())
     this.#timer = this.#clock.setTimer(Math.max(1, waitMs), () => this.#sendDue())

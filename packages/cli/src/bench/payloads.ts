@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
 
-/** Several times a batch, so that a codec finds no repeated values. */
+/** Several times the size of a batch, so that a compression codec finds no repeated values. */
 const poolBytes = 4 * 2 ** 20
 
 const fields = 'order customer item total paid shipped street city zone price tax note'.split(' ')

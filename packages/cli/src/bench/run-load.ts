@@ -11,7 +11,7 @@ export interface LoadHost {
   readonly clock: Clock
   /** Ends the run early. */
   readonly signal: AbortSignal
-  /** Called when the load is connected; it starts when this resolves. */
+  /** Called when the clients are connected. The load starts when the returned promise resolves. */
   ready(): Promise<void>
   onInterval(interval: Interval): void
 }
@@ -57,7 +57,7 @@ async function measure(
   while (endMs < warmUpMs + durationMs && !signal.aborted) {
     const isWarm = endMs >= warmUpMs
     endMs = Math.min(endMs + intervalMs, isWarm ? warmUpMs + durationMs : warmUpMs)
-    // It rejects only when the signal aborts.
+    // `sleep` rejects only when the signal aborts.
     await clock.sleep(endMs - elapsedMs(), signal).catch(() => {})
     take(isWarm ? 'measured' : 'warm-up')
   }

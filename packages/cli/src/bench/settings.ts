@@ -1,4 +1,4 @@
-// What one thread of `klamm bench` does, and what it reports. Both are copied between threads.
+// The settings and reports of one thread of `klamm bench`. Both are copied between threads.
 
 export type Workload = 'produce' | 'consume' | 'latency' | 'queue'
 
@@ -22,7 +22,7 @@ export interface LoadSettings {
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** For `queue`: the jobs that the worker runs at a time. */
   readonly concurrency?: number | undefined
-  /** For `consume`: the records to write first. */
+  /** For `consume`: the number of records to write before reading starts. */
   readonly fillRecords?: number
 }
 
@@ -33,7 +33,7 @@ export interface ErrorCount {
   readonly message: string
 }
 
-/** At most a second of one thread's run. */
+/** The measurements of one thread over an interval of at most one second. */
 export interface Interval {
   /** `drain` follows the measurement: the wait for the records still in flight. */
   readonly phase: 'warm-up' | 'measured' | 'drain'
@@ -42,7 +42,9 @@ export interface Interval {
   readonly lengthMs: number
   readonly records: number
   readonly bytes: number
-  /** Records that were due by the rate, but not sent before the end. */
+  /**
+   * Records that should have been sent at the configured rate, but were not before the run ended.
+   */
   readonly unsent: number
   readonly errors: readonly ErrorCount[]
   /** An HdrHistogram of microseconds, in its compressed base64 format. */

@@ -1,5 +1,5 @@
-// The topic or queues of a run. What the run creates has a random id in its name, and only that is
-// deleted afterwards.
+// The topic or queues of a benchmark run. Those that the run creates have a random id in their
+// names, and only those are deleted afterwards.
 
 import { type Admin, type Kafka, KafkaError } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
@@ -43,12 +43,15 @@ export class Targets {
     return { names, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }
   }
 
-  /** Resolves to false, after printing what is left, if the cluster did not delete everything. */
+  /**
+   * Deletes the topics and queues that the run created. If that fails, prints how to find the
+   * leftovers and resolves to false.
+   */
   async remove(): Promise<boolean> {
     if (!this.#mayHaveCreated) return true
     try {
       for (const queue of this.#queues) await queue.delete()
-      // This also finds what a failed request has created.
+      // Searching by name also finds topics that were created by a request that reported failure.
       const topics = (await this.#admin.listTopics()).filter(name => name.includes(this.#name))
       if (topics.length > 0) await this.#admin.deleteTopics({ topics })
       return true
@@ -90,7 +93,7 @@ export class Targets {
     if (workload !== 'consume') return
     const offsets = await this.#admin.fetchTopicOffsets(topic)
     if (offsets.some(({ low, high }) => high > low)) return
-    printStatus(`klamm: ${topic} has no records to read; without --topic, the run fills its own`)
+    printStatus(`klamm: ${topic} has no records to read; omit --topic to create and fill a topic`)
     throw new Exit('failed')
   }
 }

@@ -5,7 +5,7 @@ import { latencyMs, newHistogram, type Percentiles, percentilesOf } from './late
 import { addErrors } from './meter.ts'
 import type { ErrorCount, Interval } from './settings.ts'
 
-/** One interval of all threads. */
+/** The combined measurements of all threads for one interval. */
 export interface TimelinePoint {
   /** The end of the interval, counted from the start of the warm-up. */
   readonly seconds: number
@@ -24,7 +24,9 @@ export interface BenchResult {
   /** Counts the bytes of values, before compression. */
   readonly mbPerSecond: number
   readonly latencyMs: Percentiles | undefined
-  /** Records that were due by the rate, but not sent before the end. */
+  /**
+   * Records that should have been sent at the configured rate, but were not before the run ended.
+   */
   readonly unsent: number
   /** Includes the errors during the warm-up. */
   readonly errors: readonly ErrorCount[]
@@ -47,7 +49,7 @@ export class Totals {
     this.#threads = threads
   }
 
-  /** Returns the point of the timeline that this interval completes, if any. */
+  /** Adds one thread's interval. Returns a timeline point once all threads have reported it. */
   add(interval: Interval): TimelinePoint | undefined {
     const { phase, endMs } = interval
     const measured = this.#measured

@@ -1,5 +1,5 @@
-// The four loads. Each connects its clients, proves with one record that it can work, and returns
-// what the run starts and stops.
+// The four benchmark workloads. Each connects its clients, checks with one record that they work,
+// and returns an object with which the run starts and stops the load.
 
 import type { Buffer } from 'node:buffer'
 import { type Clock, Deadline, TimeoutError } from '@klamm/base/env'
@@ -31,7 +31,7 @@ export const workloads: Readonly<Record<Workload, (context: LoadContext) => Prom
   queue,
 }
 
-/** Records that are still in flight after the run have been counted already. */
+/** Close without waiting: records still in flight after the run have already been counted. */
 const immediately = { timeoutMs: 0 }
 /** `consume` fills its topic with batches like those of a busy producer. */
 const [fillBatchBytes, fillBatchesPerSend] = [128 * 1_024, 12]
@@ -52,7 +52,7 @@ async function produce(context: LoadContext): Promise<Load> {
 async function consume(context: LoadContext): Promise<Load> {
   const { settings, meter, signal, fail } = context
   if (settings.fillRecords) await fill(context, settings.fillRecords)
-  // At the end of a partition a fetch waits, and the next pass would wait for it.
+  // Keep the max wait short: a fetch at the end of a partition would delay the next pass.
   const consumer = openConsumer(context, { fromBeginning: true, maxWaitMs: 5 })
   await inTime(context, 'connecting', limit => consumer.connect({ signal: limit }))
   let isRunning = true
@@ -96,7 +96,7 @@ async function fill(context: LoadContext, fillRecords: number): Promise<void> {
   }
 }
 
-/** From `send` to a consumer's handler. A record's key identifies it. */
+/** Measures the time from `send` to a consumer's handler. A record's key identifies it. */
 async function latency(context: LoadContext): Promise<Load> {
   const { clock, settings, meter, fail } = context
   const { name: topic, partitions } = settings
@@ -128,7 +128,7 @@ async function latency(context: LoadContext): Promise<Load> {
   return pacer
 }
 
-/** From `add` to the start of an empty handler. A job's name identifies it. */
+/** Measures the time from `add` to the start of an empty handler. A job's name identifies it. */
 async function queue(context: LoadContext): Promise<Load> {
   const { kafka, clock, settings, meter, stack, signal, fail } = context
   const jobs = await kafka.queue(settings.name, { create: false, data: bytes(), signal })

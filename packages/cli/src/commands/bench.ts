@@ -7,10 +7,10 @@ import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
 import type { Workload } from '../bench/settings.ts'
 import { withAdmin } from '../options.ts'
 
-/** The result has a point for every second. */
+/** The longest run. It is limited because the result has a data point for every second. */
 const maxDurationMs = 24 * 3_600_000
 const maxRecordBytes = 16 * 2 ** 20
-/** The limit of a job's data. */
+/** The maximum size of a job's payload. */
 const maxJobBytes = 1_000_000
 
 export function benchCommand(stopped: () => AbortSignal): Command {

@@ -22,7 +22,7 @@ interface ConsoleOptions extends GlobalOptions {
   readonly metricsUrl?: readonly string[]
 }
 
-/** In order of preference. */
+/** The SASL mechanisms for console logins, in order of preference. */
 const mechanisms = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
 
 export function consoleCommand(): Command {
@@ -69,13 +69,16 @@ async function serve(options: ConsoleOptions): Promise<void> {
     metricsToken: process.env.KLAMM_METRICS_TOKEN || undefined,
   })
   if (!/^(?:localhost|::1|127\.[\d.]+)$/.test(host)) {
-    warn(`the console on ${host} has no TLS: put it behind a proxy that has, or use an SSH tunnel`)
+    warn(`the console on ${host} has no TLS: put it behind a TLS proxy, or use an SSH tunnel`)
   }
   write(`console: ${server.url}`)
   await isStopping
 }
 
-/** Checks the connection. Resolves with a mechanism if the client lacks required credentials. */
+/**
+ * Checks the connection. If the cluster requires credentials that the client lacks, resolves with
+ * the SASL mechanism that users must log in with.
+ */
 async function requiredLogin(
   kafka: KafkaOptions,
   options: GlobalOptions,

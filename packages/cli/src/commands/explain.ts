@@ -76,7 +76,7 @@ function printFinding({ summary, evidence, nextStep }: Finding, label: string): 
   if (nextStep !== null) write(`${styleText('bold', 'next step:')} ${line(nextStep)}`)
 }
 
-/** A name with a line break must not pass for a line of the diagnosis. */
+/** Line breaks in a name must not make it look like another line of the diagnosis. */
 function line(text: string): string {
   return printable(text).replaceAll('\n', '\\n')
 }

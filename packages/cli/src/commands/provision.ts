@@ -180,7 +180,7 @@ function withPaths(spec: ProvisionSpec, directory: string): ProvisionSpec {
   return { ...spec, access: { ...spec.access, tls: { ...tls, keystore, ...truststore } } }
 }
 
-/** The same for the IAM keys file. */
+/** Resolves the path of the IAM keys file against the spec's directory. */
 function withKeysPath(spec: ProvisionSpec, directory: string): ProvisionSpec {
   const iam = spec.access?.iam
   if (spec.access === undefined || typeof iam?.keys !== 'string') return spec

@@ -35,9 +35,10 @@ export interface FetchPlannerOptions {
    */
   readonly maxAdded: number
   /**
-   * How long a request waits for busy partitions. An omitted partition is not fetched until the
-   * request completes, which takes up to the max wait if the leader has no data. So it pays to
-   * delay a request for a flush, but not for a slow truncation.
+   * How long to delay a fetch request for partitions that are still processing their last response.
+   * A partition that the request omits is not fetched until the request completes, which takes up
+   * to the max wait if the leader has no data. So it pays to delay a request for a flush, but not
+   * for a slow truncation.
    */
   readonly busyWaitMs: number
 }
@@ -58,9 +59,9 @@ interface Delay {
 }
 
 /**
- * Invariants: at most one request is in flight; the session wants exactly the `fetching`
- * partitions; a partition is fetched in one leader epoch at a time, and late results for an earlier
- * epoch are ignored.
+ * Invariants: at most one request is in flight; the fetch session is asked for exactly the
+ * partitions in state `fetching`; a partition is fetched in one leader epoch at a time, and late
+ * results for an earlier epoch are ignored.
  */
 export class FetchPlanner {
   readonly #options: FetchPlannerOptions
@@ -68,7 +69,7 @@ export class FetchPlanner {
   readonly #entries = new Map<string, Entry>()
   /** The busy partitions that the next request waits for, with their deadlines. Earliest first. */
   readonly #awaited = new Map<Entry, number>()
-  /** Includes delays that no longer apply, until they expire. */
+  /** The partitions' fetch delays. A delay that no longer applies stays here until it expires. */
   readonly #delays = new Heap<Delay>()
   #isInFlight = false
   #notBeforeMs = Number.NEGATIVE_INFINITY
@@ -96,7 +97,7 @@ export class FetchPlanner {
     return this.#entries.get(partition.key)?.state
   }
 
-  /** Follows the partition in this leader epoch; it is busy until `ready`. */
+  /** Starts following the partition in this leader epoch. Fetching begins after `ready`. */
   add(partition: FollowedPartition, leaderEpoch: number, nowMs: number): void {
     this.remove(partition)
     const entry: Entry = {
@@ -156,8 +157,8 @@ export class FetchPlanner {
   }
 
   /**
-   * Returns the fetch that this partition of the response belongs to, if there was one. The
-   * partition is then busy until `ready` or `delayed`.
+   * Call for each partition in a response. Returns the fetch that was sent for the partition, if
+   * any. The partition is then not fetched again until `ready` or `delayed` is called.
    */
   received(key: string, nowMs: number): PlannedFetch | undefined {
     const sent = this.#session.sent(key)

@@ -8,7 +8,7 @@ import type { FollowerFetch } from '../../partition/core/partition-follower.ts'
 export interface FollowedPartition {
   readonly topicId: string
   readonly partitionIndex: number
-  /** Topic id and partition index combined. Built once, since a new string is slow to look up. */
+  /** Topic id and partition index as one map key. Built once: a new string is slow to look up. */
   readonly key: string
 }
 
@@ -28,8 +28,8 @@ export interface SessionFetchRequest {
 
 /**
  * One instance per connection to a leader. Each `request` is followed by `answered` or `failed`.
- *
- * Invariant: the wanted partitions are `#sent` without `#dropped`, overlaid with `#changed`.
+ * Invariant: the partitions to fetch are those in `#sent`, minus `#dropped`, with the changes in
+ * `#changed` applied.
  */
 export class FetchSessionClient {
   readonly #maxAdded: number
@@ -103,7 +103,10 @@ export class FetchSessionClient {
     }
   }
 
-  /** Handles the top-level response. Partitions omitted from an incremental one are unchanged. */
+  /**
+   * Handles the top-level fields of a response. Partitions that an incremental response omits are
+   * unchanged.
+   */
   answered(error: ErrorName, sessionId: number): void {
     this.#isDeclined = error === 'NONE' && sessionId === noSession
     if (error === 'NONE' && sessionId !== noSession) {

@@ -12,7 +12,10 @@ export interface RetentionLimits {
 /** The log state that retention needs. Batches are ordered oldest first. */
 export interface AgingLog {
   readonly logStartOffset: number
-  /** Records from this offset on are uncommitted or undecided, and must not be deleted. */
+  /**
+   * Records from this offset on are uncommitted or at or after the start of an open transaction,
+   * and must not be deleted.
+   */
   readonly lastStableOffset: number
   readonly sizeBytes: number
   /** Wall time at which the log was opened. */
@@ -23,7 +26,7 @@ export interface AgingLog {
 export interface AgingBatch {
   /** Inclusive. */
   readonly lastOffset: number
-  /** The value stored in the batch index; see append-time.ts. */
+  /** The batch's timestamp as stored in the batch index; see append-time.ts. */
   readonly maxTimestamp: number
   readonly sizeInBytes: number
 }

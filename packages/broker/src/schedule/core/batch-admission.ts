@@ -11,13 +11,16 @@ export class BatchAdmission {
   readonly #wallMs: number
   readonly #changed = new Map<string, IdState>()
 
-  /** `entryOf` reads the index at the log end. */
+  /** `entryOf` looks up a job id in the schedule index, as of the log end offset. */
   constructor(entryOf: (id: string) => IdState, wallMs: number) {
     this.#entryOf = entryOf
     this.#wallMs = wallMs
   }
 
-  /** Returns false for a duplicate. Without `dedupMs` a job replaces an earlier one. */
+  /**
+   * Returns false if the job is a duplicate. Without `dedupMs` a job is never a duplicate: it
+   * replaces an earlier job with the same id.
+   */
   admitsJob(id: string, dedupMs: number | undefined): boolean {
     if (dedupMs !== undefined) {
       const state = this.#stateOf(id)
@@ -28,8 +31,8 @@ export class BatchAdmission {
   }
 
   /**
-   * What a tombstone would cancel. `job`: a job, even one in an open transaction. `window`: the
-   * deduplication window of a job that has already moved to its target.
+   * Returns what a tombstone for this id cancels. `job`: a job, even one in an open transaction.
+   * `window`: the deduplication window of a job that has already moved to its target topic.
    */
   cancel(id: string): 'job' | 'window' | 'nothing' {
     const state = this.#stateOf(id)

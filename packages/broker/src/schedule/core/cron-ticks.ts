@@ -3,7 +3,7 @@
 /** A tick counts as missed if it is overdue by more than this, or if the next tick is due too. */
 export const maxTickDelayMs = 60_000
 
-/** The policy `all` enqueues at most this many missed ticks in a row, and skips the rest. */
+/** The missed-tick policy `all` enqueues at most this many ticks in a row, and skips the rest. */
 export const maxMissedTicks = 1_000
 
 export interface DueTick {
@@ -27,7 +27,7 @@ export function decideTick(
 ): TickDecision {
   const tick = (ms: number | undefined, count: number): DueTick | undefined =>
     ms === undefined ? undefined : { tickMs: ms, policy, missedCount: count }
-  // Count from the tick, not from now: a late timer must not lose a tick.
+  // Compute the next tick from this tick, not from now, so that a late timer loses no tick.
   const followingMs = tickAfter(tickMs)
   if (followingMs === undefined || followingMs > wallMs) {
     const isEnqueued = policy !== 'skip' || wallMs - tickMs <= maxTickDelayMs

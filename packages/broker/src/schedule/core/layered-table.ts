@@ -15,14 +15,17 @@ export interface StoredTable {
   visit(from: string, to: string, visit: (key: string, value: string) => boolean): void
 }
 
-/** Counts the changes that several tables hold in memory. */
+/** The total number of in-memory changes of all tables that share this counter. */
 export interface ChangeCount {
   total: number
 }
 
 class Layer {
   readonly changes = new Map<string, string | null>()
-  /** Keys that exist in no lower layer, so deleting such a key requires no write to the store. */
+  /**
+   * Keys that exist neither in an older layer nor in the store, so deleting such a key requires no
+   * write to the store.
+   */
   readonly added = new Set<string>()
   /** The keys that `range` can return and that have a value in this layer, ascending. */
   readonly listed: string[] = []
@@ -52,8 +55,8 @@ export class LayeredTable {
   /** The changes that `seal` set aside and that have not been written to the store yet. */
   #sealed: Layer | undefined
   /**
-   * For each list, a key below which all stored keys are overridden in memory. `range` skips those
-   * stored keys.
+   * For each list (keys with the same first character), a key below which all stored keys are
+   * overridden in memory. `range` skips those stored keys.
    */
   readonly #floors = new Map<string, string>()
 
@@ -74,7 +77,7 @@ export class LayeredTable {
     return value === undefined ? this.#stored.get(key) : (value ?? undefined)
   }
 
-  /** `isNew`: the caller knows that the key is absent. */
+  /** Pass `isNew` if the key is known to be absent from the table. */
   set(key: string, value: string, isNew: boolean): void {
     const layer = this.#active
     const before = layer.changes.get(key)
@@ -100,7 +103,7 @@ export class LayeredTable {
     }
   }
 
-  /** The first `limit` rows in [from, to), which must lie within one list. */
+  /** The first `limit` rows in [from, to). All keys in that range must share a first character. */
   range(from: string, to: string, limit: number): Row[] {
     const [active, sealed] = [this.#active, this.#sealed]
     const rows = this.#storedRange(from, to, limit)
@@ -116,7 +119,7 @@ export class LayeredTable {
     return rows.sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit)
   }
 
-  /** Sets the changes so far aside for storing. Call `stored` once the store has them. */
+  /** Freezes and returns the changes so far. Call `stored` once they are written to the store. */
   seal(): Changes {
     assert(this.#sealed === undefined, 'only one set of changes may be sealed at a time')
     this.#sealed = this.#active

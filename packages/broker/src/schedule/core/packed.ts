@@ -13,7 +13,7 @@ export function pack(...numbers: readonly number[]): string {
   return String.fromCharCode(...bytes)
 }
 
-/** The integer at position `index` of those that start at character `start`. */
+/** Decodes the integer at position `index` in the sequence that begins at character `start`. */
 export function unpack(text: string, index: number, start = 0): number {
   const at = start + index * packedLength
   let number = 0

@@ -21,7 +21,10 @@ export interface IndexedRecord {
   readonly kind: RecordKind
   readonly offset: number
   readonly appendedMs: number
-  /** 0 for a job that is due immediately, so that no clock affects the order of such jobs. */
+  /**
+   * When the job is due. 0 if it is due immediately, so that no clock affects the order of such
+   * jobs.
+   */
   readonly dueMs: number
   /** The end of the deduplication window; 0 if there is none. */
   readonly dedupEndMs: number
@@ -29,8 +32,8 @@ export interface IndexedRecord {
 
 export interface Entry extends IndexedRecord {
   /**
-   * The number of records with this key in open transactions. The entry is on hold until those
-   * transactions end.
+   * The number of records with this key in open transactions. The entry does not become due until
+   * those transactions end.
    */
   readonly undecided: number
   /** Whether the target topic rejected the job. The flag is local to this replica. */
@@ -88,7 +91,7 @@ export class ScheduleIndex {
   readonly #table: LayeredTable
   readonly #counts: { -readonly [K in keyof ScheduleCounts]: number }
 
-  /** `counts` are those of the entries in `table`. */
+  /** `counts` must be the job counts of the entries that are already in `table`. */
   constructor(table: LayeredTable, counts: ScheduleCounts = { jobs: 0, cron: 0, blocked: 0 }) {
     this.#table = table
     this.#counts = { ...counts }
@@ -104,13 +107,16 @@ export class ScheduleIndex {
     return value === undefined ? noEntry : decode(value)
   }
 
-  /** Applies the next record of the log, which is not part of a transaction. */
+  /** Applies the next record of the log. The record must not be transactional. */
   apply(id: string, record: IndexedRecord): void {
     const before = this.get(id)
     this.#replace(id, before, entryOf(record, before.undecided, false))
   }
 
-  /** Applies the next record of the log, which takes effect if its transaction commits. */
+  /**
+   * Applies the next record of the log when it is transactional. The record takes effect only if
+   * its transaction commits.
+   */
   applyUndecided(id: string, record: IndexedRecord, producerId: number): void {
     const value = encode(entryOf(record, 0, false)) + id
     this.#table.set(`t${pack(producerId, record.offset)}`, value, true)

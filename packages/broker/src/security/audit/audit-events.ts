@@ -51,12 +51,15 @@ export interface AuditEvent {
 
 /** Maximum items per event; a larger request produces several events. */
 const maxItems = 100
-/** Maximum failed items listed per request. They are capped because they changed nothing. */
+/** Maximum failed items listed per request. The rest can be omitted: they changed nothing. */
 const maxRefusedItems = 10
 /** Length limit for group, user and client names, which are otherwise unbounded. */
 const maxCharacters = 300
 
-/** The resources of a request, in response order. Resources in a nested list share one result. */
+/**
+ * The names of the resources in a request, in the order of their results in the response. Names in
+ * a nested list share one result.
+ */
 type Subjects = readonly (string | readonly string[])[]
 
 const subjects = new Map<string, (request: RequestOf<ApiSchema>) => Subjects>()

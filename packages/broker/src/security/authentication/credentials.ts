@@ -6,7 +6,7 @@ import { createHmac } from 'node:crypto'
 import { digestBytes, type ScramMechanism, type ScramVerifier } from '@klamm/protocol'
 import type { ScramCredential, ScramProfile, UsersImage } from '../../metadata/index.ts'
 
-/** The default for clusters without users. */
+/** The SCRAM iteration count of decoy verifiers in a cluster without users. */
 const defaultIterations = 4_096
 const defaultProfile: ScramProfile = { 'SCRAM-SHA-512': defaultIterations }
 
@@ -47,7 +47,7 @@ function verifierIn({ iterations, salt, storedKey, serverKey }: ScramCredential)
   }
 }
 
-/** A verifier that no password matches. For a given name it is the same on every broker. */
+/** A verifier that no password matches. For a given user name it is the same on every broker. */
 function decoyFor(users: UsersImage, user: string, mechanism: ScramMechanism): ScramVerifier {
   const made = (what: string): Buffer => decoyBytes(users, `${what}/${mechanism}/${user}`)
   const length = digestBytes[mechanism]

@@ -9,8 +9,8 @@ interface Rule {
   /** The replacement text, in which `$1` stands for the first capture group. */
   readonly replacement: string
   /**
-   * The replacement with backslash escapes resolved, as in Kafka. It is not used for a user's
-   * alias, which keeps the backslashes.
+   * The replacement with backslash escapes resolved, as in Kafka. It is not used for the user's
+   * alias (the name derived from OpenSSL's form of the subject), which keeps the backslashes.
    */
   readonly unescaped: string
   readonly letters: string
@@ -25,11 +25,14 @@ const attribute = /([^=]*=)((?:\\.|[^\\,+])*)/gs
 /** An attribute type that rules look for, followed by an equals sign. */
 const attributeType = /(cn|ou|dc|uid|street|emailAddress|serialNumber|\b(?:c|o|l|st))=/gi
 
-/** Stands in for an equals sign. OpenSSL's form has control characters only as escapes. */
+/**
+ * A placeholder for an equals sign. It cannot occur in a subject, because OpenSSL's form escapes
+ * all control characters.
+ */
 const maskedEquals = '\x01'
 
 export class PrincipalRules {
-  /** An undefined entry is DEFAULT, which keeps the subject unchanged. */
+  /** An undefined entry stands for the rule DEFAULT, which keeps the subject unchanged. */
   readonly #rules: readonly (Rule | undefined)[]
 
   private constructor(rules: readonly (Rule | undefined)[]) {

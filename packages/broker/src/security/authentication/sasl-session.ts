@@ -18,7 +18,7 @@ export interface SaslSessionOptions {
   readonly maxReauthMs: number
   /** The delay before responding to a failed authentication, in ms. */
   readonly failureDelayMs: number
-  /** False while a starting broker may still lack users or passwords. Default: true. */
+  /** False while a starting broker may not have loaded all users and passwords. Default: true. */
   readonly hasCurrentUsers?: (() => boolean) | undefined
   readonly clock: Clock
   readonly log: Logger
@@ -64,7 +64,7 @@ export class SaslSession {
     return this.#machine.phase === 'over'
   }
 
-  /** Whether the exchange began after the broker had caught up with the users of the cluster. */
+  /** Whether this authentication began after the broker had loaded the cluster's users. */
   get hadCurrentUsers(): boolean {
     return this.#hadCurrentUsers
   }
@@ -78,7 +78,7 @@ export class SaslSession {
     return this.#machine.allows(apiKey, this.#options.clock.monotonicMs())
   }
 
-  /** `hasBareTokens`: until authentication completes, frames are raw tokens, not requests. */
+  /** With `hasBareTokens`, frames are raw SASL tokens until authentication completes. */
   handshake(mechanism: string, { hasBareTokens = false } = {}): SaslHandshakeResponse {
     this.#hasBareTokens = hasBareTokens
     const mechanisms = [...this.#options.mechanisms.keys()]

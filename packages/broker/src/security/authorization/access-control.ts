@@ -37,7 +37,7 @@ export class AccessControl implements AccessSource {
     const host = hostOf(remoteAddress)
     const principal = `${type}:${name}`
     const alias = otherName === undefined ? undefined : `${type}:${otherName}`
-    // A host never starts with a brace, so a plain key cannot collide with a JSON key.
+    // The two key formats cannot collide: JSON starts with a brace, and a host never does.
     const key =
       alias === undefined ? `${host} ${principal}` : JSON.stringify({ host, principal, alias })
     let access = this.#byRequester.get(key)

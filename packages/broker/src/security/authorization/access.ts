@@ -47,7 +47,7 @@ export class Access {
     return this.#source.rules !== undefined
   }
 
-  /** A new object whenever a decision may have changed. */
+  /** The current rules. A new object is returned whenever a decision may have changed. */
   get rules(): AccessRules | undefined {
     return this.#source.rules
   }

@@ -1,4 +1,4 @@
-// The type of a row in the access table: the permissions that one API requires.
+// The type of a row in acl-table.ts: the permissions that one API requires.
 
 import type { ApiSchema, ItemOf, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { AclContext, Need } from './required-acls.ts'
@@ -14,7 +14,10 @@ export interface Items {
 export interface AccessRow<S extends ApiSchema = ApiSchema> {
   /** The permission required for the request as a whole. */
   readonly whole?: Need<RequestOf<S>>
-  /** The response may take minutes, so `whole` is checked again before it is sent. */
+  /**
+   * Set if the response may take minutes. The permission in `whole` is then checked again before
+   * the response is sent.
+   */
   readonly waits?: boolean
   readonly items?: readonly Items[]
   /** Removes from the response any data that the client may not see. */
@@ -23,7 +26,7 @@ export interface AccessRow<S extends ApiSchema = ApiSchema> {
     question: AclContext,
     request: RequestOf<S>,
   ): ResponseOf<S>
-  /** Describes further permissions that `shown` or the handler itself checks. */
+  /** Describes further permissions that `filterResponse` or the handler itself checks. */
   readonly inside?: string
 }
 

@@ -12,7 +12,8 @@ import {
 import type { Access } from './access.ts'
 
 /**
- * The client's permissions and the API version, which determines the fields that name a resource.
+ * The inputs to a permission check: the client's permissions, and the API version, which determines
+ * which request fields name a resource.
  */
 export interface AclContext {
   readonly access: Access
@@ -37,7 +38,10 @@ const refusals: Readonly<Record<AclResourceType, ErrorName>> = {
   user: 'CLUSTER_AUTHORIZATION_FAILED',
 }
 
-/** Requires `operation` on the resource that `nameOf` returns; undefined skips the check. */
+/**
+ * Requires `operation` on the resource named by `nameOf`. The check is skipped if `nameOf` returns
+ * undefined.
+ */
 export function need<T, Request = unknown>(
   operation: AclOperation,
   type: AclResourceType,
@@ -62,7 +66,7 @@ const manageAcls = cluster('alter')
 
 interface AskedTopic {
   readonly name?: string | null
-  /** The name field in some messages. */
+  /** Some APIs use this field for the topic name. */
   readonly topic?: string
   readonly topicName?: string
   readonly topicId?: string
@@ -80,8 +84,8 @@ function nameOf(asked: string | AskedTopic, { access }: AclContext): string | un
 }
 
 /**
- * Requires the permission `changing`. The audit topic also requires Alter Cluster, so that users
- * cannot erase their audit trail.
+ * Requires the permission passed as `changing`. Changing the audit topic also requires Alter
+ * Cluster, so that users cannot erase their audit trail.
  */
 export function changed(changing: Need<string | AskedTopic>): Need<string | AskedTopic> {
   return {
@@ -192,9 +196,9 @@ const readTopic = topic('read')
 const writeTopic = topic('write')
 
 /**
- * Requires the permission `configuring`, plus Write on each topic that brokers will write to
- * because of the configs. Setting a schedule target also requires Read on the topic being
- * configured, because its records then move to the target.
+ * Requires the permission passed as `configuring`, plus Write on each topic that brokers will write
+ * to because of the configs. Setting a schedule target also requires Read on the topic being
+ * configured, because that topic's records then move to the target.
  */
 export function withWrittenTopics<T>(configuring: Need<T>): Need<T & ConfiguredResource> {
   return {
@@ -272,7 +276,7 @@ export const addsPartitions: Need<{ readonly v3AndBelowTransactionalId: string }
   },
 }
 
-/** Requires either permission; a denial reports the error of the second. */
+/** Requires either permission. If both are denied, the error of the second is reported. */
 export function either<T>(first: Need<T>, second: Need<T>): Need<T> {
   return {
     text: `${first.text} or ${second.text}`,

@@ -43,7 +43,10 @@ export function filterCreated(
   return { ...response, topics }
 }
 
-/** Topics that the client may not describe get an error if requested, and are omitted otherwise. */
+/**
+ * A topic that the client may not describe gets an error if the request names it, and is omitted
+ * otherwise.
+ */
 export function filterOffsets(
   response: OffsetFetchResponse,
   question: AclContext,

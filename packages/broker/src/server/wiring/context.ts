@@ -10,11 +10,11 @@ import type { Dispatch } from '../../request/dispatch.ts'
 import type { SizeLimits } from '../../size-limits.ts'
 import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
 
-/** The state and callbacks of the broker that owns the components. */
+/** Broker state and callbacks that are passed to each of its components. */
 export interface BrokerContext {
   /** -1 while the broker is not registered. */
   readonly brokerEpoch: () => number
-  /** See Registration. */
+  /** Confirms with the controller that this broker is not fenced; see Registration. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly onFailure: (error: unknown) => void
 }
@@ -26,12 +26,12 @@ export interface WiringContext extends BrokerContext {
   readonly sizes: SizeLimits
   /** Aborts when the broker starts to close its components. */
   readonly stopping: AbortSignal
-  /** The current metadata. Like `later`, not available during construction. */
+  /** The current metadata. Must not be called while the components are being constructed. */
   readonly image: () => MetadataImage
-  /** This broker's current configs. Like `later`, not available during construction. */
+  /** This broker's current configs. Must not be called while components are being constructed. */
   readonly layers: () => BrokerLayers
   /**
-   * The only components that are called by components constructed before them. A callback may read
+   * Components that are needed by other components constructed before them. A callback may read
    * these properties; a constructor may not. Every other dependency is passed as an argument, which
    * determines the construction order.
    */

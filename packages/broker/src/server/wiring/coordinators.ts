@@ -1,5 +1,5 @@
-// Constructs the coordinators and the services that they and their clients need from the
-// controller: internal topics and producer ids.
+// Constructs the coordinators, and the controller-backed services that coordinators and their
+// clients need: creating internal topics and allocating producer ids.
 
 import { WriteTxnMarkers } from '@klamm/protocol'
 import { staticLayers } from '../../config/effective.ts'

@@ -47,8 +47,8 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    // A broker that is still fenced because it has not reported its losses cannot have been
-    // elected.
+    // A broker stays fenced until it has reported its lost replicas, so it cannot have been elected
+    // leader before then.
     isUpToDate: async signal => !later.partitions.mayUnfence || confirmNotFenced(signal),
     fetchLimits: sizes.replicaFetch,
     throttleWindowSeconds: times.replicationWindowSeconds,

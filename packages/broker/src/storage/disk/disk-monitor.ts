@@ -1,5 +1,5 @@
 // Monitors free disk space and reports which appends are accepted, by the policy in disk-space.ts.
-// All reasons for holding back appends are determined here.
+// This is the only place that decides whether the disk rejects or pauses appends.
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import { maxBytesWaitingForDisk } from '../../limits.ts'
@@ -12,7 +12,7 @@ import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
  */
 const checkIntervalBytes = 8 * 1024 * 1024
 
-/** The largest fraction of a size-limited volume that is reserved. */
+/** The reserve of free space is at most this fraction of a size-limited volume. */
 const maxReserveShare = 0.1
 
 export interface DiskMonitorOptions {

@@ -7,7 +7,7 @@ const appenders = ['client', 'follower', 'coordinator'] as const
 
 export type Appender = (typeof appenders)[number]
 
-/** The fraction of the reserve that must be free for each source. */
+/** For each source of appends, the fraction of the reserved space that must still be free. */
 const shares: Readonly<Record<Appender, number>> = { client: 1, follower: 0.5, coordinator: 0.25 }
 
 /** Minimum free disk space regardless of the reserve, because a failed commit stops the broker. */
@@ -29,8 +29,9 @@ export class DiskSpace {
   readonly #refused = new Set<Appender>()
 
   /**
-   * Updates the rejected sources and returns whether they changed. `freeBytes` and `reserveBytes`
-   * refer to the volume, which may be smaller than its disk; `diskFreeBytes` refers to the disk.
+   * Updates which sources of appends are rejected, and returns whether that changed. `freeBytes`
+   * and `reserveBytes` refer to the volume, which may be smaller than its disk; `diskFreeBytes`
+   * refers to the disk.
    */
   update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
     let hasChanged = false

@@ -41,7 +41,7 @@ export class DataDirectory {
   #keepsSpares = true
   readonly #use: UsageCache = new Map()
   #lastUsedBytes = 0
-  /** The segment of the newest flush point. */
+  /** The name of the segment that holds the last position recorded as flushed. */
   #flushedSegment = ''
   #marking: Promise<void> = Promise.resolve()
   #dropCount = 0
@@ -116,7 +116,7 @@ export class DataDirectory {
     return { segment, edge: pages.rightEdge() }
   }
 
-  /** Records the flush point. Resolves when it is durable. */
+  /** Records the position up to which data is flushed. Resolves when that record is durable. */
   flushedTo(flushed: FlushPoint): Promise<void> {
     if (flushed.segment < this.#flushedSegment) return Promise.resolve()
     this.#flushedSegment = flushed.segment
@@ -145,9 +145,9 @@ export class DataDirectory {
   }
 
   /**
-   * Makes a new environment durable; no commit to it may be acknowledged earlier. Flushes its
-   * directory entries, without which a power cut can lose a flushed file. Also writes the `born`
-   * marker, which distinguishes a corrupt file from one that was never fully created.
+   * Makes the creation of an environment durable; no commit to it may be acknowledged before then.
+   * Flushes its directory entries, without which a power cut can lose a flushed file. Also writes
+   * the `born` marker, which distinguishes a corrupt file from one that was never fully created.
    */
   async syncNew(name: string): Promise<void> {
     await Promise.all([sync(this.#dataFile(name)), sync(this.path)])
@@ -193,7 +193,10 @@ export class DataDirectory {
     return dropped
   }
 
-  /** Passing false also removes the existing spare files, in the background. */
+  /**
+   * Sets whether the files of dropped environments are kept for reuse. Passing false also removes
+   * the files already kept, in the background.
+   */
   keepSpareFiles(keeps: boolean): void {
     this.#keepsSpares = keeps
     if (!keeps) this.#dropping = this.#dropping.then(() => this.#spares.giveUp())
@@ -214,7 +217,10 @@ export class DataDirectory {
     }
   }
 
-  /** Releases the lock. `isClean` (all is flushed and closed) also removes the unsynced marker. */
+  /**
+   * Releases the lock. Pass `isClean` if all environments are flushed and closed: the `.unsynced`
+   * marker is then removed too.
+   */
   async close(isClean: boolean): Promise<void> {
     await this.#dropping
     using _lock = this.#lock
@@ -228,7 +234,7 @@ export class DataDirectory {
       const renamed = join(this.path, `.dropped-${name}-${this.#dropCount}`)
       await promises.rename(join(this.path, name), renamed)
       await sync(this.path)
-      // If keeping the files as a spare fails for any reason, delete them.
+      // If the files cannot be kept for reuse, for any reason, delete them.
       const isWanted = isReusable && this.#keepsSpares
       const isKept = isWanted && (await this.#spares.keep(renamed).catch(() => false))
       if (!isKept) await promises.rm(renamed, { recursive: true })
@@ -252,7 +258,7 @@ export function environmentNames(path: string, without?: ReadonlySet<string>): s
   return names.sort()
 }
 
-/** Whether creating an environment was interrupted before any commit to it was acknowledged. */
+/** Whether this environment's creation was interrupted, before any commit was acknowledged. */
 function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
   if (existsSync(join(directory, spareFile))) return true

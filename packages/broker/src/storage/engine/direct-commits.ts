@@ -4,19 +4,29 @@
 
 import type { Clock, Put } from '@klamm/base/env'
 
-/** A few pages: copying more takes longer than the round trip to the thread pool. */
+/**
+ * The largest commit that runs on the event loop: a few pages. Copying more takes longer than the
+ * round trip to the thread pool.
+ */
 const maxBytes = 16 * 1024
 
 /**
- * After a direct commit, pause for this multiple of its duration. Under load most commits then go
- * to the thread pool, where they grow while waiting for each other.
+ * After a commit on the event loop, further commits use the thread pool for this multiple of its
+ * duration. Under load most commits then go to the pool, where they grow while waiting for each
+ * other.
  */
 const pauseFactor = 4
 
-/** Caps the pause: a commit may have seemed slow only because the process stalled. */
+/**
+ * The longest time for which a slow commit sends later commits to the thread pool. A commit may
+ * have seemed slow only because the process stalled.
+ */
 const longestPauseMs = 60_000
 
-/** Pool work that takes longer than this was blocked on the disk, and the next write may be too. */
+/**
+ * Thread pool work that takes longer than this was blocked on the disk, so the next write may block
+ * too.
+ */
 const slowMs = 50
 
 /** Shared by all environments on one disk. */
@@ -30,22 +40,25 @@ export class DirectCommits {
     this.#clock = clock
   }
 
-  /** Calls `commit` if it qualifies as a direct commit, and returns whether it did. Rethrows. */
+  /**
+   * Calls `commit` if it may run on the event loop now, and returns whether it did. An error from
+   * `commit` is rethrown.
+   */
   attempt(puts: readonly Put[], commit: () => void): boolean {
     if (this.#inFlight > 0 || bytesOf(puts) > maxBytes) return false
     const startMs = this.#clock.monotonicMs()
     if (startMs < this.#notBeforeMs) return false
     commit()
     const tookMs = this.#clock.monotonicMs() - startMs
-    // The kernel throttles writers on a slow disk. The pause is quadratic: 10 s for a 100 ms stall.
+    // The kernel throttles writers on a slow disk, so back off quadratically: 10 s after 100 ms.
     this.#pause(tookMs * Math.max(pauseFactor, tookMs))
     return true
   }
 
   /**
-   * Suspends direct commits until `work` completes, or permanently if it fails. A direct commit
-   * must not overtake an earlier commit, and during a flush a write may block on the file system
-   * journal.
+   * Sends all commits to the thread pool until `work` completes, or permanently if it fails. A
+   * commit on the event loop must not overtake an earlier commit, and during a flush a write may
+   * block on the file system journal.
    */
   notBefore(work: Promise<unknown>): void {
     const startMs = this.#clock.monotonicMs()

@@ -30,7 +30,10 @@ export function lock(path: string, bootId: string): Disposable {
   return stack.move()
 }
 
-/** Keeps brokers out while the directory is read. Throws StorageError `inUse`. */
+/**
+ * Takes a shared lock, so that no broker can open the directory while it is being read. Throws
+ * StorageError `inUse`.
+ */
 export function lockForReading(path: string): Disposable {
   const owner = readOwner(join(path, '.lock'))
   const isHeld = owner !== undefined && holdsWithoutKernelLock(owner, currentBootId())
@@ -76,7 +79,9 @@ function linkIfAbsent(from: string, to: string): boolean {
   }
 }
 
-/** Removes a dead owner's lock file; restores it if the owner turns out to be alive. */
+/**
+ * Removes the lock file of a dead process. Restores the file if its owner turns out to be alive.
+ */
 function removeStaleLock(file: string, bootId: string): void {
   const aside = `${file}-stale-${process.pid}`
   try {

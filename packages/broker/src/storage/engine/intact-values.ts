@@ -17,7 +17,8 @@ export interface IntactValue {
 
 /**
  * The longest run of complete commits from the start of a segment, each as its index record and its
- * values. `flushedEdge`: the `rightEdge` of the file when it was last flushed, if that is known.
+ * values. `flushedEdge` is the path of pages from the root to the last leaf (`rightEdge`) when the
+ * file was last flushed, if that is known.
  */
 export function* intactCommits(
   pages: LmdbPages,
@@ -66,8 +67,9 @@ function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | u
 }
 
 /**
- * All values of an environment of sealed values (sealed-value.ts), read from the newer of its two
- * trees, or from the older if only that one is complete. Undefined if neither tree is complete.
+ * All values of an environment whose values have checksums (sealed-value.ts). They are read from
+ * the newer of LMDB's two B-trees, or from the older if only that one is complete. Undefined if
+ * neither tree is complete.
  */
 export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
   for (const { root, entryCount } of pages.metas) {
@@ -110,11 +112,12 @@ class Candidates {
   /** The first key of every leaf, ascending. */
   readonly firstKeys: readonly number[]
   readonly #pages: LmdbPages
-  /** Leaves not yet reached, by descending first key. */
+  /** Leaves that the lookups have not reached yet, by descending first key. */
   readonly #ahead: Span[] = []
   #current: Span[] = []
   /**
-   * Overflow pages of values. A producer controls their bytes and can make them look like leaves.
+   * Overflow pages that hold values. A producer controls their bytes and can make them look like
+   * leaf pages.
    */
   readonly #valuePages = new Set<number>()
 
@@ -130,7 +133,7 @@ class Candidates {
       if (lastFlushed !== undefined) add(lastFlushed, 0)
       lastFlushed = leaf
     }
-    // The last flushed leaf comes from the saved edge: its page in the file may have been reused.
+    // Use the saved copy of the last flushed leaf: its page in the file may have been reused.
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }

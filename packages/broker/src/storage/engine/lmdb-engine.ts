@@ -34,8 +34,8 @@ export interface LmdbEngineOptions {
 }
 
 /**
- * Free space is checked before every commit. A result of at least `plentyBytes` is reused for
- * `plentyLastsMs`, in which no disk can write that much.
+ * Free space is checked before every commit. A result of at least `plentyBytes` is cached for
+ * `plentyLastsMs`, since no disk can write that much in so short a time.
  */
 const plentyBytes = 1024 ** 3
 const plentyLastsMs = 10
@@ -105,7 +105,7 @@ class Engine implements StorageEngine {
       files,
       isFlushing,
       beforeFlush: this.durability === 'os' ? () => this.#beforeFlush(name) : undefined,
-      // Only append-only environments commit directly: others may block on reading uncached pages.
+      // Only append-only environments commit on the event loop: others may block on uncached pages.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
       onClosed: () => {
@@ -155,7 +155,9 @@ class Engine implements StorageEngine {
     await this.#directory.close(!this.#hasFailed)
   }
 
-  /** Captures the end of a segment. The returned function records it as the flush point. */
+  /**
+   * Captures the current end of a segment. The returned function records that position as flushed.
+   */
   #beforeFlush(name: string): () => Promise<void> {
     let point: FlushPoint | undefined
     try {
@@ -171,7 +173,8 @@ class Engine implements StorageEngine {
   }
 
   /**
-   * Running out of space or descriptors is not fatal here: the previous flush point stays valid.
+   * Running out of disk space or file descriptors is not fatal here: the previously recorded
+   * flushed position stays valid.
    */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error

@@ -153,7 +153,7 @@ export class LmdbEnvironment implements Environment {
     options.files?.used(this)
     if (options.created === undefined) return
     options.direct?.notBefore(options.created)
-    // A failure is reported by the commits, which all wait for it.
+    // If the creation fails, the commits report the failure, since they all wait for it.
     this.#settled = this.#busyUntil(options.created)
   }
 
@@ -374,7 +374,7 @@ export class LmdbEnvironment implements Environment {
     } catch (error) {
       throw this.#fail(error)
     }
-    // An earlier commit failed, and this one depends on it.
+    // An earlier commit failed, so reject this commit, which depends on it.
     if (this.#failure !== undefined) throw this.#failure
   }
 
@@ -475,7 +475,10 @@ function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boo
   }
 }
 
-/** Smaller than the global read buffer: a larger value makes lmdb-js reallocate and read again. */
+/**
+ * The largest value that is read straight into the caller's buffer. Must be below the size of
+ * lmdb-js's global read buffer: a larger value makes lmdb-js reallocate and read again.
+ */
 const maxDirectBytes = 8 * 1024 * 1024
 
 /** lmdb-js keeps every database it ever opened in a map, 64 KiB of buffers each. */

@@ -4,15 +4,18 @@
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { StorageError } from '@klamm/base/env'
 
-/** Throws StorageError `corrupt`, naming `name`, if the file is missing or has a `damageOf`. */
+/**
+ * Throws StorageError `corrupt`, naming `name`, if the file is missing or LMDB must not open it.
+ */
 export function checkFile(name: string, file: string, isAppendOnly: boolean): void {
   const damage = existsSync(file) ? damageOf(file, isAppendOnly) : 'is missing'
   if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
 }
 
 /**
- * Returns why LMDB must not open a file, or undefined if it may. With `isAppendOnly` no page is
- * ever freed, so the file must contain every page up to the last one in its header.
+ * Returns why LMDB must not open a file, or undefined if the file is safe to open. With
+ * `isAppendOnly` no page is ever freed, so the file must contain every page up to the last one in
+ * its header.
  */
 export function damageOf(file: string, isAppendOnly: boolean): string | undefined {
   const { size } = statSync(file)
@@ -30,7 +33,10 @@ export function damageOf(file: string, isAppendOnly: boolean): string | undefine
   }
 }
 
-/** The bytes of a file that LMDB uses. A reused file is larger; the rest is overwritten later. */
+/**
+ * The number of bytes of a file that LMDB uses. A file reused from a dropped environment is larger
+ * than that; LMDB overwrites the rest later.
+ */
 export function usedBytesOf(file: string): number {
   const allocatedBytes = statSync(file).blocks * 512
   const descriptor = openSync(file, 'r')

@@ -61,7 +61,10 @@ export class LmdbPages implements Disposable {
     return pages
   }
 
-  /** The readable leaves of the tree that had this `rightEdge`, in the order of their keys. */
+  /**
+   * The readable leaves, in key order, of the tree whose pages from the root to the last leaf were
+   * saved as `edge`.
+   */
   leavesBehind(edge: readonly Buffer[]): Generator<Leaf> {
     const saved = edge.filter(page => page.length === this.pageBytes)
     const root = saved[0] === undefined ? -1 : numberOf(saved[0])

@@ -1,7 +1,7 @@
 // Bounds the number of segment files that an engine has open. Each takes three file descriptors and
 // a memory map. An environment whose file was closed opens it again when it is used.
 
-/** 64 GiB of segments at the default size. Opening a file again takes about a millisecond. */
+/** Enough for 64 GiB of segments at the default size. Reopening a file takes about 1 ms. */
 const defaultMaxOpen = 256
 
 export interface Suspendable {
@@ -19,7 +19,7 @@ export class OpenFiles {
     this.#maxOpen = maxOpen
   }
 
-  /** Call before opening a file. */
+  /** Closes the least recently used files to stay within the limit. Call before opening a file. */
   makeRoom(): void {
     for (const file of this.#open) {
       if (this.#open.size < this.#maxOpen) return

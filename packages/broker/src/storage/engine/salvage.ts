@@ -15,7 +15,7 @@ import { type FlushPoint, writeMarkerSync } from './unsynced-marker.ts'
 
 /** A complete copy that is about to replace `data.mdb`. */
 const copyFile = 'salvaged.mdb'
-/** The new name of a `data.mdb` that holds no complete state. */
+/** The name to which `data.mdb` is renamed if no complete state can be recovered from it. */
 const tornFile = 'torn.mdb'
 
 /**
@@ -71,7 +71,7 @@ export function salvage(
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
-      // The saved edge refers to the old file, so clear it before replacing that file.
+      // The marker's saved pages (`edge`) belong to the old file: clear them before replacing it.
       if (name === flushed?.segment) {
         writeMarkerSync(directory, { bootId: undefined, flushed: { segment: name, edge: [] } })
       }
@@ -136,7 +136,7 @@ interface KeyRange {
 
 function follows(keys: KeyRange | undefined, before: KeyRange | undefined): boolean {
   if (keys === undefined || before === undefined) return false
-  // The store deliberately skips `lostKeys` keys after finding the previous segment corrupt.
+  // The store deliberately skips `lostKeys` keys when it finds the previous segment corrupt.
   return keys.first === before.end || keys.first >= before.first + lostKeys
 }
 

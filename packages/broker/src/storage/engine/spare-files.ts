@@ -28,7 +28,7 @@ export const createdMarkerFile = 'born'
 export const spareFile = 'spare'
 const dataFile = 'data.mdb'
 
-/** The limit on spare files: the number of segments that deleting one topic may free at once. */
+/** The most files kept for reuse: the number of segments that deleting a topic may free at once. */
 const maxSpares = 4
 /** A spare file is kept only while the free disk space is at least this multiple of its size. */
 const leastFreeFiles = 20
@@ -102,7 +102,10 @@ export class SpareFiles {
     }
   }
 
-  /** Call when a new environment is still empty: its file is the template for resetting spares. */
+  /**
+   * Call while a new environment is still empty: its file is used as the template for resetting
+   * reused files.
+   */
   opened(environment: string): void {
     if (this.#empty !== undefined) return
     const file = join(environment, dataFile)

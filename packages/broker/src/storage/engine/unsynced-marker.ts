@@ -1,5 +1,5 @@
 // The `.unsynced` file of a data directory. It exists while segments are written without a flush
-// per commit, and records the boot id of the operating system and the latest flush point.
+// per commit, and records the boot id of the operating system and the last flushed position.
 
 import { existsSync, promises, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,8 +7,8 @@ import { sync, syncFile } from '../disk/disk-files.ts'
 import { isObject, parse } from './directory-lock.ts'
 
 /**
- * The meta and Raft stores and all segments before `segment` are completely flushed; `segment`
- * itself is flushed up to `edge`.
+ * The position up to which data is flushed. The meta and Raft stores and all segments before
+ * `segment` are completely flushed; `segment` itself is flushed up to `edge`.
  */
 export interface FlushPoint {
   /** Empty if there is no segment yet. */
@@ -31,7 +31,7 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   if (!existsSync(path)) return undefined
   const value = parse(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
-  // Klamm 0.1.0 lists the environments that it refused to open after a reboot.
+  // After a reboot, Klamm 0.1.0 listed in `suspects` the environments that it refused to open.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
   return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
 }

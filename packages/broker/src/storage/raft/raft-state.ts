@@ -50,8 +50,8 @@ async function rejoinWithNewIdentity(
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
   })
-  // Change the identity first: if the broker crashes in between, the old state is at worst used
-  // under the new identity, which is only an observer.
+  // Change the identity first. If the broker crashes between the two writes, the old state is at
+  // worst used under the new identity, which is only an observer.
   await meta.set(replicaDirectoryId, uuidFrom(random))
   await meta.set(lossCount, lossesOf(meta) + 1)
   return await open(options)
@@ -63,8 +63,8 @@ async function open(options: RaftStateOptions): Promise<RaftState> {
   const store = openRaftStore(storage, raftEnvironment(meta))
   try {
     const state = store.load() ?? (await formatted(options, store, losses))
-    // Check the fact on every open: the broker may have crashed between formatting and recording
-    // it, and without the fact a later loss would go undetected.
+    // Check the "formatted" flag on every open: the broker may have crashed after formatting but
+    // before setting the flag, and without the flag a later loss would go undetected.
     const isFormatted = formattedFact(losses)
     if (meta.get(isFormatted) !== true) await meta.set(isFormatted, true)
     store.reserve()
@@ -106,7 +106,7 @@ function formattedFact(losses: number): string {
   return losses === 0 ? 'raftFormatted' : `raftFormatted-${losses}`
 }
 
-/** The name of the environment with the current Raft state, given the meta store's `facts`. */
+/** The name of the environment with the current Raft state. `facts` are the meta store's values. */
 export function raftEnvironment(facts: Facts): string {
   const losses = lossesOf(facts)
   return losses === 0 ? 'raft' : `raft-${losses}`

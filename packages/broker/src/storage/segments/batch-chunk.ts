@@ -1,6 +1,7 @@
-// Up to 1024 consecutive batches of a log, as rows of numbers: see batch-row.ts. Removed rows may
-// remain before `first`, but the live rows are contiguous. Once the rows are saved as a page (see
-// index-pages.ts), they may be evicted: only a summary stays, and reading a row loads them again.
+// The index rows of up to 1024 consecutive batches of a log, one row of numbers per batch: see
+// batch-row.ts. Removed rows may remain before `first`, but the live rows are contiguous. Once the
+// rows are saved to disk as a page (see index-pages.ts), they may be evicted: only a summary stays
+// in memory, and reading a row loads them again.
 
 import { assert } from '@klamm/base'
 import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
@@ -23,7 +24,7 @@ const firstCapacity = 4
 
 /** The summary of a chunk's live rows, which is available without loading its page. */
 export interface ChunkSummary {
-  /** The last offsets of the first and of the last batch. */
+  /** The last offset of the first batch. `lastOffset` is that of the last batch. */
   readonly firstLastOffset: number
   readonly lastOffset: number
   readonly maxTimestamp: number
@@ -69,7 +70,7 @@ export class BatchChunk {
   /** Set while the rows are evicted. */
   #source: PageSource | undefined
 
-  /** A chunk from a checkpoint. Its rows are evicted. */
+  /** Restores a chunk from an index checkpoint. Its rows stay on disk until they are read. */
   static restored({ page, first, end, summary }: SavedChunk, source: PageSource): BatchChunk {
     const chunk = new BatchChunk()
     chunk.#first = first
@@ -115,7 +116,7 @@ export class BatchChunk {
     return this.#page
   }
 
-  /** Whether the rows differ from the page. */
+  /** Whether the rows differ from the page saved on disk. */
   get isDirty(): boolean {
     return this.#isDirty
   }

@@ -20,7 +20,10 @@ export class BatchIndex {
   readonly #pages: IndexPages | undefined
   #chunks: BatchChunk[] = []
 
-  /** Without `pages` the rows stay in memory, and removing them releases no batch. */
+  /**
+   * Without `pages` the rows stay in memory, and removing a row does not reduce its segment's count
+   * of live batches.
+   */
   constructor(pages?: IndexPages, logNumber = 0) {
     this.#pages = pages
     this.logNumber = logNumber
@@ -239,8 +242,8 @@ export class BatchIndex {
 
   /**
    * Replaces the batches in [from, to) with those of `other`, which is left empty. Rows at or after
-   * `to` do not move, because queued entries refer to them. Rows before `from` may move, so they
-   * must be durable.
+   * `to` do not move, because entries in the commit queue refer to them. Rows before `from` may
+   * move, so they must be durable.
    */
   replace(from: number, to: number, other: BatchIndex): void {
     this.#release(from, to)
@@ -266,9 +269,9 @@ export class BatchIndex {
   }
 
   /**
-   * Merges an unsaved chunk with the chunks before it while they are at most twice its size, so a
-   * log that gets a few rows per checkpoint rewrites each row only a few times. Must not be called
-   * while any row is still queued. Returns the number of rows copied.
+   * Merges an unsaved chunk with the preceding chunks as long as each is at most twice its size. A
+   * log that gets a few rows per checkpoint therefore rewrites each row only a few times. Must not
+   * be called while any row is still in the commit queue. Returns the number of rows copied.
    */
   mergeIntoPrevious(chunk: BatchChunk, pages: IndexPages): number {
     const chunks = this.#chunks

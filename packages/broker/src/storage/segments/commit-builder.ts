@@ -14,7 +14,7 @@ export interface Commit {
   readonly puts: readonly Put[]
   /** The encoded index record, which is also the first put. */
   readonly record: Uint8Array
-  /** Total size of all puts. */
+  /** Total size of all key-value writes in the commit. */
   readonly bytes: number
   /** The entries that this commit makes durable, in queue order. */
   readonly queued: readonly Queued[]
@@ -41,7 +41,10 @@ export class CommitBuilder {
     return this.#sequence
   }
 
-  /** Builds the commit of `queued` to `segment`. A segment's first commit is a checkpoint. */
+  /**
+   * Builds the commit that writes `queued` to `segment`. A segment's first commit starts with a
+   * checkpoint of all logs.
+   */
   make(queued: readonly Queued[], segment: Segment, isCheckpoint: boolean): Commit {
     const recordSequence = this.#sequence
     const batches: Appended[] = []
@@ -58,7 +61,7 @@ export class CommitBuilder {
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 
-    // Must precede encoding the record, whose rows contain the batch locations.
+    // Assign the batch locations before encoding the index record, whose rows contain them.
     for (const item of batches) this.#place(item, segment.id, recordSequence)
     const record = this.#record(queued, isCheckpoint, {
       segmentId: segment.id,
@@ -154,7 +157,7 @@ export class CommitBuilder {
         recorded.highWatermark = Math.min(recorded.highWatermark, offset)
         recorded.cleanEndOffset = Math.min(recorded.cleanEndOffset, offset)
         recorded.fingerprint = subtractFingerprints(recorded.fingerprint, change.removed)
-        // Use the recorded end, not `offset`: earlier queued batches may have been skipped as dead.
+        // Use the recorded end, not `offset`: queued batches that were removed are not recorded.
         writer.truncate(number, recorded.endOffset, recorded.fingerprint)
         break
       }

@@ -13,7 +13,10 @@ import type { Appended, Change, Queued, Replacement } from './queue-entries.ts'
 import { SegmentFlusher } from './segment-flusher.ts'
 import { type Segment, type Segments, segmentName } from './segments.ts'
 
-/** A second concurrent commit starts only if it is full: a small one should wait and grow. */
+/**
+ * A second concurrent commit starts only if it has reached the maximum size. A smaller commit waits
+ * and collects more entries.
+ */
 const maxCommitsInFlight = 2
 
 /**
@@ -25,8 +28,9 @@ const maxCommitItems = 16_384
 const openAheadShare = 0.75
 
 /**
- * A commit needs free disk space of twice its size (which its pages may occupy) plus this much.
- * Running out of space would fail the commit and stop the broker, so the commit waits instead.
+ * A commit needs free disk space of twice its size (its pages may occupy that much), plus this
+ * margin. Running out of space would fail the commit and stop the broker, so the commit waits
+ * instead.
  */
 const spareBytes = 1024 * 1024
 
@@ -36,7 +40,10 @@ export interface CommitQueueOptions {
   readonly log: Logger
   readonly segmentBytes: number
   readonly commitBytes: number
-  /** Asserted limit on queued bytes: the caller must apply backpressure well before it. */
+  /**
+   * Exceeding this many queued bytes fails an assertion: the caller must apply backpressure well
+   * before.
+   */
   readonly maxQueuedBytes: number
   /** The recovered segment to continue writing to, if any. */
   readonly active: Segment | undefined
@@ -82,7 +89,10 @@ export class CommitQueue {
   /** Resolves when the last commit is durable or has failed. */
   #written: Promise<void> = Promise.resolve()
   #nextSegmentId: number
-  /** Numbers of the last item queued, of the last one in a commit, and of the last durable one. */
+  /**
+   * Queue items are numbered consecutively. These are the numbers of the last item queued, the last
+   * item added to a commit, and the last durable item.
+   */
   #lastItem = 0
   #takenItem = 0
   #durableItem = 0
@@ -176,8 +186,9 @@ export class CommitQueue {
   }
 
   /**
-   * Calls `capture` at the next moment when every change is part of a commit, and no caller of the
-   * store is running. Until then each commit takes the whole queue. Rejects if the queue fails.
+   * Calls `capture` at the next moment when every change is part of a commit, and no code that uses
+   * the store is on the call stack. Until then each commit takes the whole queue. Rejects if the
+   * queue fails.
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
@@ -196,7 +207,7 @@ export class CommitQueue {
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Removes the segments whose last batches were released after the last commit. */
+  /** Removes the segments whose last live batches were released since the last commit. */
   dropReleased(): void {
     if (this.#active === undefined || this.#failure !== undefined) return
     this.#dropWhenFlushed(false, this.#active)
@@ -251,7 +262,7 @@ export class CommitQueue {
   #commitWaiting(): void {
     const { segmentBytes, commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
-      // While `whenEmpty` is pending, start a commit only where its callback may run afterwards.
+      // While `whenEmpty` is pending, allow one commit at a time, so its callback can run between.
       const isFull = this.#waitingBytes >= commitBytes && this.#onEmpty === undefined
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
@@ -351,7 +362,7 @@ export class CommitQueue {
 
   #committed(commit: Commit, segment: Segment): void {
     if (this.#failure !== undefined) {
-      // An earlier commit failed, and this one depends on it.
+      // An earlier commit failed, so reject this commit, which depends on it.
       rejectChanges(commit.queued, this.#failure)
       return
     }
@@ -372,7 +383,7 @@ export class CommitQueue {
     this.#settleIfIdle()
   }
 
-  /** A segment is removed only when the changes that replace it would survive a power cut. */
+  /** A segment is removed only when the changes that made it obsolete would survive a power cut. */
   #dropWhenFlushed(isCheckpoint: boolean, { id }: Segment): void {
     const { segments } = this.#options
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
@@ -430,8 +441,8 @@ function newDone(): PromiseWithResolvers<void> {
 }
 
 /**
- * A change may depend on queued batches that a later change removed, and that are therefore never
- * recorded. The two changes must then share a commit. Returns the later change's number, or 0.
+ * A change may depend on queued batches that a later change removed. Such batches are never
+ * written, so the two changes must share a commit. Returns the later change's number, or 0.
  */
 function undoneBy(item: Queued): number {
   if (item.kind === 'batch' || item.kind === 'create' || item.kind === 'delete') return 0

@@ -17,11 +17,11 @@ import { checkpointRowsOf, hasSpaceFor, type LoadedStore } from './load-store.ts
 import { lossOf } from './recovery.ts'
 import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
 
-/** Bytes of batches after which a checkpoint is due, however few rows they have. */
+/** A checkpoint is due after this many bytes of batches, however few index rows they add. */
 const checkpointBytes = 256 * 1024 * 1024
 /**
- * If there is no index yet, closing creates one only if the unsaved rows amount to this fraction of
- * the rows that trigger a checkpoint.
+ * If there is no index on disk yet, closing the store creates one only if the unsaved rows reach
+ * this fraction of the row count that triggers a checkpoint.
  */
 const closingShare = 1 / 16
 /** Pages of deleted batches to release per step. A step blocks the event loop for a few ms. */
@@ -40,10 +40,16 @@ interface Captured {
 export class IndexCheckpointer implements PagesListener {
   readonly #store: LoadedStore
   readonly #options: IndexCheckpointerOptions
-  /** After a loss the next start must read all records again, to find out what is still lost. */
+  /**
+   * Whether recovery found lost data. If so, the next start must read all index records again, to
+   * find out which data is still missing.
+   */
   readonly #hasLoss: boolean
   #lastRecord: Uint8Array | undefined
-  /** Since the last checkpoint: index rows, bytes of commits, and batches covered by snapshots. */
+  /**
+   * Index rows since the last checkpoint. The next two fields count commit bytes and batches
+   * covered by snapshots over the same period.
+   */
   #rows: number
   #bytes = 0
   #snapshotRows = 0
@@ -71,7 +77,8 @@ export class IndexCheckpointer implements PagesListener {
     this.#lastRecord = record
     this.#rows += record.length / rowBytes
     this.#bytes += bytes
-    // The previous segment may now be removed, which would invalidate a checkpoint that ends in it.
+    // After a segment roll the previous segment may be removed, which would invalidate an index
+    // checkpoint that ends in that segment. So force a new checkpoint.
     this.#isForced ||= isCheckpoint && this.#store.file.isInUse
     this.#startIfDue()
   }
@@ -183,7 +190,10 @@ export class IndexCheckpointer implements PagesListener {
     captured.onCommitted()
   }
 
-  /** Returns undefined if a deletion has to be released first, or if the disk is too full. */
+  /**
+   * Returns undefined if the pages of deleted batches have to be released first, or if the disk is
+   * too full.
+   */
   #capture(): Captured | undefined {
     const { pages, recovered, file } = this.#store
     const { queue, log } = this.#options

@@ -31,7 +31,7 @@ export interface SavedHeader {
   readonly position: RecordPosition
   readonly nextLogNumber: number
   readonly nextPageId: number
-  /** The counts allow a missing key to be detected. */
+  /** The numbers of logs and pages, stored so that a missing key can be detected. */
   readonly logCount: number
   readonly pageCount: number
   readonly segments: readonly SavedSegment[]
@@ -78,7 +78,7 @@ export class IndexFile {
     throw unusable(`has version ${header.version}, not ${indexVersion}`)
   }
 
-  /** The retained headers are valid only during the call. */
+  /** Calls `visit` for each saved log. A log's retained headers are valid only during that call. */
   readLogs(visit: (number: number, log: SavedLog) => void): void {
     this.#visit('log', (number, value) => visit(number, value as SavedLog))
   }
@@ -92,13 +92,16 @@ export class IndexFile {
     })
   }
 
-  /** Throws StorageError `io`, also for a corrupt page: `corrupt` would take a replica offline. */
+  /**
+   * Throws StorageError `io`, even for a corrupt page, because the code `corrupt` would take a
+   * replica offline.
+   */
   readPage({ id, rowCount, crc }: Page): Float64Array {
     const rows = new Float64Array(rowCount * rowDoubles)
     const bytes = new Uint8Array(rows.buffer)
     let cause: unknown
     try {
-      const environment = present(this.#open.get(indexName), 'a saved page must have an index')
+      const environment = present(this.#open.get(indexName), 'the index database must be open')
       if (environment.copy(keyOf('page', id), 0, bytes) && crc32c(bytes) === crc) return rows
     } catch (error) {
       if (error instanceof StorageError && error.code === 'closed') throw error
@@ -152,7 +155,7 @@ export class IndexFile {
   }
 }
 
-/** Without a header, a start ignores the index. */
+/** Without a header, the index is ignored at startup. */
 export function headerPut(header: SavedHeader | undefined): Put {
   return sealedPut(keyOf('header', 0), header)
 }
@@ -183,7 +186,7 @@ export function pageDeletes(id: number): Put[] {
   return [keyOf('chunk', id), keyOf('page', id)].map(key => ({ key, value: null }))
 }
 
-/** The error for an index that a start cannot use. */
+/** The error for an index that cannot be used at startup. */
 export function unusable(reason: string): StorageError {
   return new StorageError('corrupt', `the batch index ${reason}`)
 }

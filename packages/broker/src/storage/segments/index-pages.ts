@@ -1,6 +1,6 @@
-// Keeps the chunks of all batch indexes on disk as pages, and a bounded number of them in memory.
-// It tracks the chunks that changed since they were saved, and tells the segments which batches
-// are no longer live.
+// Stores the chunks of all batch indexes on disk, one page per chunk, and caches a bounded number
+// of them in memory. Tracks the chunks that changed since they were saved, and reports to the
+// segments which batches are no longer live.
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
@@ -16,18 +16,19 @@ const defaultCacheBytes = 16 * 1024 * 1024
 /** The memory of a cached page besides its rows: an ArrayBuffer and three views. */
 const pageOverheadBytes = 512
 /**
- * The maximum number of rows that one save merges. Evenly loaded logs all reach their large merges
- * at the same checkpoint; merges beyond the limit are left to a later checkpoint.
+ * Limits the number of rows that one checkpoint copies to merge chunks. Evenly loaded logs all
+ * reach their large merges at the same checkpoint; merges beyond the limit are left to a later
+ * checkpoint.
  */
 const mergedRows = { least: 262_144, perUnsavedRow: 6 }
 
-/** The callbacks through which the pages reach the running store. */
+/** The callbacks from the index pages to the running segment store. */
 export interface PagesListener {
   /** The number of the last queued change. Segments are kept until that change is durable. */
   lastItem(): number
-  /** There is work for `releaseDiscarded`. */
+  /** Called when removed chunks are waiting for a call of `releaseDiscarded`. */
   onDiscarded(): void
-  /** This many rows must now stay in memory until the next checkpoint. */
+  /** Called when rows were modified or copied; they stay in memory until the next checkpoint. */
   onRewritten(rowCount: number): void
   onUnreadable(error: unknown): void
 }
@@ -90,7 +91,7 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Call for a new chunk, and when rows are cut from a chunk. */
+  /** Marks a chunk as changed. Call for a new chunk, and when rows are removed from a chunk. */
   changed(chunk: BatchChunk, index: BatchIndex): void {
     this.#changed.set(chunk, index)
   }
@@ -111,7 +112,10 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Releases the batches of a removed chunk: now if its rows are in memory, otherwise later. */
+  /**
+   * Counts the batches of a removed chunk as no longer live: now if its rows are in memory,
+   * otherwise in `releaseDiscarded`.
+   */
   discard(chunk: BatchChunk): void {
     if (chunk.isEvicted) {
       this.#changed.delete(chunk)
@@ -123,7 +127,7 @@ export class IndexPages implements PageSource {
     this.free(chunk)
   }
 
-  /** Loads up to `maxPages` discarded chunks, and releases their batches. */
+  /** Loads up to `maxPages` removed chunks, and counts their batches as no longer live. */
   releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < maxPages; i++) {
       const chunk = this.#discarded.shift()
@@ -191,7 +195,7 @@ export class IndexPages implements PageSource {
   #cache(chunk: BatchChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes
     if (this.#cachedBytes + bytes > this.#maxCachedBytes) {
-      // Evict several: a new iterator has to skip all entries that were deleted from the map.
+      // Evict several at once, because each new iterator must skip the map's deleted entries.
       for (const oldest of this.#cached.keys()) {
         if (this.#cachedBytes + bytes <= this.#maxCachedBytes * 0.9) break
         this.#uncache(oldest)

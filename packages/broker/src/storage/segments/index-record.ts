@@ -63,7 +63,7 @@ export const rowKind = constants({
   delete: 11,
 })
 
-/** Rows of batches that the commit stores. */
+/** The kinds of row whose batch is stored in the commit. */
 type BatchKind = 'batch' | 'replacement'
 
 /** The contents of a `state` row. */
@@ -84,7 +84,10 @@ export const maxLogIdBytes = 39
 
 const idAt = 32
 
-/** The doubles of a row that may hold numbers. The fourth holds the log number and row kind. */
+/**
+ * The indexes of a row's 64-bit floats that may hold numbers. Index 3 is omitted, because it holds
+ * the log number and row kind.
+ */
 const numberAt = [0, 1, 2, 4, 5, 6] as const
 
 type Numbers = readonly number[]
@@ -118,7 +121,7 @@ export interface PlacedBatch extends ExpectedBatch {
   readonly offsetInValue: number
 }
 
-/** Writes a record of a known number of rows. */
+/** Writes an index record whose number of rows is known in advance. */
 export class IndexRecordWriter {
   readonly #bytes: Uint8Array
   readonly #doubles: Float64Array

@@ -1,6 +1,6 @@
-// Loads the logs of a store: from the index checkpoint and the records after it if they match
-// exactly, and otherwise from all index records. Only that rebuild may conclude that data is lost,
-// so the checkpoint decides how long a start takes, but never its result.
+// Loads the logs of a store: from the index checkpoint and the index records after it if they match
+// exactly, and otherwise by replaying all index records. Only that full replay may conclude that
+// data is lost, so the checkpoint affects how long startup takes, but never its result.
 
 import { type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import { BatchChunk } from './batch-chunk.ts'
@@ -14,7 +14,10 @@ import { lossOf, type Recovered, type RestoredLogs, recover } from './recovery.t
 import { Segments, segmentIds, segmentName } from './segments.ts'
 import type { SegmentStoreOptions, StoreSizes } from './store-api.ts'
 
-/** Index rows between two checkpoints: 4.5 MiB of memory, and the replay after a crash. */
+/**
+ * The minimum number of index rows between two checkpoints. These rows take 4.5 MiB of memory, and
+ * must be replayed after a crash.
+ */
 const leastCheckpointRows = 65_536
 /**
  * A checkpoint has a cost per changed log, so it is delayed until there are this many rows per log.
@@ -23,7 +26,8 @@ const checkpointRowsPerLog = 16
 /** A replay saves its rows to disk each time it has read this many checkpoints' worth of rows. */
 const spillFactor = 4
 /**
- * Disk space that must stay free for the logs after an index write, in addition to page padding.
+ * Disk space that must stay free for the logs after an index write, beyond the space allowed for
+ * page padding.
  */
 const spareBytes = 4 * 1024 * 1024
 
@@ -113,7 +117,7 @@ async function load(
   }
 }
 
-/** Saves the rows of an unfinished replay. On a full disk they stay in memory: returns false. */
+/** Saves the index rows replayed so far. Returns false if the disk is full; they stay in memory. */
 async function spill({ pages, file }: Parts): Promise<boolean> {
   pages.releaseDiscarded()
   if (!hasSpaceFor(pages.prepare(), file.freeBytes())) return false

@@ -134,7 +134,10 @@ export class LogState {
     return appended
   }
 
-  /** Removes the batches from `n` on and sets the log end offset. `change` numbers the change. */
+  /**
+   * Removes the batches from position `n` on and sets the log end offset. `change` is the number of
+   * this change in the commit queue.
+   */
   truncate(n: number, endOffset: number, change: number): void {
     assert(endOffset >= this.#startOffset, 'truncation must not go below the log start offset')
     this.#sizeBytes -= this.index.bytesIn(n, this.index.end)
@@ -152,7 +155,7 @@ export class LogState {
     if (this.snapshot !== undefined && this.snapshot.offset > endOffset) this.snapshot = undefined
   }
 
-  /** Advances the log start offset, retaining only `retainedHeaders` below it. */
+  /** Advances the log start offset. Of the deleted batches, only `retainedHeaders` are kept. */
   startAt(offset: number, retainedHeaders: BatchIndex): void {
     assert(
       offset >= this.#startOffset && offset <= this.#endOffset,
@@ -164,7 +167,10 @@ export class LogState {
     this.trim()
   }
 
-  /** The range of these batches; undefined unless they are unchanged, consecutive and durable. */
+  /**
+   * The index positions of these batches; undefined unless they are unchanged, consecutive and
+   * durable.
+   */
   find(batches: readonly BatchInfo[]): Range | undefined {
     const { index } = this
     const from = index.holding(batches[0]?.baseOffset ?? this.#endOffset)
@@ -173,7 +179,7 @@ export class LogState {
       if (to === index.end) return undefined
       const found = index.expected(to)
       if (found.baseOffset !== baseOffset || found.crc !== crc) return undefined
-      // The same batch may have been truncated and appended again.
+      // Check durability: an identical batch may have been appended again after a truncation.
       if (index.lastOffset(to) >= this.#durableEndOffset) return undefined
       to = index.next(to)
     }
@@ -230,7 +236,7 @@ export class LogState {
 
   delete(change: number): void {
     this.#deletedBy = change
-    // Commits still in flight must not notify the listener of the next incarnation.
+    // Commits still in flight must not notify the listener, which may now belong to a new log.
     this.onDurable = undefined
     this.#cutOff(this.index.first, change)
     this.#sizeBytes = 0

@@ -54,7 +54,7 @@ export class LogTable {
     return this.#logs.get(number)
   }
 
-  /** Like `get`, for a caller that changes the log. */
+  /** Like `get`, but also marks the log as changed since the last index checkpoint. */
   forUpdate(number: number): RecordedLog | undefined {
     this.changed.add(number)
     return this.#logs.get(number)

@@ -25,7 +25,7 @@ export class Appended {
    * or belongs to another batch. 0 while the batch is in the log.
    */
   undoneBy = 0
-  /** Position among the values of its commit; set while the commit is built. */
+  /** The index of the commit's value that holds this batch; set while the commit is built. */
   valueIndex = 0
   offsetInValue = 0
 
@@ -45,8 +45,9 @@ export class Appended {
   }
 
   /**
-   * Evicts the batch; later reads go to its segment. Arrays discarded by growing queues still refer
-   * to this object, and V8 treats them as live until a full GC, so the bytes must be released here.
+   * Evicts the batch; later reads go to its segment. The bytes must be released here, because the
+   * old arrays of queues that have grown still refer to this object, and V8 treats those arrays as
+   * live until a full GC.
    */
   leaveMemory(): void {
     this.chunk.forget(this.row, this)
@@ -83,7 +84,7 @@ export interface Change {
   readonly cleanEndOffset: number
   /** For `start`: retained headers of batches below the log start offset. */
   readonly retainedHeaders: BatchIndex
-  /** For `create`: the previous incarnation, deleted in the same commit. */
+  /** For `create`: the previous log with the same id, which is deleted in the same commit. */
   readonly replaced: LogState | undefined
   /** Resolved when the change is durable. */
   readonly done: PromiseWithResolvers<void>

@@ -25,17 +25,17 @@ const minSampleMs = 1_000
 const stepPauseMs = 10
 
 /**
- * Bounds on the fraction of a full disk's free space that one broker may use to move batches. There
- * is always enough space for two brokers. With a fixed fraction, three or more brokers on one disk
- * would all start and stop together without finishing a segment, so each picks a random fraction in
- * every round.
+ * Bounds on the fraction of a full disk's free space that one broker may use to move batches. The
+ * bounds always leave enough space for two brokers. With a fixed fraction, three or more brokers on
+ * one disk would all start and stop together without emptying a segment, so each broker picks a new
+ * random fraction every time.
  */
 const usableShare = { least: 0.25, most: 0.45 }
 
 export class ReclaimTask implements AsyncDisposable {
   readonly #options: ReclaimOptions
   readonly #scope: TaskScope
-  /** The pauses since the last `setQuiet`, and the bytes that were appended during them. */
+  /** The total pause time since the last `setQuiet`, and the bytes appended during those pauses. */
   #sample = { ms: 0, bytes: 0 }
 
   private constructor(options: ReclaimOptions) {
@@ -64,7 +64,10 @@ export class ReclaimTask implements AsyncDisposable {
     }
   }
 
-  /** Only pauses show whether the store is quiet, because a step appends the batches it moves. */
+  /**
+   * Sleeps, and measures the append rate meanwhile. It is measured only in pauses, because
+   * reclaiming appends the batches that it moves.
+   */
   async #pause(ms: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options
     const { appendedBytes } = store

@@ -1,5 +1,6 @@
-// Reclaims the space of mostly dead segments: their live batches move to the newest segment, and
-// they are then removed. Otherwise one log with long retention would pin every segment it wrote to.
+// Reclaims the space of segments that hold mostly deleted ("dead") batches: their live batches move
+// to the newest segment, and the old segments are removed. Otherwise one log with long retention
+// would pin every segment it wrote to.
 
 import { type Logger, StorageError } from '@klamm/base/env'
 import type { IndexPages } from './index-pages.ts'
@@ -39,7 +40,7 @@ type Moves = Map<StoredLog, readonly BatchInfo[]>
 const wastefulBytes = 4 * 1024 * 1024
 const wastefulShare = 0.1
 
-/** Minimum dead bytes for a segment to be worth emptying on a quiet broker. */
+/** Minimum dead bytes for a segment to be worth emptying while little is being appended. */
 const mostlyDeadBytes = 8 * 1024 * 1024
 
 /**
@@ -96,8 +97,8 @@ export class Reclaimer {
    * there may be more to do.
    */
   async step(segments: readonly Segment[], availableBytes: number | undefined, isQuiet: boolean) {
-    // Until the pages of a deletion are released, segments count deleted batches as live, and no
-    // scan would find those batches.
+    // Until the index pages of deleted batches are released, segments count those batches as live,
+    // although no scan would find them.
     if (this.#options.pages.hasDiscarded) return false
     const victim = this.#victimOf(segments, availableBytes, isQuiet && availableBytes === undefined)
     if (victim === undefined) return false
@@ -163,7 +164,7 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
   return moves
 }
 
-/** Scans an index record from `firstRow` on. Returns the first row left to the next step. */
+/** Scans an index record from `firstRow` on. Returns the row at which the next step continues. */
 function addMoves(
   moves: Moves,
   record: IndexRecord,

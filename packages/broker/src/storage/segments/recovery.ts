@@ -48,19 +48,20 @@ export interface Recovered {
 }
 
 /**
- * Exceeds the number of keys or commits in any segment. The store skips this many after a lost
- * tail, because it is unknown which ones the lost commits used.
+ * Greater than the number of keys or commits in any segment. After losing its newest commits, the
+ * store skips this many keys and commit numbers, because it is unknown which were used.
  */
 export const lostKeys = 2 ** 32
 
 /**
- * Returns an error if the store has lost data: that of the lost tail, or of the first corrupt log.
+ * Returns an error if the store has lost data: the error for its missing newest commits, or that of
+ * the first corrupt log.
  */
 export function lossOf({ lostTail, logs }: Recovered): StorageError | undefined {
   return lostTail ?? logs.find(({ error }) => error !== undefined)?.error
 }
 
-/** The logs as of the commit at `position`. Their segments are already added. */
+/** The logs as of the commit at `position`. Their segments are already added to `Segments`. */
 export interface RestoredLogs {
   readonly position: RecordPosition
   readonly table: LogTable
@@ -71,7 +72,9 @@ export interface RestoredLogs {
 export interface RecoveryOptions {
   readonly segments: Segments
   readonly pages: IndexPages
-  /** The store is known to have reached this key. */
+  /**
+   * A key that the store is known to have reached. Recovering less means that commits were lost.
+   */
   readonly minEndSequence: number
   /** If set, only later records are replayed, and a gap among them counts as corruption. */
   readonly restored?: RestoredLogs | undefined
@@ -136,7 +139,8 @@ class Recovery {
     }
     const segment = this.#segments.add(id, first ?? 0)
     const mayJump = first !== this.#nextSequence
-    // The missing records may have truncated a log below its snapshot.
+    // After a checkpoint a gap is an error: a missing record may have truncated a log below its
+    // snapshot.
     const isGap = mayJump && this.#options.restored !== undefined
     if (first === undefined || first < this.#nextSequence || isGap) {
       throw damaged(id, `does not continue from key ${this.#nextSequence}`)
@@ -203,7 +207,7 @@ class Recovery {
     return logs
   }
 
-  /** `mayJump`: segments before this one are missing, so commit numbers may have a gap. */
+  /** Pass `mayJump` if segments before this one are missing: commit numbers may then have a gap. */
   async #readRecords(segment: Segment, mayJump: boolean): Promise<void> {
     const { spill, spillBytes = Number.POSITIVE_INFINITY } = this.#options
     const { id } = segment
@@ -316,10 +320,10 @@ class Recovery {
 }
 
 /**
- * Applies one row to a log. Records are applied in order and later ones win: they replace any
- * batches that older segments still have at the same offsets. Segments can therefore be removed in
- * any order, even those with the records that truncated or replaced batches in other segments. The
- * sum of fingerprints verifies the result.
+ * Applies one row to a log. Records are applied in order, and a later record replaces any batches
+ * that older segments still have at the same offsets. Segments can therefore be removed in any
+ * order, even segments whose records truncated or replaced batches in other segments. The sum of
+ * fingerprints verifies the result.
  */
 function applyRow(
   record: IndexRecord,
@@ -347,7 +351,7 @@ function applyRow(
     case rowKind.state:
       Object.assign(recorded, record.state(row))
       recorded.retainedHeaders = new BatchIndex()
-      // A tail that an earlier recovery discarded must not reappear if it becomes readable again.
+      // Batches that an earlier recovery discarded must not reappear if they become readable.
       index.removeFrom(index.holding(recorded.endOffset))
       break
     case rowKind.truncate:

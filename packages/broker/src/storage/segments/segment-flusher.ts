@@ -11,7 +11,7 @@ const flushDelayMs = 1_000
 export interface Progress {
   /** The newest segment whose checkpoint has been written. */
   readonly segmentId: number
-  /** The number of the last item of the commit queue. */
+  /** The number of the last commit queue item that is written at this position. */
   readonly item: number
 }
 
@@ -24,7 +24,9 @@ export interface SegmentFlusherOptions {
 
 export class SegmentFlusher {
   readonly #options: SegmentFlusherOptions
-  /** Environments with commits that no started flush covers, oldest first. */
+  /**
+   * Environments whose newest commits are not covered by any flush started so far, oldest first.
+   */
   readonly #dirty = new Set<Environment>()
   #progress: Progress = { segmentId: -1, item: 0 }
   #timer: Timer | undefined

@@ -35,7 +35,10 @@ export {
 
 const mebibyte = 1024 * 1024
 const defaultSegmentBytes = 256 * mebibyte
-/** Exceeds normal follower lag. Uncollected garbage can add up to twice this much memory. */
+/**
+ * The default cache size, which exceeds normal follower lag. Garbage that is not yet collected can
+ * take up to twice this much memory.
+ */
 const defaultCacheBytes = 16 * mebibyte
 const defaultMaxQueuedBytes = 512 * mebibyte
 
@@ -231,7 +234,10 @@ class Store implements SegmentStore {
     await this.#segments.close()
   }
 
-  /** The log, unless it is corrupt or was restarted or recreated (same id, different number). */
+  /**
+   * The log with this number. Undefined if it is corrupt, or was fully truncated or recreated,
+   * which gives it a new number.
+   */
   #intactLog(id: string | undefined, number: number): StoredLog | undefined {
     const log = id === undefined || this.#corrupt.has(id) ? undefined : this.#logs.get(id)
     return log?.number === number ? log : undefined

@@ -53,7 +53,10 @@ export interface Segment {
   /** The number and size (including index rows) of the segment's live batches, over all logs. */
   liveCount: number
   liveBytes: number
-  /** The change that last released a batch. The segment is kept until that change is durable. */
+  /**
+   * The number of the change that last removed a live batch from the segment. The segment is kept
+   * until that change is durable.
+   */
   releasedBy: number
 }
 
@@ -74,7 +77,10 @@ export class Segments {
     this.#log = log
   }
 
-  /** A segment's environment, opened or created on first use. `close` or dropping it closes it. */
+  /**
+   * A segment's environment, opened or created on first use. It stays open until `close` is called
+   * or the segment is dropped.
+   */
   environment(id: number): Environment {
     const open = this.#open.get(id)
     if (open !== undefined) return open
@@ -158,8 +164,9 @@ export class Segments {
   }
 
   /**
-   * Removes segments without live batches, in the background: those below `beforeId` whose last
-   * batch was released by a durable change, that is, one numbered at most `durableChange`.
+   * Removes segments without live batches, in the background. A segment qualifies if its id is
+   * below `beforeId` and the change that removed its last batch is durable, that is, numbered at
+   * most `durableChange`.
    */
   dropReleased(beforeId: number, durableChange: number): void {
     if (this.#released.size === 0) return
@@ -171,7 +178,7 @@ export class Segments {
     }
   }
 
-  /** Whether `dropReleased` would remove any. */
+  /** Whether `dropReleased` would remove any segment. */
   hasReleased(beforeId: number, durableChange: number): boolean {
     for (const { id, releasedBy } of this.#released) {
       if (id < beforeId && releasedBy <= durableChange) return true

@@ -101,8 +101,8 @@ export interface SegmentStoreOptions extends StoreSizes {
    */
   readonly maxQueuedBytes?: number
   /**
-   * The `endSequence` at the last clean shutdown. Recovering less than this sets `lostTail`; there
-   * is no other way to detect that the last commits are missing.
+   * The `endSequence` at the last clean shutdown. If recovery ends before this position, it sets
+   * `lostTail`; there is no other way to detect that the last commits are missing.
    */
   readonly minEndSequence?: number
 }
@@ -139,8 +139,8 @@ export interface SegmentStore {
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
-   * While little is being appended, `reclaim` also empties any segment that is mostly dead, even
-   * the active one, and no files are kept for reuse.
+   * Tells the store whether little is being appended. If so, `reclaim` also empties any segment
+   * with mostly deleted batches, even the active one, and no files are kept for reuse.
    */
   setQuiet(isQuiet: boolean): void
   /**
@@ -167,15 +167,18 @@ export interface SegmentStore {
 export interface PartitionLog {
   readonly id: string
   readonly logStartOffset: number
-  /** Records deleted below this offset do not reappear after a power cut. */
+  /** The durable log start offset: records deleted below it do not reappear after a power cut. */
   readonly durableStartOffset: number
   /** Exclusive. Records below it are readable, but not necessarily durable. */
   readonly logEndOffset: number
-  /** Exclusive. The offset used for the high watermark, acknowledgements and fetch offsets. */
+  /**
+   * The end of the durable records, exclusive. The high watermark, acknowledgements and fetch
+   * offsets are based on it.
+   */
   readonly durableEndOffset: number
   /**
-   * The value of the last `checkpointHighWatermark`; after a restart, of the last durable one.
-   * Between the log start offset and the durable end offset.
+   * The value last passed to `checkpointHighWatermark`; after a restart, the last such value that
+   * was durable. Lies between the log start offset and the durable end offset.
    */
   readonly checkpointedHighWatermark: number
   /** The offset up to which the log is compacted, as set by `compactedTo`; 0 if it never was. */
@@ -190,10 +193,9 @@ export interface PartitionLog {
   /** Called after each commit that made `durableEndOffset` or `durableStartOffset` grow. */
   onDurable: ((durableEndOffset: number) => void) | undefined
   /**
-   * Appends one whole batch (format v2) that carries its base offset and leader epoch already and
-   * whose CRC was checked. `header.baseOffset` must be `logEndOffset`, or greater when the leader's
-   * log has a gap there. The order of calls is the order of the log. The bytes must not change
-   * afterwards.
+   * Appends one whole batch (format v2). Its base offset and leader epoch must already be set, and
+   * its CRC checked. `header.baseOffset` must be `logEndOffset`, or greater when the leader's log
+   * has a gap there. Batches are stored in call order. The bytes must not change afterwards.
    */
   append(batch: Uint8Array, header: StoredBatchHeader): void
   /**
@@ -262,6 +264,6 @@ export interface PartitionLog {
   lastBatch(): BatchInfo | undefined
   /** The first batch whose greatest timestamp is at or after this one. */
   firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined
-  /** The first of the batches with the greatest timestamp that begin before `endOffset`. */
+  /** Among the batches that begin before `endOffset`, the first with the greatest timestamp. */
   batchWithMaxTimestamp(endOffset: number): BatchInfo | undefined
 }

@@ -65,7 +65,7 @@ function fromSegments(
   return chunk
 }
 
-/** The end position, within their value, of the contiguous batches starting at `rows[first]`. */
+/** Where the run of adjacent batches from `rows[first]` on ends, as a position in their value. */
 function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
   const sequence = index.sequence(rows[first] as number)
   let end = index.offsetInValue(rows[first] as number)

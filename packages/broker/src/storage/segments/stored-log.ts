@@ -1,5 +1,5 @@
-// A PartitionLog on the segment store. Holds the current incarnation of the log and forwards
-// changes to the commit queue. Batches that are not cached are read from the segments and verified.
+// A PartitionLog on the segment store. Holds the log's current in-memory state and forwards changes
+// to the commit queue. Batches that are not cached are read from the segments and verified.
 
 import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
@@ -146,8 +146,8 @@ export class StoredLog implements PartitionLog {
     if (toOffset < state.startOffset) return this.restart(toOffset)
     const { index } = state
     const n = index.holding(toOffset)
-    // If truncation removes the batch that contains the log start offset, restart the log at that
-    // batch's base offset.
+    // If truncation removes the batch that contains the log start offset, truncate the log fully
+    // and start it at that batch's base offset.
     const isHeld = n < index.end && index.baseOffset(n) < state.startOffset
     if (isHeld) return this.restart(index.baseOffset(n))
     const before = index.previous(n)
@@ -187,7 +187,8 @@ export class StoredLog implements PartitionLog {
 
   async replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
     while (this.#replacing !== undefined) await this.#replacing
-    // Check only the store: if the log was deleted meanwhile, `find` returns undefined.
+    // Only check that the store is open: if the log was deleted meanwhile, `find` returns
+    // undefined.
     this.#context.refuse()
     const range = this.#state.find(replaced)
     if (range === undefined || range.from === range.to) return false
@@ -364,7 +365,10 @@ function checkBatch(batch: Uint8Array, header: StoredBatchHeader): void {
   assert(carries(batch, header), 'a batch must contain its offset and its checksum')
 }
 
-/** Takes the flags from the index: a marker may have arrived since the caller read the header. */
+/**
+ * Copies the transaction flags from the index, because a transaction marker may have arrived since
+ * the caller read the header.
+ */
 function withOutcome(header: StoredBatchHeader, index: BatchIndex): StoredBatchHeader {
   if (!isTransactionalBatch(header)) return header
   const { marker, isAborted } = index.info(index.holding(header.baseOffset))
@@ -393,7 +397,7 @@ function headersOf(
       const n = rows.holding(offset)
       return n < rows.end && rows.baseOffset(n) === offset
     })
-    assert(source !== undefined, 'a header to retain must exist', () => `${offset}`)
+    assert(source !== undefined, 'the batch header to retain must exist', () => `${offset}`)
     headers.appendCopy(source, source.holding(offset))
   }
   return headers

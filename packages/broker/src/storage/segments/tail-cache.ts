@@ -7,7 +7,8 @@ import type { Appended } from './queue-entries.ts'
 /**
  * Invariant: holds every batch that is not yet durable, regardless of size, and otherwise only
  * batches among the last `maxBytes` appended. Batches evicted early still count toward that limit;
- * otherwise the rest would live longer and reach V8's old generation, which is costly to collect.
+ * otherwise the remaining batches would stay cached longer and reach V8's old generation, which is
+ * costly to collect.
  */
 export class TailCache {
   readonly #maxBytes: number

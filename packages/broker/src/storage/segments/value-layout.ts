@@ -15,7 +15,7 @@ const unsharedValueBytes = 14 * 1024
 /** Maximum size of a block that holds one log's batches, and of one shared by several logs. */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
-/** The fields of a batch that the layout reads and sets. */
+/** The fields of a batch that are read and set when batches are packed into values. */
 export interface Placed extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
   readonly state: { readonly number: number }
 }
