@@ -19,7 +19,7 @@ export async function connect(admin: Admin, options: ConnectOptions): Promise<vo
   let lastFailure: KafkaError | undefined
   for (let timeoutMs = options.timeout * 1_000; timeoutMs > 0; ) {
     try {
-      // The client backs off between attempts.
+      // This loop needs no delay of its own: the client backs off between attempts.
       return await admin.connect({ timeoutMs, failFast: true })
     } catch (error) {
       if (!KafkaError.is(error) || !error.retriable) throw error
@@ -39,7 +39,10 @@ export function noResponse({ brokers, timeout }: ConnectOptions, last?: KafkaErr
   return `no response from the cluster at ${brokers} within ${timeout} s (--timeout)${detail}`
 }
 
-/** Undefined unless every address refused the connection or failed its DNS lookup. */
+/**
+ * Returns an error message if every address refused the connection or failed its DNS lookup, and
+ * undefined otherwise.
+ */
 function absenceOf(error: unknown, { brokers }: ConnectOptions): string | undefined {
   const reasons = new Set(reasonsOf(error))
   if (reasons.has(undefined)) return undefined

@@ -10,7 +10,10 @@ import { printStatus } from './output.ts'
  */
 const timeoutMs = 3_000
 
-/** An empty value in `configs` restores the default. */
+/**
+ * Prints a notice for those `configs` that the broker ignores. An empty value means that the config
+ * was reset to its default.
+ */
 export async function noticeIgnoredConfigs(
   admin: Admin,
   resource: { readonly type: ConfigResourceType; readonly name: string },

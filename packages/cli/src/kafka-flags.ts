@@ -1,4 +1,4 @@
-// The flags of Apache Kafka's tools and of kcat that mean the same as one of ours, by command.
+// Maps flags of Apache Kafka's tools and of kcat to the equivalent klamm flags, by command.
 
 import type { Alias } from './aliases.ts'
 import { namedPlace } from './arguments.ts'

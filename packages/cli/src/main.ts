@@ -25,10 +25,11 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // A notice that cannot be written must not keep the command from finishing its work.
 process.stderr.on('error', () => {})
 
-// Node's exit code for a program that exits with an unsettled top-level await.
+// Stays in effect only if the command never settles. Node uses the same exit code for an unsettled
+// top-level await.
 process.exitCode = 13
 void import('./run.ts').then(async ({ run }) => {
   process.exitCode = await run(process.argv.slice(2))
-  // The command abandoned a pending write, which would keep the process alive.
+  // Exit explicitly if the command abandoned a pending write, which would keep the process alive.
   if (isOutputManaged() && process.stdout.writableLength > 0) process.exit()
 })

@@ -91,7 +91,10 @@ export function explicitTimeoutMs(command: Command): number | undefined {
   return isGiven ? command.optsWithGlobals<GlobalOptions>().timeout * 1_000 : undefined
 }
 
-/** Connects to the cluster of the command line, then runs `use`. See connect.ts for `isWaiting`. */
+/**
+ * Connects to the cluster given on the command line, then runs `use`. With `isWaiting`, refused
+ * connections are retried, because the cluster may be starting.
+ */
 export async function withAdmin<T>(
   command: Command,
   use: (admin: Admin, options: GlobalOptions, kafka: Kafka) => Promise<T>,

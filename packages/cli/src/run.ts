@@ -32,7 +32,7 @@ export async function run(args: readonly string[]): Promise<number> {
     if (!KafkaError.is(error)) throw error
     for (const each of error.errors.length > 0 ? error.errors : [error])
       printStatus(`klamm: ${each.message}`)
-    // The message names client options, which the CLI reads from the --command-config file.
+    // If the message names a TLS or SASL option of the client, explain where CLI users set it.
     if (/`s(?:as|s)l`|does not use TLS|certificate/.test(error.message))
       printStatus(
         'klamm: set TLS and SASL options in the --command-config file: security.protocol, ssl.truststore.location, …',

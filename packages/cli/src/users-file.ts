@@ -17,7 +17,10 @@ export interface UsersFile {
 /** `#` as in shell scripts, `;` as in INI files, `//` as in source code. */
 const comment = /^(?:#|;|\/\/)/
 
-/** A column header left over from a spreadsheet. As the first user it would be the super user. */
+/**
+ * Matches a column header left over from a spreadsheet, which would otherwise become the first user
+ * and therefore the super user.
+ */
 const header = /^"?(?:name|user|user ?name|login)"?\s*:\s*"?(?:password|pass|passwd|pwd?)"?$/i
 
 /**
@@ -76,7 +79,10 @@ function parseUser(line: string, at: string): User {
   return { name, password }
 }
 
-/** `written` is everything after the colon. */
+/**
+ * Returns a warning if the password looks like a mistake. `written` is the untrimmed text after the
+ * colon.
+ */
 function passwordWarning(written: string): string | undefined {
   const password = written.trim()
   if (/\s#/.test(password)) {

@@ -1,5 +1,5 @@
-// The owner of clients, such as an embedded cluster, closes those that are still open when it
-// closes itself.
+// Lets an owner, such as an embedded cluster, track the clients that it creates. When the owner is
+// closed, it closes the clients that are still open.
 
 import type { ClientCore } from './core.ts'
 import { KafkaError } from './errors.ts'
@@ -14,7 +14,7 @@ export interface OwnedClient {
    * Closes the client gracefully. Idempotent, and safe to call from one of the client's handlers.
    */
   close(timeoutMs: number): Promise<void>
-  /** Closes its connections immediately. */
+  /** Closes the client's connections immediately. */
   destroy(): Promise<void>
 }
 

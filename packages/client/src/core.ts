@@ -1,5 +1,5 @@
-// The parts common to producers, consumers and admin clients. Each client has its own core, so
-// closing it closes only its own connections.
+// The parts common to producers, consumers and admin clients, such as connections and the metadata
+// cache. Each client has its own core, so closing one client does not affect the others.
 
 import { once, TaskScope } from '@klamm/base/env'
 import { environmentOf } from './default-env.ts'

@@ -40,8 +40,8 @@ function loggerOf(given: NonNullable<KafkaOptions['logger']>): Logger {
 }
 
 /**
- * Pino and bunyan expect the fields before the message. Winston and log4js also have a `level`
- * property, but expect the message first.
+ * Detects pino and bunyan, which expect the fields before the message. A `level` property is not
+ * enough to identify them: Winston and log4js have one too, but expect the message first.
  */
 function isPino(logger: Logger | ApplicationLogger): logger is ApplicationLogger {
   const { bindings, level } = logger as { bindings?: unknown; level?: unknown }

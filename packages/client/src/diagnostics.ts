@@ -74,7 +74,7 @@ export const diagnostics = {
   heartbeat: plain('heartbeat'),
   /** Heartbeats are late: { clientId, groupId, lateMs }. */
   heartbeatStalled: plain('heartbeat.stalled'),
-  /** A run loop failed: { clientId, groupId, error, restarts }. */
+  /** A consumer's `run` handler threw: { clientId, groupId, error, restarts }. */
   crash: plain('crash'),
 }
 

@@ -10,8 +10,8 @@ export const maxQueuedRequests = 10_000
 export const nextCandidateMs = 1_000
 
 /**
- * Fraction of the timeout given to one broker when any broker can serve the request, so that if
- * that broker hangs, there is time left to try two more.
+ * For a request that any broker can serve: the fraction of the timeout that each broker gets. If
+ * one broker hangs, there is time left to try two more.
  */
 export const shareForOneBroker = 1 / 3
 
@@ -42,7 +42,7 @@ export const unknownTopicMs = 2_000
 export const createdTopicMs = 10_000
 
 /**
- * Maximum number of partitions whose position a consumer remembers after they were removed from it.
- * Most of them are never assigned to it again.
+ * Maximum number of formerly assigned partitions for which a consumer remembers its last position.
+ * Most such partitions are never assigned to that consumer again.
  */
 export const maxLastPositions = 100_000

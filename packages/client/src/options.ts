@@ -116,8 +116,8 @@ export function parseAddress(text: string): Address {
   if (/^[a-z_]+:\/\//i.test(text)) {
     throw invalid(`brokers: ${shown} is a URL; write host:port (TLS is the option \`ssl\`)`)
   }
-  // An IPv6 address without brackets has no port. It is recognized by containing `::` or all of its
-  // groups.
+  // An IPv6 address without brackets has no port. Text counts as such an address if it contains
+  // `::` or has all the colon-separated groups.
   const isBareV6 = /^(?!\[)[^@]*::[^@]*$|^(?:[\da-f]+:){6}[^@]+$/i.test(text)
   const match = isBareV6 ? [text, text] : /^(?:\[([^\]]+)\]|([^:[\]@]*))(?::(\d+))?$/.exec(text)
   const host = match?.[1] ?? match?.[2]

@@ -133,7 +133,10 @@ async function abortById(admin: Admin, id: string): Promise<void> {
 /** Producers choose their timestamps, which may lie beyond the range of dates. */
 const maxTimeMs = 8.64e15
 
-/** Such as `2026-01-31 17:05:09 UTC`, which is how the Swedish locale writes times. */
+/**
+ * Formats a time as `2026-01-31 17:05:09 UTC`. The Swedish locale is used because it produces this
+ * format.
+ */
 function timeText(ms: number): string | undefined {
   if (ms < 0 || ms > maxTimeMs) return undefined
   const style = { dateStyle: 'short', timeStyle: 'long', timeZone: 'UTC' } as const

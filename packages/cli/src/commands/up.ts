@@ -134,18 +134,22 @@ async function up(options: UpOptions): Promise<void> {
   }
 }
 
-/** Faults are for development clusters: those that other hosts cannot reach. */
+/**
+ * Starts the web console. Fault injection is enabled only for development clusters, which other
+ * hosts cannot reach.
+ */
 async function serveConsole(
   cluster: Cluster,
   options: UpOptions,
 ): Promise<ConsoleServer | undefined> {
   const { isRestricted, isLoopbackOnly, login } = cluster.localAccess()
-  // The console must not bypass ACLs. `klamm console --command-config` serves such a cluster.
+  // The console must not bypass ACLs. If access is restricted and users cannot log in, the console
+  // has to be run separately, with `klamm console --command-config`.
   const isUnusable = isRestricted && login === undefined
   if (!options.console || (isUnusable && options.consolePort === undefined)) return undefined
   if (isUnusable) {
     const advice = 'use `klamm console --command-config FILE`'
-    throw new ConfigError(`--console-port: no listener accepts passwords for a login; ${advice}`)
+    throw new ConfigError(`--console-port: login requires a SCRAM or PLAIN listener; ${advice}`)
   }
   const port = options.consolePort
   return await startConsole({ cluster, port, faults: isLoopbackOnly, logger: outputLogger() })

@@ -35,7 +35,7 @@ export class Consuming {
   readonly #stopping = new AbortController()
   /** By partition: the offset after the last written record, until it is committed. */
   readonly #uncommitted = new Map<number, number>()
-  /** On the monotonic clock; Infinity while a batch is being written. */
+  /** When the consumer became idle (monotonic ms); Infinity while a batch is being written. */
   #idleSinceMs = nodeClock.monotonicMs()
   #written = 0
   #failure: unknown
@@ -131,7 +131,8 @@ export class Consuming {
   #throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure
     const { error } = this.#output
-    // A reader that exits early, such as `head`, is not an error. On a socket this is a reset.
+    // A reader that exits early, such as `head`, is not an error. It causes EPIPE on a pipe, and
+    // ECONNRESET on a socket.
     if (error !== undefined && !['EPIPE', 'ECONNRESET'].includes(systemCode(error) ?? '')) {
       throw new ConfigError(`cannot write to standard output: ${error.message}`)
     }
@@ -143,7 +144,10 @@ export class Consuming {
   }
 }
 
-/** Takes as many lines from `start` as fit in one chunk, at least one; `end` is exclusive. */
+/**
+ * Formats as many messages from index `start` as fit in one output chunk, and at least one. The
+ * returned `end` index is exclusive.
+ */
 function chunkOf(
   messages: readonly Message[],
   start: number,

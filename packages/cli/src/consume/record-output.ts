@@ -21,7 +21,7 @@ export class RecordOutput {
   /** A write that is blocked until the reader drains the pipe. */
   #blocked: Promise<void> | undefined
 
-  /** Handles errors on standard output in place of main.ts. */
+  /** Takes over error handling for standard output from the listener in main.ts. */
   constructor() {
     process.stdout.off('error', ignore).on('error', ignore)
   }

@@ -9,7 +9,7 @@ import { printStatus } from '../output.ts'
 /** A negative offset counts back from the end. */
 export type Start = Place | { readonly offset: number }
 
-/** The value of --offset, as Kafka's console consumer and kcat write it. */
+/** Parses --offset, in the formats that Kafka's console consumer and kcat accept. */
 export function offsetStart(text: string, nowMs: number): Start {
   if (/^-0+$/.test(text)) return 'latest'
   if (/^-?\d{1,15}$/.test(text)) return { offset: Number(text) }
@@ -45,7 +45,10 @@ export async function seeksOf(
   })
 }
 
-/** Committed offsets take precedence over --from start and --from end. */
+/**
+ * Prints a notice if the group has committed offsets, because they take precedence over --from
+ * start and --from end.
+ */
 export async function noticeCommittedOffsets(
   admin: Admin,
   groupId: string,

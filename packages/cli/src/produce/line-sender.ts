@@ -10,7 +10,7 @@ import { counted } from '../output.ts'
 export interface SenderOptions {
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
-  /** An acknowledged record raises `safeBytes` to its own size, but not beyond this. */
+  /** When a record is acknowledged, `safeBytes` rises to that record's size, up to this limit. */
   readonly maxSafeBytes: number
   /** Records up to this size are probably within the topic's size limit; see `maxExactSends`. */
   readonly presumedBytes: number
@@ -27,9 +27,10 @@ const maxPendingRecords = 10_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
- * If every line is longer than the ones before, each is sent alone and costs a round trip. So after
- * this many records were sent alone, twice the acknowledged size counts as safe, up to
- * `presumedBytes`. Lines with sizes in random order rarely reach this count.
+ * A record that is larger than any acknowledged so far is sent alone, which costs a round trip. If
+ * the lines keep growing, that happens for every line. So after this many records were sent alone,
+ * records of up to twice the largest acknowledged size (at most `presumedBytes`) are pipelined too.
+ * Lines with sizes in random order rarely reach this count.
  */
 const maxExactSends = 32
 

@@ -81,7 +81,7 @@ export class Producing {
       problem = await this.#read()
       await this.#sender?.drained()
     } finally {
-      // Settles every record that is still pending. After a timeout more waiting is pointless.
+      // Closing settles every pending record. After a delivery timeout, more waiting is pointless.
       const isTimedOut = this.#sender?.failure?.error.code === 'ERR_DELIVERY_TIMEOUT'
       await this.#producer?.close({
         timeoutMs: isTimedOut ? 0 : this.#settings.deliveryTimeoutMs,
@@ -90,7 +90,10 @@ export class Producing {
     this.#report(problem)
   }
 
-  /** Resolves with the problem in the current line, if one stopped the input. */
+  /**
+   * Reads and sends the input lines. If an invalid line stops the input, resolves with a
+   * description of what is wrong with that line.
+   */
   async #read(): Promise<string | undefined> {
     const { isBinary, isSeparatorOptional, separator } = this.#settings
     const { signal } = this.#failed

@@ -14,7 +14,7 @@ const maxRequestLineBytes = 99 * 1024 * 1024
 export interface SizeLimits {
   /** A longer line is rejected without being read to its end. */
   readonly maxLineBytes: number
-  /** The source of that limit, for the error message. */
+  /** Names the limit from which `maxLineBytes` is derived, for the error message. */
   readonly reason: string
   readonly batchBytes: number
   /** See `SenderOptions`. */

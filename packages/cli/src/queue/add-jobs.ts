@@ -118,7 +118,10 @@ class JobAdder {
     printStatus(`added ${counted(this.#added, 'job')} to ${name}`)
   }
 
-  /** Skips blank lines. Returns the problem of the line at which it stopped, if any. */
+  /**
+   * Adds the lines to `payloads`, skipping blank ones. Stops at the first invalid line and returns
+   * a description of what is wrong with it.
+   */
   #collect(lines: Iterable<Buffer>, payloads: Buffer[], tooLong: string): string | undefined {
     try {
       for (const line of lines) {

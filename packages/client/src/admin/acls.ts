@@ -116,7 +116,7 @@ export function createAcls<O extends ManyOptions>(
     }))
     const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     const { results } = await core.brokers.request('any', CreateAcls, { creations }, sent)
-    // Results carry no key; they are in request order.
+    // The results do not identify their ACLs, so match them by their position in the request.
     return new Map(
       pending.flatMap((acl, index): [Acl, Acl | KafkaError][] => {
         const answer = results[index]

@@ -39,7 +39,7 @@ export type Results<O, K, T> = O extends { readonly failures: 'return' }
 /** The abort signal and remaining time of a call. */
 export interface Deadline {
   readonly signal: AbortSignal | undefined
-  /** At least 1 ms. */
+  /** Returns the time left until the call times out, but at least 1 ms. */
   remainingMs(): number
 }
 

@@ -59,7 +59,7 @@ export function describeCluster(
   )
 }
 
-/** One attempt, without retries. */
+/** Describes the cluster in a single attempt, without retries. */
 export async function describeClusterOnce(
   core: ClientCore,
   { includeFenced = false, signal, timeoutMs }: DescribeClusterOptions,
@@ -172,7 +172,10 @@ export function electLeaders<O extends ManyOptions>(
   })
 }
 
-/** Kafka marks these errors retriable, but an offline broker may stay down for hours. */
+/**
+ * Does not retry when no suitable leader is available. Kafka marks those errors retriable, but an
+ * offline broker may stay down for hours.
+ */
 function shouldRetryElection(error: KafkaError, elapsedMs: number): boolean {
   const { code } = error
   if (code === 'PREFERRED_LEADER_NOT_AVAILABLE' || code === 'ELIGIBLE_LEADERS_NOT_AVAILABLE')

@@ -25,7 +25,7 @@ import { listOffsets, type OffsetSpec } from './topic-offsets.ts'
 /** Later versions identify topics by id, but a group's offsets may outlive a topic id. */
 const lastVersionByName = 9
 
-/** Member fields of a commit made from outside the group. */
+/** The member fields of an OffsetCommit request from a client that is not a group member. */
 const nonMember = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
 
 export interface GroupTopic {
@@ -148,7 +148,7 @@ export async function setOffsets<O extends ManyOptions>(
         ],
       },
       maxVersion: lastVersionByName,
-      // A group-level error is repeated in every partition.
+      // OffsetCommit has no group-level error field: such an error is repeated in every partition.
       errorOf: answer =>
         movedError(
           answer.topics.flatMap(each => each.partitions),

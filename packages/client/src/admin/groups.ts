@@ -90,7 +90,10 @@ export interface MemberDescription {
   readonly assignmentBytes: Uint8Array
   /** In a KIP-848 group: `classic` until the member has migrated; undefined if not reported. */
   readonly groupProtocol?: 'classic' | 'consumer' | undefined
-  /** In a KIP-848 group: the group epoch whose assignment the member has reached. */
+  /**
+   * In a KIP-848 group: the member epoch, which is the group epoch of the member's current
+   * assignment.
+   */
   readonly memberEpoch?: number | undefined
   /** In a KIP-848 group: the RE2 pattern that the coordinator matches for the member. */
   readonly topicPattern?: string | undefined
@@ -108,7 +111,7 @@ export interface GroupDescription {
    */
   readonly state: string
   readonly protocolType: string
-  /** The assignor chosen; empty while there is none. */
+  /** The name of the group's assignor; empty if none has been chosen. */
   readonly protocol: string
   /** In a KIP-848 group: rises when members, subscriptions or topics change. */
   readonly groupEpoch?: number | undefined
@@ -184,7 +187,10 @@ function memberOf(
   }
 }
 
-/** Brokers do not validate these bytes, so they may be malformed; returns undefined if so. */
+/**
+ * Returns undefined if the bytes are malformed, which is possible because brokers do not validate
+ * them.
+ */
 function decoded<T>(decode: (bytes: Uint8Array) => T, bytes: Uint8Array): T | undefined {
   if (bytes.byteLength === 0) return undefined
   try {

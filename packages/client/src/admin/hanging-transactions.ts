@@ -118,7 +118,10 @@ async function openTransactions(
   )
 }
 
-/** Returns the transactions that no coordinator knows and that are still open after the lookup. */
+/**
+ * Returns those of the `open` transactions that are unknown to every coordinator and are still open
+ * after the coordinators were queried.
+ */
 async function hangingOf(
   core: ClientCore,
   open: readonly HangingTransaction[],

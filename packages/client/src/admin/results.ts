@@ -22,8 +22,8 @@ export function isOfItem(error: unknown): error is KafkaError {
 }
 
 /**
- * Sends each broker its share of the items, in parallel. A failed request fails only that share;
- * `onFailure` is called with it so that the caller can invalidate cached routing.
+ * Sends each broker one request with that broker's items, in parallel. A failed request fails only
+ * its own items, and calls `onFailure` so that the caller can invalidate cached routing.
  */
 export async function requestEach<K, T>(
   shares: ReadonlyMap<number, readonly K[]>,

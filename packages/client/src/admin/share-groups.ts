@@ -14,7 +14,7 @@ export interface ShareMemberDescription {
   readonly rackId: string | undefined
   /** Subscribed topics. */
   readonly topics: readonly string[]
-  /** Several members may have the same partition. */
+  /** The member's partitions. A partition may be assigned to several members at the same time. */
   readonly assignment: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
 }
 

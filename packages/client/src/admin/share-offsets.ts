@@ -33,7 +33,10 @@ export interface FetchShareOffsetsQuery {
 
 export interface ShareOffset {
   readonly partition: number
-  /** All records below it are finished; -1 until the group has fetched from the partition. */
+  /**
+   * The group has finished processing all records below this offset. It is -1 until the group has
+   * fetched from the partition.
+   */
   readonly startOffset: number
   readonly leaderEpoch: number
   /** The number of unfinished records; undefined if the broker does not report it. */
@@ -78,7 +81,10 @@ export async function fetchShareOffsets(
 
 export interface ShareOffsetToSet {
   readonly partition: number
-  /** The new start offset: every record from here on is delivered, even if it was finished. */
+  /**
+   * The new start offset. Every record from here on is delivered, even if the group has already
+   * processed it.
+   */
   readonly offset: number
 }
 

@@ -123,7 +123,10 @@ export interface FencedProducer {
   readonly producerEpoch: number
 }
 
-/** No transaction runs under the new epoch, so any timeout that brokers accept will do. */
+/**
+ * The transaction timeout sent when fencing a producer. No transaction runs under the new epoch, so
+ * any value that brokers accept will do.
+ */
 const fencingTimeoutMs = 1_000
 
 export function fenceProducers<O extends ManyOptions>(

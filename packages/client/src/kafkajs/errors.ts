@@ -270,7 +270,7 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
   }
 }
 
-// This client never throws the remaining classes; they exist for applications that use them.
+// This client never throws the error classes below. They exist for applications that refer to them.
 
 export interface KafkaJSStaleTopicMetadataAssignmentMetadata {
   readonly topic: string

@@ -20,7 +20,7 @@ interface RequestTimeoutPayload {
   broker: string
   clientId: string
   correlationId: number
-  /** Both in ms since the epoch. */
+  /** `createdAt` and `sentAt` are in ms since the epoch. */
   createdAt: number
   sentAt: number
   /** How long the request waited for a connection, in ms. */
@@ -150,7 +150,7 @@ export type ProducerEvents = typeof producerEvents
 export type AdminEvents = typeof adminEvents
 export type ConsumerEvents = typeof consumerEvents
 
-// KafkaJS's names for single events.
+// The type names that KafkaJS exports for individual events.
 
 type Event<Name extends keyof ConsumerPayloads> = InstrumentationEvent<ConsumerPayloads[Name]>
 

@@ -28,7 +28,10 @@ interface Received {
   offset: string
 }
 
-/** Always the first variant; KafkaJS's types have the second for very old brokers. */
+/**
+ * Messages always have `headers`. The variant with `size` exists only because KafkaJS's types have
+ * it for very old brokers.
+ */
 export type KafkaMessage =
   | (Received & { headers: IHeaders; size?: never })
   | (Received & { headers?: never; size: number })

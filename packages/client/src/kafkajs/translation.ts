@@ -64,7 +64,10 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/** Like `translated`, for calls that KafkaJS retries: a retriable error means retries ran out. */
+/**
+ * Like `translated`, for calls that KafkaJS retries: a retriable error is wrapped in
+ * KafkaJSNumberOfRetriesExceeded, because the retries have run out.
+ */
 export async function translatedAfterRetries<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
     return await attempt()

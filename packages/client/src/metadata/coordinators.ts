@@ -89,8 +89,8 @@ export class Coordinators {
   async #request(type: CoordinatorType, keys: readonly string[]): Promise<Found> {
     const options = { ...this.#deps, avoided: this.#staleBrokers }
     this.#staleBrokers = undefined
-    // Only the response that is returned here is cached; a late response from a stalled broker is
-    // discarded.
+    // The cache is updated here rather than in each attempt, so that a late response from a stalled
+    // broker is discarded.
     const answers = await requestAnyBroker(options, (target, timeoutMs) =>
       this.#requestFrom(target, timeoutMs, type, keys),
     )

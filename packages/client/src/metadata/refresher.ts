@@ -30,7 +30,10 @@ export class Refresher implements Disposable {
   #dueMs = Number.POSITIVE_INFINITY
   #lastMs = Number.NEGATIVE_INFINITY
   #isRunning = false
-  /** Whether `now` or `soon`, respectively, was called while a refresh was running. */
+  /**
+   * `#isRequestedAgain` is set if `now` was called during a refresh, and `#isInvalidatedAgain` if
+   * `soon` was.
+   */
   #isRequestedAgain = false
   #isInvalidatedAgain = false
   #isDisposed = false
@@ -45,12 +48,15 @@ export class Refresher implements Disposable {
     else this.#dueIn(0)
   }
 
-  /** Schedules a refresh at the maximum age, unless one is due earlier. */
+  /**
+   * Schedules a refresh for when the metadata reaches its maximum age, unless a refresh is due
+   * earlier.
+   */
   whenOld(): void {
     this.#dueIn(this.#options.maxAgeMs)
   }
 
-  /** Refreshes immediately after a quiet period, and otherwise with backoff. */
+  /** Refreshes immediately if there was no recent refresh, and otherwise after a backoff. */
   soon(): void {
     if (this.#isRunning) {
       this.#isInvalidatedAgain = true
@@ -77,7 +83,7 @@ export class Refresher implements Disposable {
     this.rest()
   }
 
-  /** Sets the timer unless one is due earlier. */
+  /** Schedules a refresh in `delayMs`, unless a refresh is already due earlier. */
   #dueIn(delayMs: number): void {
     if (this.#isDisposed) return
     const { clock, scope } = this.#options

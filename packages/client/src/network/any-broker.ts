@@ -5,7 +5,10 @@ import type { ClientEnv } from '../env.ts'
 import { shareForOneBroker, silentMs } from '../limits.ts'
 import type { Brokers, Target } from './brokers.ts'
 
-/** After this delay the first connection is marked silent, so the hedged request avoids it. */
+/**
+ * Delay before a slow request is also sent to a second broker. By then the first connection is
+ * marked as not responding, so the second request avoids it.
+ */
 const hedgeDelayMs = silentMs + 200
 
 export interface AnyOptions {
@@ -17,8 +20,9 @@ export interface AnyOptions {
 }
 
 /**
- * Settles as the first attempt does, unless that is slow and a second, hedged attempt succeeds
- * first. `ask` receives the target broker and its timeout in ms.
+ * Sends a request to any broker, and to a second broker if the first is slow. Settles with the
+ * first attempt's outcome, unless the second attempt succeeds earlier. `ask` sends one attempt; it
+ * receives the target broker and the timeout in ms.
  */
 export function requestAnyBroker<T>(
   { env, brokers, requestTimeoutMs, avoided }: AnyOptions,

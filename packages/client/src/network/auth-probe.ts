@@ -6,7 +6,10 @@ import { KafkaError } from '../errors.ts'
 import type { SendRequest } from './sasl-authenticator.ts'
 import type { Versions } from './versions.ts'
 
-/** No broker offers this mechanism (RFC 4505), so the response lists the enabled ones. */
+/**
+ * No broker offers this mechanism (RFC 4505), so a handshake that requests it is rejected with a
+ * list of the enabled mechanisms.
+ */
 const mechanism = 'ANONYMOUS'
 
 export class AuthProbe {

@@ -28,13 +28,16 @@ export interface RequestOptions {
    * `requestTimeoutMs`. Long polls must add their maximum wait time.
    */
   readonly timeoutMs?: number | undefined
-  /** Default: `main`. */
+  /** Which of the connections to the broker to use. Default: `main`. */
   readonly lane?: Lane | undefined
   /** The highest API version to use, for example when topic ids are unknown. */
   readonly maxVersion?: number | undefined
 }
 
-/** A broker's id, or any broker that can be reached, the bootstrap addresses included. */
+/**
+ * The destination of a request: a broker id, or `any` for any reachable broker or bootstrap
+ * address.
+ */
 export type Target = number | 'any'
 
 /** A request body, or a function that builds it for the negotiated version. */
@@ -60,7 +63,10 @@ export interface BrokersOptions {
   readonly retry: BackoffOptions
   /** Called when leader metadata may be stale: a broker rejected requests sent with acks=0. */
   readonly onStaleMetadata: () => void
-  /** Called when a broker stops responding. The callee should refresh metadata and call `learn`. */
+  /**
+   * Called when a broker stops responding. The callback should refresh metadata and pass the new
+   * broker list to `Brokers.learn`.
+   */
   readonly onSilent: () => void
   readonly observer?: RequestObserver | undefined
 }
@@ -71,14 +77,17 @@ export class Brokers implements AsyncDisposable {
   readonly #authProbe = new AuthProbe()
   /** Keyed by lane and address, so a bootstrap connection is reused once its broker is known. */
   readonly #channels = new Map<string, Channel>()
-  /** A cache of `#channels`, cleared whenever addresses change or channels close. */
+  /**
+   * Caches lookups in `#channels` by broker id. Cleared whenever addresses change or channels
+   * close.
+   */
   readonly #channelsById = new Map<number, Partial<Record<Lane, Channel>>>()
   readonly #endpoints = new Map<number, BrokerEndpoint>()
   /** Broker ids by address, for errors and events. */
   readonly #ids = new Map<string, number>()
   /** Addresses of brokers that have dropped out of the cluster metadata. */
   readonly #left = new Set<string>()
-  /** In-progress attempts to connect to any broker, by lane. */
+  /** Connection attempts in progress for requests that any broker can serve, by connection type. */
   readonly #searches = new Map<Lane, Promise<Channel>>()
   #closed: KafkaError | undefined
 
@@ -163,8 +172,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Picks a random known broker that is neither suspect nor in `avoided`, connected or not. Returns
-   * `any` if there is none.
+   * Picks a random known broker, connected or not, that is not in `avoided` and is not failing,
+   * slow or throttling. Returns `any` if there is none.
    */
   another(avoided: ReadonlySet<number>): Target {
     const ids: number[] = []
@@ -297,8 +306,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Whether other brokers should be preferred to this one. A problem on one lane makes the whole
-   * broker suspect.
+   * Whether other brokers should be preferred to this one. A problem on any one of the connections
+   * to the broker is enough.
    */
   #isSuspect({ address }: Pick<Channel, 'address'>): boolean {
     for (const channel of this.#channels.values()) {
@@ -335,8 +344,8 @@ export class Brokers implements AsyncDisposable {
   }
 
   /**
-   * Closes channels to brokers that are both silent and missing from the metadata, so that pending
-   * requests fail now and can be retried on the new leader.
+   * Closes the connections to brokers that are not responding and are also missing from the
+   * metadata, so that pending requests fail now and can be retried on the new leader.
    */
   #closeSilent(): void {
     for (const [key, channel] of this.#channels) {

@@ -26,7 +26,10 @@ export interface RequestTrace {
 export interface RequestObserver {
   /** The request was issued. It is queued for a connection unless it was already written. */
   begun(request: RequestTrace): void
-  /** The request was written. Called before `begun` if it did not have to wait. */
+  /**
+   * The request was written to the socket. For a request that was not queued, this is called before
+   * `begun`.
+   */
   written(request: RequestTrace): void
   /** The request completed with a response or failed with `error`. */
   ended(request: RequestTrace, error?: unknown): void

@@ -28,7 +28,8 @@ export interface ChannelOptions {
   /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
   /**
-   * Called when the connection closes after acks=0 requests, which is how a broker rejects them.
+   * Called when the connection closes after acks=0 requests were sent. A broker rejects such
+   * requests by closing the connection.
    */
   readonly onStaleMetadata: () => void
   readonly onSilent: () => void
@@ -296,8 +297,8 @@ export class Channel {
     const { log } = this.#options.env
     if (this.#closed.signal.aborted) return
     if (!connection.hasServed) this.#options.authProbe.closedEarly()
-    // The client closed the connection after a timeout or a malformed response: prefer other
-    // brokers for now.
+    // A KafkaError means that the client closed the connection after a timeout or a malformed
+    // response: prefer other brokers for now.
     if (KafkaError.is(error)) this.#backoff.failed()
     log.debug('connection lost', { ...this.#event, error })
     if (isInDoubt) this.#options.onStaleMetadata()

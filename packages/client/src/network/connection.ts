@@ -43,16 +43,19 @@ export interface ConnectionOptions {
   readonly onThrottled: (throttleTimeMs: number) => void
   /** Called periodically while the broker is not responding. */
   readonly onSilent: () => void
-  /** The connection is no longer `isCongested`. */
+  /** Called when the socket's write buffer has drained, so `isCongested` is false again. */
   readonly onDrain: () => void
   /**
-   * Called once when either side closes the connection. `isInDoubt`: acks=0 requests were written,
-   * which a broker rejects by closing the connection.
+   * Called once when either side closes the connection. `isInDoubt` is true if acks=0 requests were
+   * written: the broker may have closed the connection to reject them.
    */
   readonly onClosed: (error: Error | undefined, isInDoubt: boolean) => void
 }
 
-/** Supported by every broker since 2.4; the fields of later versions are not needed here. */
+/**
+ * The version of the ApiVersions request. Every broker since Kafka 2.4 supports it, and the fields
+ * of later versions are not needed here.
+ */
 const handshakeVersion = 3
 
 export class Connection {
@@ -68,7 +71,10 @@ export class Connection {
   #lastCorrelationId = 0
   /** When the oldest request in `#inFlight` reached the front of that queue (monotonic ms). */
   #oldestAtMs = 0
-  /** Not cancelled when the last response arrives; it then fires without effect. */
+  /**
+   * Detects a broker that stops responding. The timer is not cancelled when the last response
+   * arrives; it then fires without effect.
+   */
   #silenceTimer: Timer | undefined
   #isSilent = false
   #isSuspect = false
@@ -80,7 +86,10 @@ export class Connection {
   #failure: Error | undefined
   #isClosed = false
 
-  /** Takes ownership of the stream. Must be called in the event loop iteration that obtained it. */
+  /**
+   * Takes ownership of the stream. Must be called in the same event loop iteration in which the
+   * caller obtained the stream.
+   */
   constructor(stream: ByteStream, options: ConnectionOptions) {
     this.#options = options
     this.#stream = stream
@@ -105,7 +114,10 @@ export class Connection {
     return this.#isSilent
   }
 
-  /** Whether acks=0 requests have filled the write buffer, the only limit on their number. */
+  /**
+   * Whether acks=0 requests have filled the socket's write buffer. They get no responses, so
+   * nothing else limits how many are sent.
+   */
   get isCongested(): boolean {
     return this.#isCongested
   }

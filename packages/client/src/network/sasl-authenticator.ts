@@ -28,13 +28,16 @@ export type SendRequest = <S extends ApiSchema>(
 /** Sends a SASL token and resolves with the broker's reply. */
 type SendToken = (token: Uint8Array) => Promise<Uint8Array>
 
-/** The same length as Kafka's own clients use. */
+/** Length of the SCRAM nonce; the same as in Kafka's own clients. */
 const nonceBytes = 24
 
 export class SaslAuthenticator {
   readonly #options: SaslOptions
   readonly #secrets: ClientEnv['secrets']
-  /** Cached because salting is deliberately slow and every connection needs the same result. */
+  /**
+   * The salted SCRAM password. Cached because computing it is deliberately slow and every
+   * connection needs the same result.
+   */
   #salted: { readonly how: string; readonly password: Promise<Uint8Array> } | undefined
 
   constructor(options: SaslOptions, { secrets }: Pick<ClientEnv, 'secrets'>) {

@@ -82,7 +82,7 @@ export class BatchBytes implements RecordSink {
     return this.#finished
   }
 
-  /** The records at these indexes, ascending, in a batch of their own. */
+  /** Returns a new batch with the records at `indexes`, which must be ascending. */
   pick(indexes: readonly number[]): BatchBytes {
     const finished = present(this.#finished, 'a batch must have been sent before it is split')
     const share = indexes.length / this.#recordCount

@@ -1,12 +1,15 @@
 // Tracks flushes, each of which waits for the sends that started before it.
 
-/** Calls made between two flushes. */
+/** The `send` calls that started between two consecutive flushes. */
 export interface Generation {
   open: number
   readonly waiters: (() => void)[]
 }
 
-/** Invariant: every generation except the last has a flush waiting for it. */
+/**
+ * Groups `send` calls into generations, separated by flushes. Invariant: every generation except
+ * the last has a flush waiting for it.
+ */
 export class Flushes {
   #generations: Generation[] = [{ open: 0, waiters: [] }]
 

@@ -30,11 +30,13 @@ export class Intake implements Disposable {
   readonly #onReady: () => void
   readonly #placement: Placement
   readonly #topics = new Map<string, TopicState>()
-  /** Partitioned calls that wait for buffer space, oldest first. */
+  /**
+   * Send calls whose records have been assigned partitions and wait for buffer space, oldest first.
+   */
   readonly #queue: SendCall[] = []
   readonly #watch: Watch
   readonly #record: Scratch = { key: null, value: null, headers: undefined, timestamp: -1 }
-  /** Size of the calls that are not in the accumulator yet. */
+  /** Total size in bytes of the send calls whose records are not in the accumulator yet. */
   #waitingBytes = 0
   /** No waiting call expires before this time. */
   #overdueAtMs = Number.POSITIVE_INFINITY
@@ -207,7 +209,8 @@ export class Intake implements Disposable {
   }
 
   /**
-   * Fetches metadata until no call waits: a newer call may need a partition that is not known yet.
+   * Fetches the topic's metadata repeatedly until no send call is waiting for it. One fetch may not
+   * be enough: a newer call may need a partition that is not known yet.
    */
   async #fetchMetadata(topic: TopicState, signal: AbortSignal): Promise<void> {
     while (topic.waiting.length > 0) {
@@ -266,7 +269,10 @@ export class Intake implements Disposable {
 
 const bufferFull: Failure = { code: 'ERR_BUFFER_FULL', message: 'the producer buffer was full' }
 
-/** Fails the expired calls; `before` is what they were waiting for. */
+/**
+ * Fails the send calls whose deadline has passed. `before` describes what they were waiting for,
+ * for the error message.
+ */
 function expire(calls: readonly SendCall[], nowMs: number, before: Failure | undefined): void {
   for (const call of calls) {
     if (call.deadlineMs > nowMs) continue

@@ -1,4 +1,4 @@
-// Builds the Produce request for a shipment, and matches the response to its batches.
+// Builds the Produce request for a group of batches, and matches the response to those batches.
 
 import { zeroUuid } from '@klamm/base'
 import { errorNameOf, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
@@ -13,7 +13,10 @@ type TopicData = ProduceRequest['topicData'][number]
 
 export interface Outgoing {
   readonly body: ProduceRequest
-  /** At most 12 if any topic id is unknown, because version 13 identifies topics only by id. */
+  /**
+   * The highest Produce version to use: 12 if any topic id is unknown, because version 13
+   * identifies topics only by id.
+   */
   readonly maxVersion: number | undefined
   /** Finds the batch that a partition response refers to, by topic name or id. */
   find(name: string, topicId: string, partition: number): Item | undefined

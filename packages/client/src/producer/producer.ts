@@ -1,5 +1,5 @@
-// The public producer. It turns messages into `SendCall`s and submits them to the intake; the
-// sender delivers them.
+// The public producer. It turns messages into `SendCall`s and submits them to `Intake`, which adds
+// their records to batches. `Sender` delivers the batches.
 
 import { Deadline, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'

@@ -11,7 +11,10 @@ import type { HeaderValue, ProducerHeaders, RawData } from './messages.ts'
 const maxOverheadBytes = 5 + 1 + 8 + 5 + 5 + 5 + 5
 const maxHeaderOverheadBytes = 5 + 5
 
-/** Bytes or null for a key or value. Throws ERR_SERIALIZATION or ERR_INVALID_ARGUMENT. */
+/**
+ * Converts a key or value to bytes, or to null if it is absent. Throws ERR_SERIALIZATION or
+ * ERR_INVALID_ARGUMENT.
+ */
 export function fieldBytes<T>(
   value: T | null | undefined,
   serializer: Serializer<T> | undefined,
@@ -29,7 +32,7 @@ export function fieldBytes<T>(
   )
 }
 
-/** Undefined when there are none. Throws ERR_INVALID_ARGUMENT. */
+/** Converts headers to a list; undefined if there are none. Throws ERR_INVALID_ARGUMENT. */
 export function headerList(
   headers: ProducerHeaders | undefined,
   topic: string,

@@ -28,8 +28,8 @@ interface FailedAt {
 }
 
 /**
- * Invariant: records before `next` were passed to the accumulator; `#open` records are unsettled;
- * once the call is over, its result does not change.
+ * Invariant: the records before index `next` were passed to the accumulator; `#open` counts the
+ * unsettled records; once the call has settled, its result does not change.
  */
 export class SendCall implements CallFrame {
   readonly topic: string
@@ -44,14 +44,14 @@ export class SendCall implements CallFrame {
   headers: (readonly RecordHeader[])[] | undefined
   timestamps: number[] | undefined
   /**
-   * The requested partitions (-1 to use the partitioner), replaced by the final ones in
-   * `Placement`.
+   * The partition of each record. Initially the requested partition, or -1 to use the partitioner;
+   * `Placement` then writes the final partitions.
    */
   readonly partitions: number[] = []
   /** An upper bound on the size of all records. */
   bytes = 0
   next = 0
-  /** The flush generation in which the call started; see Flushes. */
+  /** The group of calls, delimited by flushes, in which this call started; see `Flushes`. */
   generation: Generation | undefined
   /** Removes the listener from the caller's abort signal. */
   stopListening: (() => void) | undefined

@@ -245,7 +245,7 @@ export class Sender implements Disposable {
       this.#publish(settlement)
     }
     if (this.#transactions === undefined) return
-    // The transaction will abort, and batches behind the failed one could not be sent anyway.
+    // A failed batch aborts the transaction and blocks later batches, so fail all pending sends.
     for (const { queue, outcome } of settlements) {
       if (outcome.kind === 'stored') continue
       const { code, message = code } = outcome.kind === 'failed' ? outcome.failure : outcome

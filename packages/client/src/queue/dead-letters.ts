@@ -30,7 +30,7 @@ const includesHeader = 'klamm.includes'
 interface DeadLetterState {
   /** The id of the dead letter topic. Stored ranges do not apply if the topic was re-created. */
   readonly topicId: string
-  /** The offset in the control topic up to which the records of handled ranges were read. */
+  /** The control topic was read up to this offset to build `handled`. */
   readonly readUntil: number
   readonly handled: readonly OffsetRange[]
   readonly pending: readonly OffsetRange[]
@@ -43,7 +43,7 @@ export class DeadLetters<Data = unknown> {
   readonly #payloads: Payloads<Data>
   readonly #stamp: () => number
 
-  /** `stamp` returns the `klamm.added` of a job that is added now. */
+  /** `stamp` returns the time to put in the `klamm.added` header of a job that is added now. */
   constructor(
     context: QueueContext,
     producer: Producer,
@@ -172,8 +172,8 @@ async function readState(context: QueueContext): Promise<DeadLetterState> {
     offsetRange(core, at),
   ])
   const { topicId } = await core.metadata.topic(topics.dead)
-  // Retention has removed the offsets below the log start offset. Counting them as handled merges
-  // all ranges down there into one.
+  // Retention has removed the dead letters below the log start offset. Counting them as handled
+  // collapses all ranges below that offset into one.
   let handled: OffsetRange[] = [{ start: 0, end: all.start }]
   /**
    * Merges the ranges of the records between two offsets into `handled`. Resolves with the

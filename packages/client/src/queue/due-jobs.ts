@@ -36,7 +36,10 @@ async function describeDueJobs(context: QueueContext): Promise<DueJobs[]> {
   return await Promise.all(partitions.map(at => describeOnLeader(context, at)))
 }
 
-/** Works for any share group of a Klamm cluster. */
+/**
+ * Asks a partition's leader for the state of the share partition. Works for any share group of a
+ * Klamm cluster, not only for queues.
+ */
 export function describeOnLeader(
   { core, name }: Pick<QueueContext, 'core' | 'name'>,
   at: TopicPartition,

@@ -17,9 +17,9 @@ export class JobCanceller {
   #firstNeeded = 0
   /** The offset after the last cancellation that this object knows of. */
   #end: number | undefined
-  /** The cancellations that are being written. */
+  /** The number of cancellations that are being written. */
   #unwritten = 0
-  /** Concurrent cancellations share one lookup. */
+  /** The offset lookup in progress, shared by concurrent cancellations. */
   #lookup: Promise<void> | undefined
 
   constructor(context: QueueContext, producer: Producer) {
@@ -43,8 +43,9 @@ export class JobCanceller {
   }
 
   /**
-   * Rejects if there are more cancellations of waiting jobs than a worker remembers: it would have
-   * to read them all again for each of those jobs.
+   * Writes a cancellation to the control topic. Rejects if there are more cancellations of waiting
+   * jobs than a worker keeps in memory, because the worker would then have to reread all
+   * cancellations for each of those jobs.
    */
   async #request(event: NewEvent): Promise<void> {
     const { name, topics } = this.#context
@@ -79,7 +80,8 @@ export class JobCanceller {
     const end = await offsetAt(core, at, 'latest')
     this.#end = Math.max(this.#end ?? 0, end)
     if (!this.#isFull) return
-    // Counting is expensive, and needs more permissions than cancelling does.
+    // Count the jobs only when the limit seems reached: counting is expensive, and needs more
+    // permissions than cancelling does.
     const { oldestWaitingAt } = await countDueJobs(this.#context)
     const first = oldestWaitingAt === undefined ? -1 : await offsetAt(core, at, oldestWaitingAt)
     this.#firstNeeded = first === -1 ? this.#end : first

@@ -18,7 +18,10 @@ import type { AddOptions, JobOptions } from './types.ts'
 export interface OutgoingJob {
   readonly id: string
   readonly name: string
-  /** The value of the header `klamm.added`, or the time in a generated id. */
+  /**
+   * When the job was added: the value of its `klamm.added` header, or the time encoded in its
+   * generated id.
+   */
   readonly addedAt: number
   readonly topic: string
   readonly message: ProducerMessage

@@ -12,14 +12,20 @@ export const maxPayloadBytes = 1_000_000
 /** The longest job id, job name, order key or scheduler id, in characters. */
 export const maxLabelLength = 256
 
-/** `max.message.bytes` of the topics to which brokers copy jobs, adding headers. */
+/**
+ * `max.message.bytes` of the topics to which brokers copy jobs. It leaves room for the headers that
+ * brokers add to the copy.
+ */
 export const maxCopyBytes = 2 * 1024 * 1024
 
 /** Progress and results are kept for this long, or until they fill `eventRetentionBytes`. */
 export const eventRetentionMs = hourMs
 export const eventRetentionBytes = 64 * 1024 * 1024
 
-/** A cancellation must be kept until a worker reaches the job. */
+/**
+ * Retention of the control topic. It must keep a cancellation until a worker reaches the cancelled
+ * job.
+ */
 export const controlRetentionMs = 30 * dayMs
 
 export const defaultDeadLetterRetentionMs = 14 * dayMs
@@ -27,8 +33,9 @@ export const defaultDeadLetterRetentionMs = 14 * dayMs
 export const defaultDedupMs = dayMs
 
 /**
- * How long brokers drop a second redrive of the same dead letter. This only has to cover redrives
- * that ran concurrently or were interrupted; completed redrives are recorded in the control topic.
+ * For how long after a dead letter is redriven the brokers drop another redrive of it as a
+ * duplicate. This only has to cover redrives that ran concurrently or were interrupted; completed
+ * redrives are recorded in the control topic.
  */
 export const redriveDedupMs = 7 * dayMs
 
@@ -37,7 +44,10 @@ export const redriveDedupMs = 7 * dayMs
  */
 export const clockSkewMs = 10_000
 
-/** How long a worker collects the ids of jobs without a result before it writes one event. */
+/**
+ * How long a worker collects the ids of jobs that completed without a result, before it reports
+ * them all in one event.
+ */
 export const completionLingerMs = 25
 
 /** An event reader remembers at least this many jobs or bytes, and at most twice as many. */

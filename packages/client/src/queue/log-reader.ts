@@ -21,10 +21,16 @@ import type { OffsetRange } from './offset-ranges.ts'
 
 const fetchBytes = 1024 * 1024
 
-/** A page ends at this many decompressed bytes: one fetch can expand to many gigabytes. */
+/**
+ * Maximum decompressed bytes returned from one fetch, which could otherwise expand to many
+ * gigabytes.
+ */
 const maxPageBytes = 16 * 1024 * 1024
 
-/** A page ends at this many records and headers. A record with more headers is unreadable. */
+/**
+ * Maximum number of records plus headers returned from one fetch. A single record with more headers
+ * than this is skipped as unreadable.
+ */
 const maxPageObjects = 200_000
 
 /** The last version of Fetch that addresses topics by name. */
@@ -82,8 +88,8 @@ export interface Page {
 }
 
 /**
- * Fetches committed records from `offset` on. If retention has passed that offset, the page is
- * empty and continues at the log start offset. Unreadable batches are skipped.
+ * Fetches one page of committed records from `offset` on. If retention has deleted that offset, the
+ * page is empty and its `nextOffset` is the log start offset. Unreadable batches are skipped.
  */
 export async function readPage(
   core: ClientCore,
@@ -109,7 +115,7 @@ export async function readPage(
   }
 }
 
-/** Yields the records of sorted ranges, one fetch at a time. */
+/** Yields the records in the given sorted offset ranges, one fetch at a time. */
 export async function* readRanges(
   core: ClientCore,
   at: TopicPartition,
@@ -155,7 +161,8 @@ export function pageOf({ batches }: ReturnType<typeof fetchedRecords>, from: num
       }
     } catch (error) {
       if (!(error instanceof RecordsError)) throw error
-      // It may have failed only at the limit of decompression.
+      // End the page here: the batch may have been decompressed up to the size limit before it
+      // failed.
       pageBytes = maxPageBytes
     }
     if (pageBytes >= maxPageBytes) return { records, nextOffset }

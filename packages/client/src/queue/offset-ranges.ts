@@ -6,7 +6,7 @@ export interface OffsetRange {
   readonly end: number
 }
 
-/** The union of any ranges. */
+/** Returns the union of the ranges, which may be unsorted and may overlap. */
 export function merged(ranges: readonly OffsetRange[]): OffsetRange[] {
   const result: OffsetRange[] = []
   for (const range of [...ranges].sort((a, b) => a.start - b.start)) {

@@ -89,8 +89,8 @@ export function checkLabel(name: string, value: unknown): void {
 }
 
 /**
- * Allows a longer id than a label, because the id of a job from a scheduler or from another Kafka
- * client may be longer.
+ * Validates a job id. Its length limit is higher than that of names and keys, because a scheduler
+ * or another Kafka client may create longer ids.
  */
 export function checkJobId(id: unknown): void {
   if (typeof id === 'string' && id !== '' && Buffer.byteLength(id) <= maxJobIdBytes) return
@@ -153,7 +153,10 @@ function checkSettings(options: SettingOptions): void {
   if (jitter !== undefined) checkNumber('backoff.jitter', jitter, 1)
 }
 
-/** Checks the values; the caller checks the names, which depend on the method. */
+/**
+ * Validates the values of job options. The caller validates the option names, because the allowed
+ * names depend on the method.
+ */
 export function checkJobOptions(options: JobOptions): void {
   const { delay, runAt, priority, key, jobId, dedupFor } = options
   if (delay !== undefined) checkNumber('delay', delay, 100 * yearMs, ' of ms')

@@ -55,7 +55,9 @@ export class QueueInspector {
     this.#states = states
   }
 
-  /** The names of those of these topics that exist. */
+  /**
+   * Returns the names of the queue's topics with these roles, omitting topics that do not exist.
+   */
   topics(...roles: readonly TopicRole[]): string[] {
     return roles.filter(role => exists(this.#states[role])).map(role => this.#context.topics[role])
   }
@@ -68,7 +70,10 @@ export class QueueInspector {
     return readSettings(this.#context)
   }
 
-  /** Without their data. Blocked jobs come first, then those that are due soonest. */
+  /**
+   * Lists delayed jobs without their data. Jobs that are due but cannot be written to their target
+   * topic come first, then those that are due soonest.
+   */
   async delayed(limit: number): Promise<DelayedJob<undefined>[]> {
     const { isKlamm, name } = this.#context
     return isKlamm

@@ -60,7 +60,8 @@ const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 
 /**
- * How long `close` waits for the last jobs and events to be stored, once its own timeout is over.
+ * The minimum time that `close` waits for the last jobs and events to be stored, even if its own
+ * timeout has expired.
  */
 const minFlushMs = 2_000
 
@@ -104,7 +105,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
 
-  /** Use `kafka.queue`. Takes ownership of the context's core. */
+  /** Do not call this directly; use `kafka.queue`. Takes ownership of `context.core`. */
   constructor(
     context: QueueContext,
     owner: ClientOwner | undefined,

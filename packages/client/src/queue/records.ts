@@ -34,7 +34,7 @@ export class JobIds {
   }
 }
 
-/** When a generated id was generated; undefined for other ids. */
+/** Returns the time encoded in an automatically generated job id; undefined for other ids. */
 export function timeOfId(id: string): number | undefined {
   const time = /^([0-9a-z]{1,9})\.[0-9a-z]{10}_[0-9a-z]+$/.exec(id)?.[1]
   return time === undefined ? undefined : Number.parseInt(time, 36)
@@ -143,7 +143,7 @@ export class Payloads<T> {
 }
 
 interface Listed {
-  /** Used if there is no id header. */
+  /** The job id to use if the record has no id header. */
   readonly id: string
   readonly priority: JobPriority
   readonly key: Uint8Array | null | undefined

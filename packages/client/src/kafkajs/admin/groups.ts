@@ -38,7 +38,7 @@ export interface GroupDescription {
   errorCode: number
   groupId: string
   members: MemberDescription[]
-  /** The assigner chosen. */
+  /** The name of the assigner that the group agreed on. */
   protocol: string
   protocolType: string
   state: ConsumerGroupState

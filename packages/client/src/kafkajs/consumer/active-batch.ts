@@ -123,7 +123,7 @@ export class ActiveBatch {
     consumer.commit().catch(() => {})
   }
 
-  /** Rechecks only if `pause` or `resume` was called since the last check. */
+  /** Whether the partition is paused. The result is cached until `pause` or `resume` is called. */
   #isPausedNow(): boolean {
     const { consumer, progress } = this.#deps
     if (this.#pauses === progress.pauses) return this.#isPaused

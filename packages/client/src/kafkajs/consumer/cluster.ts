@@ -18,7 +18,10 @@ export interface BrokerMetadata {
 export interface Cluster {
   isConnected(): boolean
   getNodeIds(): number[]
-  /** Returns the partitions of a subscribed or added topic; empty for any other. */
+  /**
+   * Returns the partitions of a topic that is subscribed to or was added with `addTargetTopic`;
+   * empty for any other topic.
+   */
   findTopicPartitionMetadata(topic: string): PartitionMetadata[]
   addTargetTopic(topic: string): Promise<void>
   addMultipleTargetTopics(topics: string[]): Promise<void>

@@ -27,7 +27,10 @@ export class Progress {
     this.#resolved.set(`${topic}-${partition}`, { topic, partition, offset })
   }
 
-  /** Discards a resolved offset beyond `firstOffset`: such an offset belongs to a deleted topic. */
+  /**
+   * Discards the partition's resolved offset if it is beyond the new batch's `firstOffset`, because
+   * it then belongs to a deleted topic of the same name.
+   */
   batchStarted(topic: string, partition: number, firstOffset: number): void {
     const key = `${topic}-${partition}`
     if ((this.#resolved.get(key)?.offset ?? 0) > firstOffset) this.#resolved.delete(key)

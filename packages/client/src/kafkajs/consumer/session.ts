@@ -31,7 +31,10 @@ interface SessionOptions {
   readonly onOver: () => void
 }
 
-/** Handlers may throw `retries` times within this window before the consumer crashes, in ms. */
+/**
+ * The time window for counting handler errors, in ms. The consumer crashes if its handlers throw
+ * more than `retries` times within it.
+ */
 const crashWindowMs = 600_000
 
 export class Session {
@@ -40,7 +43,10 @@ export class Session {
   readonly #options: SessionOptions
   #isStopped = false
   #hasReportedStop = false
-  /** Resolves when no handler is running. Excludes crash handling, which may itself call `stop`. */
+  /**
+   * Resolves when no handler is running. It does not wait for crash handling, which may itself call
+   * `stop`.
+   */
   #idle: Promise<void> = Promise.resolve()
 
   /** Takes ownership of the core. Throws the native KafkaError. */

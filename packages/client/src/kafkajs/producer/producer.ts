@@ -97,7 +97,10 @@ export class Producer implements Sender {
   /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
   readonly #link = new Link(() => this.#open(undefined))
-  /** A second native producer, because KafkaJS also sends outside transactions. */
+  /**
+   * Transactions use a second native producer, because a transactional KafkaJS producer can also
+   * send outside transactions.
+   */
   readonly #transactional = new Link(() => this.#open(this.#config.transactionalId))
 
   constructor(shared: Shared, config: ProducerConfig) {

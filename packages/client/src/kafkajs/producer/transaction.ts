@@ -15,7 +15,10 @@ export interface Transaction extends Sender {
   isActive(): boolean
 }
 
-/** Its methods do not use `this`, because KafkaJS programs may destructure them. */
+/**
+ * Wraps a native transaction. The methods of the result do not use `this`, because KafkaJS programs
+ * may destructure them.
+ */
 export function kafkaJsTransaction(
   ours: OurTransaction,
   send: (batch: ProducerBatch) => Promise<RecordMetadata[]>,
@@ -66,7 +69,7 @@ export function kafkaJsTransaction(
         }
       }),
     async abort() {
-      // Applications usually call this in the `catch` of a commit: do not mask the commit's error.
+      // Applications usually call `abort` after a failed commit; throwing would hide that error.
       if (state === 'commitFailed') return
       await whileActive(() => {
         state = 'ended'

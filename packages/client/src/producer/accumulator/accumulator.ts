@@ -127,7 +127,10 @@ export class Accumulator<S extends RecordSink, T> {
     return batch
   }
 
-  /** Accounts for a record appended to the batch's sink. `place` is its index in `owner`. */
+  /**
+   * Accounts for a record that was appended to the batch's buffer. `owner` is the send call that
+   * the record belongs to, and `place` is the record's index in that call.
+   */
   written(queue: PartitionQueue<S, T>, batch: Batch<S, T>, owner: T, place: number): void {
     batch.add(owner, place)
     this.#memory.count(batch)
@@ -135,8 +138,8 @@ export class Accumulator<S extends RecordSink, T> {
   }
 
   /**
-   * Expires overdue batches, then returns the shipments to send now. If there are none, `wakeAtMs`
-   * is when to call again.
+   * Expires overdue batches, then returns the batches to send now, grouped by Produce request. If
+   * there are none, `wakeAtMs` is when to call again.
    */
   drain(nowMs: number, leaders: LeaderView, isUrgent: boolean): Shipment<S, T>[] {
     this.#giveUpOverdue(nowMs, leaders)
@@ -146,7 +149,7 @@ export class Accumulator<S extends RecordSink, T> {
     const shipments: Shipment<S, T>[] = []
     const served: PartitionQueue<S, T>[] = []
     this.#wakeAtMs = Number.POSITIVE_INFINITY
-    // The batches that needed a producer id may have expired.
+    // Recomputed below, because the batches that needed a producer id may have expired.
     this.#wantsIdentity = false
     for (const queue of this.#active) {
       if (this.#ship(queue, rules, nowMs, leaders, shipments)) served.push(queue)
@@ -159,7 +162,7 @@ export class Accumulator<S extends RecordSink, T> {
     return shipments
   }
 
-  /** Frees a shipment's in-flight slot once its request has succeeded or failed. */
+  /** Frees a Produce request's in-flight slot once the request has succeeded or failed. */
   shipmentDone(shipment: Shipment<S, T>, mutedUntilMs = 0): void {
     this.#shipping.done(shipment, mutedUntilMs)
   }
@@ -245,7 +248,9 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Drops unsent batches whose owners have all stopped waiting. */
+  /**
+   * Drops each unsent batch for which all the send calls with records in it have stopped waiting.
+   */
   dropUnwanted(isGone: (owner: T) => boolean): void {
     for (const queue of [...this.#active]) {
       for (const batch of queue.unsent()) {
@@ -256,7 +261,7 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
-  /** Returns and clears the settlements since the last call. */
+  /** Returns and clears the batch outcomes that were collected since the last call. */
   takeSettlements(): readonly Settlement<S, T>[] {
     const settlements = this.#settlements
     if (settlements.length > 0) this.#settlements = []

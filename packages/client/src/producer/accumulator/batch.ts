@@ -1,5 +1,5 @@
 // A batch: records of one partition that are sequenced, sent, retried and acknowledged together.
-// This is its delivery state; the accumulator's driver builds the bytes.
+// This file tracks the batch's delivery state; batch-bytes.ts builds its bytes.
 
 import type { CompressionName } from '@klamm/protocol/batch-header'
 import type { Failure } from './reactions.ts'
@@ -27,7 +27,10 @@ export interface RecordSink {
 export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
-  /** Only the transaction coordinator changes this epoch, so batches are never renumbered. */
+  /**
+   * True if only the transaction coordinator may change the epoch. Batches are then never resent
+   * with new sequence numbers.
+   */
   readonly isTransactional?: boolean | undefined
 }
 
@@ -55,21 +58,30 @@ export interface BatchOptions {
   readonly deadlineMs: number
 }
 
-/** `S` is the record buffer; `T` is the owner that waits for a record's outcome. */
+/**
+ * `S` is the type of the record buffer. `T` is the type of a record's owner: the send call that
+ * waits for the record's outcome.
+ */
 export class Batch<S extends RecordSink, T> {
   readonly sink: S
   readonly settings: BatchSettings
   readonly isIdempotent: boolean
   readonly createdAtMs: number
   readonly deadlineMs: number
-  /** Each record's owner and its index there. Parallel arrays avoid an allocation per record. */
+  /**
+   * For each record, the send call that it belongs to (`owners`) and its index in that call
+   * (`places`). Parallel arrays avoid an allocation per record.
+   */
   readonly owners: T[] = []
   readonly places: number[] = []
   state: BatchState = 'open'
   identity: ProducerIdentity | undefined = undefined
   /** Sequence of the first record; -1 before it has one. */
   baseSequence = -1
-  /** Incremented with each new sequence, so that already encoded bytes get restamped. */
+  /**
+   * Incremented whenever the batch gets a new sequence number, so that the header of already
+   * encoded bytes is rewritten.
+   */
   numbering = 0
   attempts = 0
   /** Earliest time of the next attempt. */
@@ -82,7 +94,7 @@ export class Batch<S extends RecordSink, T> {
   ambiguity: Ambiguity | undefined = undefined
   /** The last attempt was rejected for its producer id, epoch or sequence. */
   isOutOfSequence = false
-  /** A later batch under the same identity was acknowledged. */
+  /** A later batch with the same producer id and epoch was acknowledged. */
   isFollowed = false
   /** The acknowledgement of a later batch proves that this one is committed. */
   isStored = false
@@ -90,7 +102,7 @@ export class Batch<S extends RecordSink, T> {
    * An earlier batch was dropped, so this batch's sequence may not be the one the broker expects.
    */
   followsGap = false
-  /** A failure has already been reported to the owners. */
+  /** A failure has already been reported to the send calls that have records in this batch. */
   isAbandoned = false
   /** Why the last attempt failed. */
   lastFailure: Failure | undefined = undefined
@@ -109,7 +121,10 @@ export class Batch<S extends RecordSink, T> {
     return this.owners.length
   }
 
-  /** Registers the owner of the record just appended; `place` is its index in `owner`. */
+  /**
+   * Registers the send call (`owner`) of the record just appended, and the record's index in that
+   * call (`place`).
+   */
   add(owner: T, place: number): void {
     this.owners.push(owner)
     this.places.push(place)

@@ -4,8 +4,8 @@ import { assert } from '@klamm/base'
 import type { Batch, RecordSink } from './batch.ts'
 
 /**
- * A new batch preallocates the size of its partition's previous batch only while usage is below
- * this fraction of the limit. The rest of the limit is reserved for actual records.
+ * While memory usage is below this fraction of the limit, a new batch preallocates as many bytes as
+ * its partition's previous batch had. The rest of the limit is reserved for actual records.
  */
 const shareToExpect = 0.5
 
@@ -22,7 +22,7 @@ export class Memory {
     return this.#usedBytes
   }
 
-  /** An empty buffer accepts any size. */
+  /** Whether `bytes` more fit within the limit. Always true while no memory is in use. */
   hasCapacity(bytes: number): boolean {
     return this.#usedBytes === 0 || this.#usedBytes + bytes <= this.#limitBytes
   }

@@ -42,8 +42,8 @@ interface Proof {
 const unproven: Proof = { atMs: Number.NEGATIVE_INFINITY, leaderEpoch: -1 }
 
 /**
- * Invariant: `#started` holds the batches sent at least once, in sequence order; `#inFlight` of
- * them are in flight and the rest await a retry. Batches in `#fresh` have no sequence yet.
+ * Invariant: `#started` holds the batches sent at least once, in sequence order. `#inFlight` counts
+ * those that are in flight; the rest await a retry. Batches in `#fresh` have no sequence yet.
  */
 export class PartitionQueue<S extends RecordSink, T> {
   readonly topic: string
@@ -60,13 +60,16 @@ export class PartitionQueue<S extends RecordSink, T> {
   #inFlight = 0
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
-  /** The most recently started batch was dropped. */
+  /**
+   * Whether the next batch would follow a gap in the sequence numbers, for example because the most
+   * recently sent batch was dropped.
+   */
   #nextFollowsGap = false
   /**
-   * When a leader last accepted a batch under this identity, and in which epoch. Until a leader has
-   * done so, only one batch may be in flight: a log without producer state accepts any first
-   * sequence, so if a later batch were accepted, an earlier batch that was rejected for another
-   * reason could never be appended (KAFKA-14920).
+   * The time and leader epoch at which a leader last accepted a batch with the current producer id
+   * and epoch. Until a leader has done so, only one batch may be in flight. A log without producer
+   * state accepts any first sequence, so if it accepted a later batch, an earlier batch that was
+   * rejected for another reason could never be appended (KAFKA-14920).
    */
   #proof: Proof = unproven
 
@@ -107,7 +110,7 @@ export class PartitionQueue<S extends RecordSink, T> {
 
   /**
    * Returns the open batch if it has the same settings, room for `recordBytes`, and a deadline no
-   * earlier than `leastDeadlineMs`. Otherwise closes it.
+   * earlier than `leastDeadlineMs`. Otherwise closes that batch and returns undefined.
    */
   openFor(
     recordBytes: number,
@@ -312,8 +315,8 @@ export class PartitionQueue<S extends RecordSink, T> {
     if (!isProven || this.#nextFollowsGap || this.#started.length >= maxInFlight) return undefined
     if (this.#identity?.producerId !== identity?.producerId) return undefined
     if (identity?.isTransactional === true && identity !== this.#identity) return undefined
-    // A batch after a gap may be rejected, along with those behind it. A retried batch must be
-    // among the last five that the broker remembers, or it is not recognized as a duplicate.
+    // Send nothing behind a batch that follows a gap, which may be rejected, or behind a retried
+    // batch, which the broker recognizes as a duplicate only if it is among the last five.
     if (this.#started.some(({ followsGap, attempts }) => followsGap || attempts > 1)) {
       return undefined
     }

@@ -5,11 +5,11 @@ import { Batch, type RecordSink } from './batch.ts'
 /** Creates record buffers. */
 export interface Sinks<S extends RecordSink, T> {
   open(expectedBytes: number): S
-  /** A new sink with the records of a batch at these indexes, in this order. */
+  /** Returns a new record buffer with the batch's records at `indexes`, in that order. */
   pick(batch: Batch<S, T>, indexes: readonly number[]): S
 }
 
-/** A batch of the records at these indexes, ascending. */
+/** Returns a new batch with the records of `batch` at `indexes`, which must be ascending. */
 export function partOf<S extends RecordSink, T>(
   batch: Batch<S, T>,
   indexes: readonly number[],
@@ -32,7 +32,7 @@ export function halvesOf(count: number): readonly (readonly number[])[] {
   return [indexesFrom(0, half), indexesFrom(half, count)]
 }
 
-/** The indexes of `count` records, except the keys of `without`. */
+/** Returns the indexes from 0 to `count` - 1 that are not keys of `without`. */
 export function othersOf(count: number, without: ReadonlyMap<number, unknown>): readonly number[] {
   return indexesFrom(0, count).filter(index => !without.has(index))
 }

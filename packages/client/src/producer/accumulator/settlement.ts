@@ -1,11 +1,14 @@
-// The final outcome of a batch's records, to be reported to their owners.
+// The final outcome of a batch's records, to be reported to the send calls that wait for them.
 
 import type { Batch, RecordSink } from './batch.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import type { Failure, FailureCode } from './reactions.ts'
 
 export type Outcome =
-  /** An offset of -1 is unknown. A time of -1 means that the records keep their own timestamps. */
+  /**
+   * `baseOffset` is -1 if unknown. `logAppendTimeMs` is -1 if the records keep their own
+   * timestamps.
+   */
   | {
       readonly kind: 'stored'
       readonly baseOffset: number

@@ -32,7 +32,7 @@ interface BrokerState {
   mutedUntilMs: number
 }
 
-/** Invariant: a broker has at most `maxInFlight` shipments. */
+/** Invariant: at most `maxInFlight` Produce requests are in flight to each broker. */
 export class Shipping<S extends RecordSink, T> {
   readonly #limits: ShippingLimits
   readonly #brokers = new Map<number, BrokerState>()
@@ -47,8 +47,9 @@ export class Shipping<S extends RecordSink, T> {
   }
 
   /**
-   * Returns the shipment for the batch: one in `leaving` that has room, or else a new one. Returns
-   * undefined if the broker is at its in-flight limit.
+   * Returns the Produce request to add the batch to: a request in `leaving` (those about to be
+   * sent) that has room, or else a new request. Returns undefined if the broker is at its in-flight
+   * limit.
    */
   place(
     batch: Batch<S, T>,
@@ -69,7 +70,7 @@ export class Shipping<S extends RecordSink, T> {
     return shipment
   }
 
-  /** Frees the shipment's in-flight slot once its request has succeeded or failed. */
+  /** Frees a Produce request's in-flight slot once the request has succeeded or failed. */
   done({ brokerId }: Shipment<S, T>, mutedUntilMs: number): void {
     const broker = this.#broker(brokerId)
     broker.inFlight -= 1

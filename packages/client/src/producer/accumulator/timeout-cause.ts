@@ -12,7 +12,7 @@ const behindOthers: Failure = {
   message: 'waiting for the response to an earlier request',
 }
 
-/** `identityFailure`: why the producer has no id, if it has none. */
+/** `identityFailure` is the reason why the producer has no producer id; undefined if it has one. */
 export function timeoutCause<S extends RecordSink, T>(
   { topic, partition }: PartitionQueue<S, T>,
   { lastFailure, state }: Batch<S, T>,

@@ -12,7 +12,10 @@ export class KeyedPartitioner implements Partitioner {
     this.#withoutKey = withoutKey
   }
 
-  /** Includes leaderless partitions, so a key keeps its partition while the count is unchanged. */
+  /**
+   * Hashes the key over all partitions, including leaderless ones, so that a key maps to the same
+   * partition as long as the partition count is unchanged.
+   */
   partition(record: RecordToPlace, partitions: PartitionsView): number {
     if (record.key === null) return this.#withoutKey.partition(record, partitions)
     return partitionOfHash(this.#hash(record.key), partitions.count)

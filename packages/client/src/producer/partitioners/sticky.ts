@@ -43,7 +43,10 @@ export class StickyPartitioner implements Partitioner {
     return partitions.queuedBytes(second) < partitions.queuedBytes(first) ? second : first
   }
 
-  /** Any other partition with a leader; any partition at all when none has one. */
+  /**
+   * Picks a random partition that has a leader, avoiding `current` if possible. If no partition has
+   * a leader, picks from all partitions.
+   */
   #another({ available, count }: PartitionsView, current: number): number {
     if (available.length === 0) return this.#random.below(count)
     const at = this.#random.below(available.length)

@@ -1,5 +1,5 @@
-// Reads the events of one partition, only as far back as a caller needs, and remembers the recent
-// ones by job id. Events that were dropped from memory are read again when a caller needs them.
+// Reads the job events of one partition, only as far back as a caller needs, and caches the recent
+// events by job id. Evicted events are read again when a caller needs them.
 
 import type { StoredRecord } from '@klamm/protocol'
 import type { TopicPartition } from '../../admin/leaders.ts'
@@ -19,7 +19,7 @@ export interface EventReaderOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Events are dropped from memory a generation at a time. */
+/** A group of cached events that are evicted from memory together. */
 class Generation {
   readonly jobs = new Map<string, JobEvents>()
   bytes = 0
@@ -34,13 +34,16 @@ export class EventReader {
   #tail: Tail | undefined
   #current = new Generation()
   #previous = new Generation()
-  /** Where `#current` starts. */
+  /** The offset and time at which the events in `#current` start. */
   #currentStart = { offset: 0, timeMs: 0 }
   /** Every event from this offset or time on is in memory, or still to be read. */
   #from = { offset: never, timeMs: never }
   #isRewinding = false
   #wantedMs = never
-  /** The next catch-up, shared by all calls of `cover`. It starts when the previous one ends. */
+  /**
+   * The next read up to the end of the log, shared by all calls of `cover`. It starts when the
+   * previous read ends.
+   */
   #next: Promise<void> | undefined
   #last: Promise<unknown> = Promise.resolve()
 
@@ -129,7 +132,8 @@ export class EventReader {
       const events = generation.jobs.get(event.id) ?? {}
       events[event.type] = event
       generation.jobs.set(event.id, events)
-      // The number of jobs limits the memory of ids with a valid length.
+      // Count only the excess length of an id: the limit on the number of jobs already bounds the
+      // memory used by ids of valid length.
       generation.bytes += Math.max(0, event.id.length - maxLabelLength)
       generation.bytes += (event.value?.length ?? 0) + (event.error?.length ?? 0)
       onEvent(event)

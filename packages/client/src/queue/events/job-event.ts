@@ -11,13 +11,18 @@ const typeHeader = 'klamm.event'
 const manyCompleted = 'completed-many'
 const writtenTypes = ['progress', 'completed', 'cancelled', 'redriven'] as const
 
-/** `dead` is derived from a dead letter; the others are written by clients. */
+/**
+ * A `dead` event is derived from a dead letter. Events of all other types are written by clients.
+ */
 type EventType = (typeof writtenTypes)[number] | 'dead'
 
 export interface NewEvent {
   readonly type: EventType
   readonly id: string
-  /** The job's `klamm.added`, if it has one. For `cancelled`: the time of the cancellation. */
+  /**
+   * When the job was added (its `klamm.added` header), if known. For a `cancelled` event: the time
+   * of the cancellation.
+   */
   readonly addedAt: number | undefined
   /** The result, the progress or, for `redriven`, the offset of the dead letter. */
   readonly value?: Uint8Array | undefined
@@ -33,7 +38,9 @@ export interface JobEvent extends NewEvent {
 /** The latest event of each type for one job id. */
 export type JobEvents = Partial<Record<EventType, JobEvent>>
 
-/** An id, with `klamm.added` if the job has that header. */
+/**
+ * A job id, paired with the time at which the job was added if the job has a `klamm.added` header.
+ */
 export type CompletedJob = string | readonly [id: string, addedAt: number]
 
 export function eventMessage(event: NewEvent, partition = 0): ProducerMessage {
@@ -79,7 +86,9 @@ export function eventsOfDeadLetter(record: StoredRecord): JobEvent[] {
   return [{ type: 'dead', id, addedAt, offset: record.offset, error, attemptsMade }]
 }
 
-/** Whether a cancellation applies to a job, whose `klamm.added` is `addedAt`. */
+/**
+ * Whether a cancellation applies to a job that was added at `addedAt` (its `klamm.added` header).
+ */
 export function cancels(event: JobEvent | undefined, addedAt: number | undefined): boolean {
   return event !== undefined && (addedAt ?? 0) <= (event.addedAt ?? 0)
 }

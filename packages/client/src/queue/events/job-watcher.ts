@@ -21,7 +21,10 @@ import {
 
 const defaultWaitMs = 300_000
 
-/** The readers' positions when a job was added. The job's events cannot have lower offsets. */
+/**
+ * The read positions in the events topic and the dead letter topic at the time a job was added. The
+ * job's events cannot have lower offsets.
+ */
 export interface ReaderPositions {
   readonly events: number | undefined
   readonly dead: number | undefined
@@ -29,7 +32,10 @@ export interface ReaderPositions {
 
 export interface WatchedJob {
   readonly id: string
-  /** Undefined if the job was added by another call, so that the time is unknown. */
+  /**
+   * When the job was added. Undefined if the caller did not add the job itself and knows only its
+   * id.
+   */
   readonly addedAt?: number | undefined
   readonly positions?: ReaderPositions | undefined
 }
@@ -143,8 +149,8 @@ export class JobWatcher<Result> {
       if (!isCovered || addedAt === undefined) await readers[name].cover(sinceMs)
     })
     await Promise.all(covering)
-    // A generated id belongs to a single job, unless it is reused as a `jobId`. So return no time
-    // for it, which avoids comparing times from different clocks.
+    // Return no time for a generated id, which avoids comparing times from different clocks. The id
+    // alone identifies the job, unless it is reused as a `jobId`.
     return { addedAt: addedAt === generatedAt ? undefined : addedAt }
   }
 

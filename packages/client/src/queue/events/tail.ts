@@ -14,7 +14,7 @@ const longPollMs = 5_000
 
 export interface TailListener {
   onRecord(record: StoredRecord): void
-  /** The tail has stopped because of an error that a retry cannot fix. */
+  /** Called when reading has stopped because of an error that a retry cannot fix. */
   onFailure(error: unknown): void
 }
 
