@@ -81,7 +81,7 @@ export class Cluster implements AsyncDisposable {
     isRunning: brokerId => this.#isResponsive(brokerId),
     apply: async (brokerId, faults) => {
       const applied = this.#nodes.get(brokerId)?.setFaults(faults)
-      // A paused broker receives the faults when it resumes.
+      // Do not wait for a paused broker: it applies the faults when it resumes.
       if (this.#isResponsive(brokerId)) await applied
     },
   })
@@ -354,7 +354,7 @@ export class Cluster implements AsyncDisposable {
     await this.close()
   }
 
-  /** Takes ownership of resources that are released when the cluster closes. */
+  /** Takes ownership of `resources`, and releases them when the cluster closes. */
   own(resources: AsyncDisposableStack): void {
     this.#resources = resources
   }

@@ -47,7 +47,9 @@ const specSchema = z.strictObject({
    * closes.
    */
   dataDirectory: z.string().min(1).optional(),
-  /** The guarantee of an acknowledgement. `memory` needs no data directory and persists nothing. */
+  /**
+   * How durable an acknowledged record is. `memory` needs no data directory and persists nothing.
+   */
   durability: z.enum(['fsync', 'os', 'memory']).optional(),
   /** Broker configs by Kafka's names; a few have other defaults here, see `defaultConfig`. */
   config: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),

@@ -10,7 +10,7 @@ import type { Launcher } from './launch/launcher.ts'
 import { Members } from './members.ts'
 import { type CheckedSpec, type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
 
-/** How long a start waits for large abandoned directories to be removed, in ms. */
+/** The longest time that startup waits for abandoned temporary directories to be removed, in ms. */
 const sweepWaitMs = 1_000
 
 /**
@@ -73,7 +73,10 @@ function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher 
   }
 }
 
-/** A slow cleanup continues in the background, and finishes before `stack` is disposed. */
+/**
+ * Removes abandoned temporary directories. A slow cleanup continues in the background, and finishes
+ * before `stack` is disposed.
+ */
 async function sweep(stack: AsyncDisposableStack): Promise<void> {
   const swept = sweepTemporaryDirectories()
   stack.defer(() => swept)

@@ -25,7 +25,7 @@ import {
 import type { QueueContext } from './stored-queue.ts'
 import type { DelayedJob, JobPriority, JobScheduler, JobTemplate, RepeatOptions } from './types.ts'
 
-/** Keeps the ids of schedulers apart from those of jobs. */
+/** Prefixed to scheduler ids so that they cannot collide with job ids. */
 export const schedulerPrefix = 'scheduler:'
 
 type Query = Partial<Omit<ItemOf<DescribeScheduleRequest['partitions']>, 'partitionIndex'>>
@@ -71,7 +71,7 @@ export async function countDelayed(context: QueueContext): Promise<number> {
   return count - cronCount
 }
 
-/** Undefined unless the job with this id waits in the schedule topic. */
+/** Looks up a delayed job by its id. Returns undefined if the job is not in the schedule topic. */
 export async function findDelayed(
   context: QueueContext,
   id: string,
@@ -114,7 +114,7 @@ export async function listSchedulers(
   })
 }
 
-/** The broker checks the pattern and the time zone, and computes the runs. */
+/** The broker validates the cron pattern and the time zone, and computes the run times. */
 export function schedulerMessage<Data>(
   payloads: Payloads<Data>,
   id: string,

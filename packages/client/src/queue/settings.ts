@@ -32,7 +32,7 @@ export function baseGroupConfigs(topics: QueueTopics, isKlamm: boolean): Configs
     'errors.deadletterqueue.copy.record.enable': true,
   }
   if (!isKlamm) return kafka
-  // A fixed back-off is stored as an exponential one whose cap is its delay.
+  // A fixed back-off is stored as an exponential back-off whose maximum equals its initial delay.
   return { ...kafka, [klamm.backoffType]: 'exponential', [klamm.backoffTopic]: topics.later }
 }
 

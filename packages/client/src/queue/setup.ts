@@ -113,7 +113,7 @@ async function readStored(
   signal: AbortSignal | undefined,
 ): Promise<Stored> {
   const { core, name, topics } = context
-  // A broker may not know a new queue yet, so this retries an unknown topic briefly.
+  // A broker may not have the metadata of a new queue yet, so retry briefly on an unknown topic.
   const states = await settleOne(core, `opening queue ${name}`, { signal }, async () => {
     const found = await topicStates(context, { signal })
     if (found.normal === 'missing' && !create) throw notFound(name)
@@ -134,7 +134,10 @@ async function readStored(
   return { states, configs: { ...configs, group } }
 }
 
-/** Refuses to adopt an ordinary topic, whose records workers would consume and brokers delete. */
+/**
+ * Throws if a topic with one of the queue's names exists but is an ordinary topic. Otherwise
+ * workers would consume its records as jobs, and brokers would then delete them.
+ */
 function checkOwnership({ name, topics, isKlamm }: QueueContext, stored: Stored): void {
   const { queueGroup, scheduleTarget } = queueTopicConfigs
   const lacks = (role: TopicRole, config: string, value: string): boolean =>
@@ -295,8 +298,9 @@ export async function listQueues(core: ClientCore, options?: AdminCallOptions): 
 }
 
 /**
- * Rejects with NON_EMPTY_GROUP, before anything is deleted, while workers are connected. The
- * settings are deleted before the topics, because from then on they may belong to a new queue.
+ * Deletes a queue. While workers are connected, rejects with NON_EMPTY_GROUP and deletes nothing.
+ * The settings are deleted before the topics, because once the topics are deleted, the settings may
+ * belong to a new queue with the same name.
  */
 export async function deleteQueue(context: QueueContext): Promise<void> {
   const { core, name, isKlamm } = context
@@ -317,7 +321,8 @@ export async function deleteQueue(context: QueueContext): Promise<void> {
   const topics = [...(isKlamm ? [later, high, low] : []), ...Object.values(common)]
   const deleted = await deleteTopics(core, { topics }, { failures: 'return' })
   const { error } = deleted[topics.indexOf(name)] ?? {}
-  // A queue that stays needs its settings: without them, its next worker would skip its jobs.
+  // If the topic could not be deleted, restore the queue's settings. Without them, the next worker
+  // would skip the queue's jobs.
   if (isDenied(error) || hasCode(error, 'TOPIC_DELETION_DISABLED')) {
     await setEach(({ value }) => value ?? null)
   }

@@ -14,7 +14,7 @@ import { groupSettings, type StoredConfigs } from './settings.ts'
 import type { QueueTopics } from './topics.ts'
 import type { QueueSettings } from './types.ts'
 
-/** What the parts of an open queue share. */
+/** The connections and state that all components of an open queue share. */
 export interface QueueContext {
   readonly core: ClientCore
   /** Opens further connections to the cluster, which the caller must close. */

@@ -13,9 +13,9 @@ export interface QueueTopics {
   /** Holds delayed jobs and schedulers. Jobs with an id or a key also pass through this topic. */
   readonly later: string
   readonly dead: string
-  /** Progress and results. */
+  /** The topic with the progress updates and results of jobs. */
   readonly events: string
-  /** See `controlPartitions`. */
+  /** Records which jobs were cancelled or redriven; see `controlPartitions`. */
   readonly control: string
 }
 

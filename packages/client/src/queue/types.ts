@@ -12,7 +12,7 @@ export interface BackoffOptions {
   readonly delay: number
   /** The cap of an exponential back-off. Default: 1 hour. */
   readonly maxDelay?: number | undefined
-  /** The random part of each wait, from 0 to 1. Default: 0.2. */
+  /** The fraction of each retry delay that is randomized, from 0 to 1. Default: 0.2. */
   readonly jitter?: number | undefined
 }
 
@@ -35,8 +35,8 @@ export interface QueueSettings {
   /** Allows `priority`. Cannot be turned off, or combined with `ordered`. Default: false. */
   readonly priorities: boolean
   /**
-   * Spreads jobs over brokers; it does not limit the number of workers. Can only be increased.
-   * Default: 1.
+   * The number of partitions. It spreads jobs over brokers and does not limit the number of
+   * workers. Can only be increased. Default: 1.
    */
   readonly partitions: number
   /** Applies when the queue is created. Default: the cluster's `default.replication.factor`. */
@@ -49,7 +49,10 @@ export interface QueueSettings {
 export type SettingOptions = { readonly [N in keyof QueueSettings]?: QueueSettings[N] | undefined }
 
 export interface QueueOptions<Data = unknown, Result = unknown> extends SettingOptions {
-  /** With false, the queue must exist, and no setting may be given. Default: true. */
+  /**
+   * Whether to create the queue if it does not exist. If false, the queue must exist and no setting
+   * may be given. Default: true.
+   */
   readonly create?: boolean | undefined
   /** The formats of job data and of results. Default: `json()`. */
   readonly data?: Serde<Data> | undefined
@@ -65,9 +68,14 @@ export interface JobOptions {
   readonly runAt?: Date | number | undefined
   /** Requires the queue option `priorities`. Default: `normal`. */
   readonly priority?: JobPriority | undefined
-  /** The order key. Requires the queue option `ordered`. */
+  /**
+   * Jobs with the same key run in the order they were added. Requires the queue option `ordered`.
+   */
   readonly key?: string | undefined
-  /** Default: a unique id. A later job with the same id is dropped for `dedupFor`. */
+  /**
+   * The job's id. Another job with the same id is dropped if it is added within `dedupFor`.
+   * Default: a unique id.
+   */
   readonly jobId?: string | undefined
   /**
    * How long `jobId` is deduplicated. With 0 there is no deduplication, and the job replaces a
@@ -79,7 +87,7 @@ export interface JobOptions {
 export interface AddOptions {
   /** Adds the jobs only if this transaction of a producer or pipeline commits. */
   readonly transaction?: Pick<TransactionScope<never, never>, 'send'> | undefined
-  /** Aborts the wait. The jobs may be stored anyway. */
+  /** Stops waiting for the broker's acknowledgement. The jobs may be stored anyway. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -183,7 +191,7 @@ export interface JobCounts {
 }
 
 export interface JobStatus<Result = unknown> {
-  /** `pending`: the job is waiting or running, or there is no event with this id. */
+  /** `pending`: the job is waiting or running, or no job event was recorded for this id. */
   readonly state: 'delayed' | 'pending' | 'completed' | 'dead' | 'cancelled'
   readonly progress?: unknown
   readonly result?: Result

@@ -1,5 +1,5 @@
-// How a cluster restricts its clients, and how a program in the cluster's own process logs in as
-// one of its users. In-process connections cannot do that: they always act as the owner.
+// Describes a cluster's access restrictions, and lets a program in the same process authenticate as
+// one of its users. In-process connections cannot do that: they always act as the cluster's owner.
 
 import { addressText, type Network, NetworkError } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'
@@ -46,7 +46,7 @@ export function localAccessOf(nodes: readonly NodeOptions[]): LocalAccess {
   }
 }
 
-/** Connects to the addresses that the brokers are bound to, whichever they advertise. */
+/** Client options that connect to the brokers' bind addresses instead of the advertised ones. */
 function optionsFor(listeners: readonly ListenerPlan[]): PasswordLogin['options'] {
   const bound = listeners.map(({ host, port, advertised }) => ({
     advertised: advertised ?? { host, port },
@@ -55,7 +55,8 @@ function optionsFor(listeners: readonly ListenerPlan[]): PasswordLogin['options'
       port,
     },
   }))
-  // The connection does not leave this machine, and the certificate names the advertised host.
+  // Skip certificate verification: the connection does not leave this machine, and the certificate
+  // is for the advertised host, not for the local address.
   const isTls = listeners[0]?.protocol === 'SASL_SSL'
   const sockets = new SocketNetwork(isTls ? { tlsConnect: { rejectUnauthorized: false } } : {})
   const network: Network = {

@@ -13,7 +13,7 @@ export class OpenClients implements ClientOwner {
     this.#clock = clock
   }
 
-  /** False while consumers are closing: their handlers may still create clients. */
+  /** Stays false while consumers are closing, because their handlers may still create clients. */
   get isClosed(): boolean {
     return this.#isClosed
   }

@@ -15,7 +15,10 @@ export function defaultConfig(brokers: number): readonly (readonly [string, stri
 /** The session timeout of consumers inside a service, in ms. Kafka's minimum is 6 s. */
 export const serviceSessionMs = 4_000
 
-/** Members learn of a rebalance from a heartbeat, so this bounds the pause of each round, in ms. */
+/**
+ * The heartbeat interval of consumers inside a service, in ms. Members learn of a rebalance from a
+ * heartbeat, so this limits how long each rebalance round pauses them.
+ */
 export const serviceHeartbeatMs = 250
 
 /** Defaults for brokers embedded in a service, where a broker and its clients crash together. */
@@ -38,8 +41,8 @@ export function serviceDefaults(
 }
 
 /**
- * Up to three replicas instead of Kafka's one, as in managed services. With three brokers or more,
- * an acknowledged record is on two disks and one broker may be down.
+ * Defaults to a replication factor of up to 3 instead of Kafka's 1, as managed services do. With
+ * three brokers or more, an acknowledged record is on two disks and one broker may be down.
  */
 export function replicationDefaults(brokers: number): readonly (readonly [string, string])[] {
   return [

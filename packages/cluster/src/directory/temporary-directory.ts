@@ -18,7 +18,10 @@ const prefix = 'klamm.'
 const namePattern = /^klamm\.[A-Za-z0-9]{6}$/
 const markName = '.klamm-temporary'
 
-/** Limits for one cleanup sweep: entries read, Klamm directories examined, and those removed. */
+/**
+ * Limits for one cleanup of the temporary directory: how many entries it reads, how many Klamm
+ * directories it examines, and how many it removes.
+ */
 const sweepLimits = { names: 20_000, examined: 256, removed: 32 }
 
 const everything = { recursive: true, force: true }
@@ -40,19 +43,23 @@ export class TemporaryDirectory implements AsyncDisposable {
 
   /** Takes ownership of a directory that is new, or that its owner has released with `disown`. */
   static async adopt(path: string): Promise<TemporaryDirectory> {
-    // The directory is usable without a lock; it then stays unmarked, so no sweep removes it.
+    // If locking fails, use the directory anyway but omit the marker file, so that the cleanup of
+    // abandoned directories never removes it.
     const lock = await unlessRefused(async () => tryLockExclusive(path))
     if (lock !== undefined) await unlessRefused(() => writeFile(join(path, markName), ''))
     return new TemporaryDirectory(path, lock)
   }
 
-  /** Also removes it on `process.exit()` and after an uncaught exception. */
+  /** Also removes the directory on `process.exit()` and after an uncaught exception. */
   removeAtExit(): void {
     if (removedAtExit.size === 0) process.on('exit', removeAllAtExit)
     removedAtExit.add(this.path)
   }
 
-  /** Releases the directory to another process, whose Klamm version may not lock it. */
+  /**
+   * Unmarks and unlocks the directory so that another process can take it over. That process may
+   * run a Klamm version that does not lock the directory.
+   */
   async disown(): Promise<void> {
     await rm(join(this.path, markName), everything)
     this.#lock?.[Symbol.dispose]()
@@ -84,8 +91,8 @@ export async function sweepTemporaryDirectories(
 }
 
 /**
- * `ignored`: the path does not exist, is not a temporary directory of this user, or cannot be
- * removed.
+ * Removes a temporary directory whose owner has exited. Returns `ignored` if the path does not
+ * exist, is not a temporary directory of this user, or cannot be removed.
  */
 export async function removeIfAbandoned(path: string): Promise<'removed' | 'inUse' | 'ignored'> {
   const outcome = await unlessRefused(async () => {
@@ -111,7 +118,10 @@ async function isMarkedAndOwn(path: string): Promise<boolean> {
   return (await lstat(join(path, markName))).isFile()
 }
 
-/** Broker processes outlive their parent for a moment, and lock their own directories. */
+/**
+ * Whether a broker still holds the lock on a subdirectory of `path`. Broker processes outlive their
+ * parent for a moment.
+ */
 async function hasRunningBroker(path: string): Promise<boolean> {
   for (const entry of await readdir(path, { withFileTypes: true })) {
     if (!entry.isDirectory()) continue
@@ -138,7 +148,8 @@ function removeAllAtExit(): void {
       for (const name of readdirSync(path).filter(isContent)) rmSync(join(path, name), everything)
       rmSync(path, everything)
     } catch (error) {
-      // Broker threads are still writing; the next sweep removes the rest.
+      // Broker threads are still writing files; the next cleanup of abandoned directories removes
+      // them.
       if (!isRefusal(error)) throw error
     }
   }

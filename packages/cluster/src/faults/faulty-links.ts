@@ -19,7 +19,9 @@ export class FaultyLinks implements Network {
   readonly #network: Network
   readonly #clock: Clock
   #fault: LinkFault = noLinkFault
-  /** Set by the first fault. From then on, new streams are wrapped. */
+  /**
+   * Set when the first fault is injected. From then on, new streams are wrapped to apply faults.
+   */
   #isWatched = false
   #healthy: WeakRef<ByteStream>[] = []
   readonly #held = new Set<HeldStream>()
@@ -67,7 +69,10 @@ interface DelayedWrite {
   readonly deliver: () => void
 }
 
-/** One direction of a stream. Delivers data in order, once it is due and the link is not cut. */
+/**
+ * One direction of a stream. Delivers data in order, after the injected delay and only while the
+ * link is not partitioned.
+ */
 class Lane {
   readonly #clock: Clock
   readonly #fault: () => LinkFault

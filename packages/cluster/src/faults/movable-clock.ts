@@ -12,8 +12,8 @@ interface Pending {
 }
 
 /**
- * Event loop iterations after each timer, so that the inter-broker messages it causes are
- * delivered: a leader's heartbeat must arrive before its followers' timeout fires.
+ * How many event loop iterations to wait after each timer, so that the inter-broker messages it
+ * causes are delivered: a leader's heartbeat must arrive before its followers' timeout fires.
  */
 const turnsPerTimer = 12
 

@@ -13,7 +13,7 @@ import type { PeerHosts } from './peer-hosts.ts'
 
 /** Pause between polls, in ms: the first one, the increase per round, and the maximum. */
 const pauseMs = { first: 50, more: 5, most: 300 }
-/** Missing voters are logged once in this many rounds. */
+/** Voters that have not responded are logged once per this many polling rounds. */
 const logEveryRounds = 30
 
 /** `ask`: undecided, poll again. `note`: persist the state `waiting`. */
@@ -46,9 +46,9 @@ export interface BootstrapOptions {
 }
 
 /**
- * Resolves with 'start' (as an initial voter) or 'join' (as a new replica). A poll also sends this
- * voter's bootstrap state, so there are no pauses once all voters are up. Rejects with
- * `signal.reason`.
+ * Polls the other voters, and resolves with 'start' (as an initial voter) or 'join' (as a new
+ * replica). Each poll also sends this voter's bootstrap state, so no voter has to wait for its next
+ * poll once all are up. Rejects with `signal.reason`.
  */
 export async function bootstrapWithVoters(
   first: Exclude<BootstrapState, 'started'>,
@@ -88,7 +88,10 @@ export async function bootstrapWithVoters(
   }
 }
 
-/** Resolves with the voters that did not respond. A starting voter is briefly unreachable. */
+/**
+ * Polls every other voter, and resolves with the ids of those that did not respond. That is not an
+ * error, because a voter is briefly unreachable while it starts.
+ */
 async function pollAll(
   { others, network, signal }: BootstrapOptions,
   seen: Map<number, BootstrapState | undefined>,

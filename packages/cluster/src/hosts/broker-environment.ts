@@ -24,7 +24,7 @@ export interface BrokerEnvironment {
 const prefix = 'KLAMM_BROKER_'
 const configPrefix = `${prefix}CONFIG_`
 
-/** Kubernetes injects such variables for a Service whose name starts with `klamm-broker`. */
+/** Matches the variables that Kubernetes injects for a Service named `klamm-broker...`. */
 const serviceLink = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/
 
 interface Setting {

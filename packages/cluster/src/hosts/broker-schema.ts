@@ -55,7 +55,10 @@ const clientListener = listener.extend({
     .describe('Default: `SASL_PLAINTEXT` if there are `users`, otherwise `PLAINTEXT`.'),
 })
 
-/** A recorded handshake allows offline brute-force attacks, so a password is too weak. */
+/**
+ * A password is too weak as the secret: an eavesdropper can brute-force it offline from a recorded
+ * handshake.
+ */
 const secret = z
   .string()
   .min(32, "must have at least 32 random characters, for example from 'openssl rand -hex 32'")

@@ -48,7 +48,7 @@ export interface BrokerSettings {
   readonly config: ReadonlyMap<string, string>
 }
 
-/** Later members override earlier ones. */
+/** The sources of a broker's settings. Later properties override earlier ones. */
 export interface BrokerSources {
   readonly file?: object
   readonly environment?: BrokerEnvironment
@@ -78,7 +78,8 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
         'Listen on 127.0.0.1, set metricsToken, or set allowUnauthenticated: metrics',
     )
   }
-  // Only the instances of a service can use a broker that has no client listener.
+  // A broker without a client listener can only be used through `startBroker`, so it also gets the
+  // defaults for brokers embedded in a service.
   const isOfService = sources.options !== undefined || listeners.length === 0
   const defaults = isOfService
     ? serviceDefaults(voters.size, config)

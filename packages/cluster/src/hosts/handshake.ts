@@ -10,17 +10,17 @@ import { z } from 'zod'
 const formatVersion = 1
 
 /**
- * Clients send this instead of the version in their first handshake message, so that a broker that
- * accepts no clients on its peer port rejects the handshake.
+ * Clients send this value in the version field of their first handshake message, so that a broker
+ * that does not accept clients on its peer port rejects the handshake.
  */
 const clientFormat = 'client-1'
 
-/** A small limit, because the peer is not yet identified. */
+/** The maximum size of a handshake frame. It is small because the peer is not yet identified. */
 export const maxGreetingBytes = 4 * 1024
 
 /**
- * A broker's bootstrap state: its directory is `empty`; it is `waiting` once it has seen that all
- * voters are new too; or it has `started` at some time.
+ * A broker's bootstrap state. `empty`: its data directory is empty. `waiting`: it has seen that all
+ * other voters are new too. `started`: it has started at least once.
  */
 export type BootstrapState = 'empty' | 'waiting' | 'started'
 
@@ -40,8 +40,8 @@ export interface Greeting {
   readonly address: Address & { readonly kind: 'tcp' }
   readonly standing: BootstrapState
   /**
-   * Set if the connection is from a client in that broker's process. Kafka's client protocol then
-   * follows the greeting.
+   * Set if the sender is a client in the process of the broker `brokerId`. The connection then
+   * continues with Kafka's client protocol after this handshake message.
    */
   readonly isClient?: boolean
 }

@@ -25,7 +25,10 @@ export interface HostBrokerOptions extends Pick<PeerNetworkOptions, 'log' | 'loo
   readonly signal?: AbortSignal
 }
 
-/** The delay before an unready broker logs which brokers it waits for, then the interval, in ms. */
+/**
+ * How long a broker that is not ready waits before it first logs which brokers it is waiting for,
+ * and the interval between further log lines, in ms.
+ */
 const waitingLogMs = { first: 3_000, next: 30_000 }
 
 /** How long `ready` waits for the other voters of a new cluster, and the poll interval, in ms. */
@@ -126,7 +129,7 @@ export class HostBroker {
     else {
       await checkPortsAreFree(this.#settings)
       this.#network.standing = own
-      // The broker is not running yet, so connections are closed after the greeting.
+      // The broker is not running yet, so connections are closed after the handshake.
       const listener = await this.#network
         .listen({ kind: 'peer', brokerId }, stream => stream.end())
         .catch((error: unknown) => Promise.reject(listenError(error)))

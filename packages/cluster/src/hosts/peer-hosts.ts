@@ -26,7 +26,7 @@ import {
 export interface PeerHostsOptions {
   readonly clusterId: string
   readonly brokerId: number
-  /** The bind address, followed by the address that other brokers connect to. */
+  /** `listen` is the bind address; `advertised` is the address that other brokers connect to. */
   readonly listen: Address
   readonly advertised: Address & { readonly kind: 'tcp' }
   /** The configured broker addresses. */
@@ -40,13 +40,13 @@ export interface PeerHostsOptions {
   readonly log: Logger
 }
 
-/** Timeout for the peer's greeting, in ms. */
+/** How long to wait for the peer's handshake message, in ms. */
 const greetingTimeoutMs = 5_000
 
 /** Minimum interval between log lines about rejected connections, in ms. */
 const refusalPauseMs = 10_000
 
-/** Bounds the addresses learned from greetings; no cluster has this many brokers. */
+/** Limits how many addresses are learned from handshakes; no cluster has this many brokers. */
 const maxLearned = 10_000
 
 /** After bootstrap: how long to retry connections to other voters, and the backoff, in ms. */
@@ -140,8 +140,8 @@ export class PeerHosts implements Network {
   }
 
   /**
-   * Declares that the other voters are starting now too. Connection attempts then retry briefly, so
-   * that the first broker's vote requests do not fail.
+   * Call when the other voters are starting at the same time as this one. Connection attempts then
+   * retry briefly, so that the vote requests of the broker that starts first do not fail.
    */
   expectOthers(): void {
     this.#expectedUntilMs = undefined
@@ -155,7 +155,7 @@ export class PeerHosts implements Network {
       try {
         const { stream, greeting } = await this.#call(address, signal)
         if (greeting.standing === 'started' || clock.monotonicMs() >= untilMs) return stream
-        // The peer is still bootstrapping and closes the connection after the greeting.
+        // The peer is still bootstrapping and closes the connection after the handshake.
         stream.destroy()
       } catch (error) {
         const isAbsent = error instanceof NetworkError && error.code === 'refused'

@@ -25,7 +25,9 @@ export const connectAction = 'kafka-cluster:Connect'
 
 const messageVersion = '2020_10_22'
 
-/** The JSON message has these names in lower case, but they are signed as written here. */
+/**
+ * The JSON message has these parameter names in lower case, but the signature uses this spelling.
+ */
 const parameters = [
   'Action',
   'X-Amz-Algorithm',
@@ -103,7 +105,7 @@ export function readIamToken(token: string): ConnectRequest | undefined {
   const url = URL.parse(Buffer.from(token, 'base64url').toString())
   if (url === null) return undefined
   const query = new URLSearchParams(url.search)
-  // AWS's signers add it after signing.
+  // AWS's signers add this parameter after signing, so the signature does not cover it.
   query.delete('User-Agent')
   return { host: url.host, query }
 }

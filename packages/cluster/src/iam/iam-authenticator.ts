@@ -36,12 +36,12 @@ export class IamAuthenticator {
     this.#log = log
   }
 
-  /** The checks of a listener. `checkJwt` gets the bearer tokens that are not IAM's. */
+  /** The token validators for a listener. `checkJwt` validates bearer tokens that are not IAM's. */
   checks(checkJwt?: CheckToken): TokenChecks {
     const checkIamToken = this.#check(readIamToken)
     return {
       checkIamMessage: this.#check(readIamMessage),
-      // A JWT has dots, which base64url does not.
+      // Tell the two token types apart: a JWT contains dots, and a base64url IAM token does not.
       checkToken: (token, wallMs) =>
         ((token.includes('.') && checkJwt) || checkIamToken)(token, wallMs),
     }

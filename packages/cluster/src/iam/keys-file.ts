@@ -33,7 +33,7 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
   }
   let version = versionOf(path)
   let keys = read()
-  // Only at the start: emptying the file later revokes all keys.
+  // A file without keys is an error only at startup; emptying the file later revokes all keys.
   if (keys.size === 0) {
     throw new ConfigError(
       `${path} has no access keys; add a section [USER] with aws_access_key_id and ` +
@@ -49,7 +49,7 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
       log.info('reloaded the keys file', { path, keys: keys.size })
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
-      // An error of the system, such as EMFILE, can pass without a change of the file.
+      // Retry after a system error such as EMFILE, which can clear without the file changing.
       if (systemCode(error.cause) === undefined) version = current
       if (reported === current) return
       reported = current
@@ -66,7 +66,9 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
   }
 }
 
-/** Changes with the file's content. Constant for a pipe, which can be read only once. */
+/**
+ * A fingerprint that changes when the file does. Constant for a pipe, which can be read only once.
+ */
 function versionOf(path: string): string {
   try {
     const stats = statSync(path, { bigint: true })

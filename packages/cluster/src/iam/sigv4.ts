@@ -70,7 +70,10 @@ export const algorithm = 'AWS4-HMAC-SHA256'
 /** How far the client's clock may be ahead, as at AWS. */
 export const maxClockSkewMs = 5 * 60_000
 
-/** The lifetime of a signed header, and the limit for a presigned URL whatever it asks for. */
+/**
+ * How long a signature in the Authorization header is valid. Also caps the lifetime of a presigned
+ * URL, whatever expiry the URL specifies.
+ */
 export const maxLifetimeMs = 15 * 60_000
 
 /** Checks the form, the service, the signature and the time, in that order. */
@@ -100,7 +103,7 @@ export function readSignature(request: SignedRequest): Signature | Rejected {
   const [, accessKeyId, day, region = '', service = ''] = scope.exec(credential) ?? []
   const signedMs = unixMsOf(date)
   const signedHeaders = headers.split(';')
-  // The target selects the operation in AWS's JSON protocols.
+  // X-Amz-Target must be signed if present: it selects the operation in AWS's JSON protocols.
   const required = ['host', ...(headerOf(request, 'x-amz-target') ? ['x-amz-target'] : [])]
   const problem = (message: string): Rejected => rejected('malformed', message)
   if (fields.algorithm !== algorithm) return problem(`the algorithm must be ${algorithm}`)
@@ -109,14 +112,14 @@ export function readSignature(request: SignedRequest): Signature | Rejected {
   }
   if (signedMs === undefined) return problem('X-Amz-Date must have the form 20260102T030405Z')
   if (day !== date.slice(0, 8)) return problem('the credential must have the date of X-Amz-Date')
-  // AWS's JavaScript signer sends a fraction if its credentials expire soon.
+  // AWS's JavaScript signer sends fractional seconds if its credentials expire soon.
   if (!/^\d{1,7}(?:\.\d{1,20})?$/.test(expires)) {
     return problem('X-Amz-Expires must be a number of seconds')
   }
   if (!required.every(name => signedHeaders.includes(name))) {
     return problem(`the signed headers must include ${required.join(' and ')}`)
   }
-  // A repeated name would have its value hashed many times.
+  // A repeated header name would make the verifier hash that header's value many times.
   if (new Set(signedHeaders).size < signedHeaders.length) {
     return problem('the signed headers must not repeat a name')
   }

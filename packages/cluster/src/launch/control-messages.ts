@@ -10,13 +10,13 @@ import type { UnreadChars } from './log-backlog.ts'
 /** The `workerData` of a node's worker thread. */
 export interface ThreadData {
   readonly options: NodeOptions
-  /** The port to the hub for inter-broker connections. */
+  /** The message port to the parent's hub, which routes inter-broker connections. */
   readonly peers: MessagePort
-  /** The port to the hub for in-process client connections. */
+  /** The message port to the parent's hub, which routes in-process client connections. */
   readonly clients: MessagePort
 }
 
-/** The first message to a process. */
+/** The first message that the parent sends to a broker's process. */
 export interface ProcessData {
   readonly options: NodeOptions
   /** The directory of the brokers' Unix sockets; see `broker-sockets.ts`. */
@@ -25,7 +25,7 @@ export interface ProcessData {
 
 export type ToNode =
   | { readonly kind: 'stop'; readonly how: StopKind }
-  /** Requests a report. */
+  /** Requests the node's current state and metrics. */
   | { readonly kind: 'report' }
   /** Replaces the injected faults. */
   | { readonly kind: 'faults'; readonly faults: NodeFaultList }

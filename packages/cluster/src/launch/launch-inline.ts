@@ -26,7 +26,9 @@ export class InlineLauncher implements Launcher {
    */
   readonly #memories = new Map<number, MemoryEngine>()
 
-  /** `endLimitMs` replaces the time limits for killing and for flushing. */
+  /**
+   * `endLimitMs` overrides how long a broker may take to close after a kill, or to flush on a stop.
+   */
   constructor(options: { readonly endLimitMs?: number } = {}) {
     this.#endLimitMs = options.endLimitMs
   }

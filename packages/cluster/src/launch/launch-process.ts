@@ -12,7 +12,10 @@ import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { ProcessBody } from './process-body.ts'
 import { RemoteNode } from './remote-node.ts'
 
-/** LMDB flushes, file deletion and compression share this pool. macOS allows ten LMDB commits. */
+/**
+ * The size of libuv's thread pool, which LMDB flushes, file deletion and compression share. It is
+ * smaller on macOS, which allows only ten concurrent LMDB commits.
+ */
 const threadPoolSize = process.platform === 'darwin' ? '8' : '16'
 
 /** V8 flags for an old space of `heapMiB`. The young generation takes another 3/16 of that. */
@@ -40,7 +43,7 @@ export class ProcessLauncher implements Launcher {
     return new ProcessLauncher(await TemporaryDirectory.adopt(socketDirectory))
   }
 
-  /** Leaves the socket directory to the launcher of another process. */
+  /** Releases the socket directory without deleting it, for another process's launcher to adopt. */
   disown(): Promise<void> {
     return this.#directory.disown()
   }

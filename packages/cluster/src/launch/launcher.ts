@@ -27,7 +27,9 @@ export interface NodeHandle {
   stop(how: StopKind): Promise<void>
   /** Exits immediately, like kill -9, without leadership transfer or flush. */
   kill(): Promise<void>
-  /** The node's current report. Rejects if it has exited, and waits while it is paused. */
+  /**
+   * The node's current state and metrics. Rejects if it has exited, and waits while it is paused.
+   */
   report(): Promise<NodeReport>
   /** Replaces the injected faults. Resolves when they are active. */
   setFaults(faults: NodeFaultList): Promise<void>

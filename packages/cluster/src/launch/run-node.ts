@@ -19,7 +19,7 @@ import type { StopKind } from './launcher.ts'
 /** The channel to the parent that launched the node. */
 export interface NodeParent {
   post(message: FromNode): void
-  /** Sends a log line, unless the parent is too far behind. */
+  /** Sends a log line, or drops it if the parent has too many unread lines. */
   readonly log: (line: string) => void
   /** Calls back with each message from the parent, from now on. */
   listen(onMessage: (message: ToNode) => void): void
@@ -54,7 +54,7 @@ export async function runNode(
   broker.ready().then(
     () => parent.post({ kind: 'ready' }),
     () => {
-      // Stopped before it was ready; the parent already knows.
+      // The broker stopped before it was ready; the parent has already been notified.
     },
   )
   let isStopping = false

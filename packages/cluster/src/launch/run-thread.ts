@@ -40,6 +40,6 @@ function runClusterNode({ options, ...ports }: ThreadData): Promise<void> {
   return runNode({ ...parent, leave }, options, { peers, clients })
 }
 
-// Imported lazily: the nodes of `startCluster` do not need it.
+// Imported lazily: only brokers of `startBroker` need this module, not those of `startCluster`.
 if ('host' in data) void import('../service/run-host.ts').then(m => m.runHost(parent, data.host))
 else void runClusterNode(data)

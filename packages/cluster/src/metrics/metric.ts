@@ -31,7 +31,7 @@ export function perBroker(type: Metric['type'], help: string, of: OfBroker): Met
   return { type, help, samples: reports => reports.flatMap(samples) }
 }
 
-/** Memoizes a computation that several metrics share, per set of reports. */
+/** Memoizes a computation that several metrics share, once per set of broker reports. */
 export function oncePerScrape<T>(
   make: (reports: readonly NodeReport[]) => T,
 ): (reports: readonly NodeReport[]) => T {

@@ -27,7 +27,10 @@ export interface EventLoopReport {
 /** The sampling interval of the event loop delay, in ms. */
 const resolutionMs = 20
 
-/** One per thread, since it measures the thread's event loop. Starts with the first report. */
+/**
+ * Use one instance per thread, since it measures the thread's event loop. Measuring starts with the
+ * first report.
+ */
 class EventLoopWatch {
   readonly #delay = monitorEventLoopDelay({ resolution: resolutionMs })
   #usage = performance.eventLoopUtilization()

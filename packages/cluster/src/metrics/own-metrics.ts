@@ -6,7 +6,9 @@ import type { NodeReport } from './node-report.ts'
 
 const duration = 'klamm_request_duration_seconds'
 
-/** Calls `of` for every API of every listener with its labels, and concatenates the results. */
+/**
+ * Calls `of` with the timings and labels of each API on each listener; concatenates the results.
+ */
 function requestsOf<T>(
   { requests }: NodeReport,
   of: (times: ApiTimes, labels: { request: string; listener: string }) => readonly T[],

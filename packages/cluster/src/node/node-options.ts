@@ -9,7 +9,8 @@ export interface NodeOptions {
   readonly brokerId: number
   readonly clusterId: string
   /**
-   * Identifies the `Cluster` that launched the node, and thereby that cluster's in-process clients.
+   * Identifies the `Cluster` instance that launched the node. The broker also uses it to identify
+   * the in-process clients of that instance.
    */
   readonly runId?: string | undefined
   readonly zone: string

@@ -92,7 +92,8 @@ async function open(
   const { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
   const { log = nodeLogger(options) } = env
   const config = new Map([...options.config, ...ownConfig(options)])
-  // Before the storage is opened, so that an error in a listener's files leaves it unlocked.
+  // Set up the listeners before opening the storage, so that an error in a listener's files does
+  // not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
   const engine = storage ?? (await whenFree(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
@@ -164,7 +165,7 @@ async function listenerOf(
   const { certificatesOf } = await import('../tls/certificates.ts')
   const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
   if (protocol !== 'SSL') return { ...options, network }
-  // Imported lazily: most clusters do not need it.
+  // Imported lazily: only SSL listeners need the principal mapping rules.
   const { PrincipalRules } = await import('@klamm/broker/principal-rules')
   const rules = PrincipalRules.parse(
     listenerValue(config, name, 'ssl.principal.mapping.rules') ?? '',

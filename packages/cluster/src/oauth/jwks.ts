@@ -26,9 +26,9 @@ export interface RemoteJwksOptions {
 }
 
 const fetchTimeoutMs = 5_000
-/** Far more than any issuer publishes. */
+/** The maximum size of a JWKS, far more than any issuer publishes. */
 const maxJwksBytes = 1024 * 1024
-/** Protects the issuer when a backoff is configured as 0. */
+/** The minimum backoff, which keeps a configured backoff of 0 from flooding the issuer. */
 const minBackoffMs = 100
 
 /** Reads the file for each token, which costs less than the signature check. Throws ConfigError. */
@@ -163,8 +163,8 @@ class Backoff {
 }
 
 /**
- * A failed signature check also counts: if an issuer omits or reuses key ids, that is how a token
- * signed with a new key fails.
+ * Whether the token may have been signed with a key that has not been loaded yet. That includes a
+ * failed signature check, which is how such a token fails if the issuer omits or reuses key ids.
  */
 function needsOtherKey(error: unknown): boolean {
   return (

@@ -60,12 +60,17 @@ export class ProvisionedCluster {
     }
   }
 
-  /** @internal Supervisors that start from now on stop when this process exits, even by a kill. */
+  /**
+   * @internal Makes every supervisor that is spawned after this call stop when this process exits,
+   * even if this process is killed.
+   */
   stopWithThisProcess(): void {
     this.#lifetime = 'dependent'
   }
 
-  /** Works without a running supervisor too. Undefined if the cluster does not exist. */
+  /**
+   * The cluster's status, even if no supervisor is running. Undefined if there is no such cluster.
+   */
   async status(): Promise<ProvisionStatus | undefined> {
     const status = await this.#request<ProvisionStatus>('/status')
     if (status !== undefined) return status
@@ -158,7 +163,8 @@ export class ProvisionedCluster {
     const spawn = () => spawnSupervisor(ownProgram(), this.#directory, this.#lifetime)
     let child = spawn()
     while ((await this.#request('/status')) === undefined) {
-      // A supervisor that loses the lock exits with code 0. The holder may have been shutting down.
+      // A supervisor that cannot get the lock exits with code 0. Spawn another, because the lock's
+      // holder may have been shutting down.
       if (child.exitCode === 0) child = spawn()
       else if (child.signalCode !== null) {
         const killed = `the supervisor was killed by ${child.signalCode} while it started`

@@ -18,7 +18,10 @@ import { listenerName, startSpec } from './plan/settings.ts'
 import { sizeBytes } from './size.ts'
 import { hiddenValue, isRejected, withoutStoredRejects } from './stored-configs.ts'
 
-/** A number with a unit, such as `10GiB`. The pattern is for editors; `parse` decides. */
+/**
+ * A number with a unit, such as `10GiB`. The regular expression is only a rough check for editors;
+ * `parse` does the real validation.
+ */
 function quantity(parse: (text: string) => number | undefined, rule: string) {
   return z
     .string(rule)
@@ -139,7 +142,10 @@ const schema = z.strictObject({
     .strictObject({
       /** The port on 127.0.0.1 for the metrics and health endpoints. */
       port,
-      /** `false` closes the port. Removing `monitoring` leaves it open until the next start. */
+      /**
+       * `false` closes the metrics port. If `monitoring` is removed instead, the port stays open
+       * until the cluster's next start.
+       */
       enabled: z.boolean().optional(),
     })
     .optional(),
@@ -184,7 +190,7 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
       'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
     )
   }
-  // `config.listeners` replaces the listeners, and so their names.
+  // `config.listeners` overrides `access.listeners`, whose names then need not be unique.
   const named = config.listeners === undefined ? access.listeners : []
   for (const [what, names] of [
     ['access.listeners', access.listeners.map(each => `port ${each.port}`)],

@@ -14,7 +14,10 @@ import { noEffectWarning } from '../config/ignored-configs.ts'
 import { listenerName } from './plan/settings.ts'
 import type { ProvisionSpec } from './spec.ts'
 
-/** Stored in place of a rejected secret, so that the next `apply` still knows the name. */
+/**
+ * Stored in place of the value of a rejected config that is a secret, so that the next `apply` can
+ * still see that the cluster has this config.
+ */
 export const hiddenValue = '[hidden]'
 
 export function isRejected(name: string, value: ConfigValues[string]): boolean {

@@ -17,8 +17,8 @@ export interface HostThreadData {
 }
 
 /**
- * Extends a node's control messages with a state query, because a broker that is waiting for voters
- * has no report yet.
+ * Adds a state query to a node's control messages, because a broker that is still waiting for the
+ * other voters cannot respond to the usual `report` request yet.
  */
 export type ToHost = { readonly kind: 'state' }
 export type FromHost = { readonly kind: 'state'; readonly state: NodeState }

@@ -35,7 +35,7 @@ export async function runHost(parent: HostParent, settings: BrokerSettings): Pro
   broker.ready().then(
     () => parent.post({ kind: 'ready' }),
     () => {
-      // The broker failed or was stopped; the parent already knows.
+      // The broker failed or was stopped; the parent has already been notified.
     },
   )
 }

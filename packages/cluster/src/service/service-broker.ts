@@ -211,7 +211,8 @@ export class ServiceBroker implements AsyncDisposable {
       this.#lastFailure = error
       this.#supervisor.recordCrash(this.id, error)
     }
-    // An empty directory after a crash means that the volume was lost, not a new cluster.
+    // Once the broker has been ready, never bootstrap again: an empty directory after a crash means
+    // that the volume was lost, not that the cluster is new.
     const settings = { ...this.#settings, ...(this.#hasBeenReady && { mayBootstrap: false }) }
     const host = await launchHost(this.#mode, settings, { onLog: this.#onLog, onFailure })
     this.#host = host

@@ -1,5 +1,5 @@
-// The client of a service's instance. It reaches every broker at its peer address, with the
-// credentials of the instance's own broker, so a service needs no client listener.
+// The client of one instance of a service that embeds a broker. It reaches every broker at its peer
+// address, with the credentials of the embedded broker, so the service needs no client listener.
 
 import { addressText, type Logger, type Network, NetworkError } from '@klamm/base/env'
 import { loadModule, nodeClock } from '@klamm/base/node'

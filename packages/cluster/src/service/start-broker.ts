@@ -9,7 +9,7 @@ import { brokerSettings } from '../hosts/broker-settings.ts'
 import type { BrokerMode } from './host-launch.ts'
 import { ServiceBroker } from './service-broker.ts'
 
-/** Each option may be undefined, which leaves it to the environment or its default. */
+/** Each option may be undefined; its environment variable or its default then applies. */
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /**

@@ -59,11 +59,15 @@ export interface Cut {
   readonly victim: number | undefined
   readonly absenceMs: number
   /**
-   * For `join`: how long the leader is isolated. Its proposal then arrives after the broker may
-   * have restarted, with a different broker epoch than the leader saw (KAFKA-14617).
+   * For `join` (an ISR addition): how long the leader is isolated. Its proposal then arrives after
+   * the joining broker may have restarted, with a different broker epoch than the leader saw
+   * (KAFKA-14617).
    */
   readonly leaderAwayMs?: number
-  /** For `join`: no broker loses power, so the proposal is only delayed past later changes. */
+  /**
+   * For `join` (an ISR addition): if true, no broker loses power, and the leader's proposal is only
+   * delayed until after later changes.
+   */
   readonly isSpared?: boolean
 }
 
@@ -130,7 +134,10 @@ const maxCounts: Record<Moment, number> = {
   join: 1_000,
 }
 const maxCutDelaysMs: Record<Moment, number> = { ack: 5, deletion: 5, election: 300, join: 5 }
-/** Shorter than the leader's session timeout, or a new leader would be elected. */
+/**
+ * The longest time for which a leader is isolated. It is shorter than the leader's session timeout,
+ * so that no new leader is elected.
+ */
 const maxLeaderAwayMs = 2_500
 
 export interface FaultScheduleOptions {
@@ -188,7 +195,7 @@ function cutsOf(
       absenceMs: spanMs(random, settings.maxFaultMs),
     }
     if (after !== 'join') cuts.push(cut)
-    // The broker restarts almost immediately, because a longer downtime would be detected.
+    // Restart the broker almost immediately, because the cluster would detect a longer downtime.
     else {
       const leaderAwayMs = random.float() * maxLeaderAwayMs
       const isSpared = cut.victim === undefined

@@ -119,7 +119,7 @@ export class Nemesis {
         this.#partition([[a], this.#others(victim)], durationMs)
         break
       case 'lagBehind':
-        // The broker reconnects before it has persisted the metadata that names the new leaders.
+        // Stall the disk, so the broker reconnects before it has persisted the leader changes.
         this.#partition([[a], this.#others(victim)], replacedAfterMs)
         this.#later(replacedAfterMs, () => node.disk.stall(durationMs / 4))
         break

@@ -67,7 +67,7 @@ export class SimCluster {
     return this.#brokers.get(brokerId)
   }
 
-  /** The running brokers. A new array whenever a broker starts or stops. */
+  /** The running brokers. The array is cached, and replaced whenever a broker starts or stops. */
   get running(): readonly Broker[] {
     this.#running ??= [...this.#brokers.values()]
     return this.#running

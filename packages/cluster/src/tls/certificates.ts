@@ -116,7 +116,8 @@ function clientAuthOf(ssl: SslConfig, warn: (message: string) => void): TlsListe
   if (!isRequired && clientAuth !== 'requested') {
     const anyClient = { ca: [], requestCert: false, rejectUnauthorized: false }
     try {
-      // OpenSSL uses the trusted certificates to complete the broker's own chain.
+      // Load the trust store even without client authentication: OpenSSL uses its certificates to
+      // complete the broker's own chain.
       return { ...anyClient, ...trustOptions(ssl) }
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error

@@ -7,7 +7,7 @@ import { type StoreContents, StorePasswordError, stored } from './store-contents
 
 /** Without a password the checksum is not verified, as in Java. */
 export function readJks(bytes: Buffer, password: string | undefined): StoreContents {
-  // The first pass distinguishes a malformed file from a wrong password.
+  // Parse without the password first, to distinguish a malformed file from a wrong password.
   const entries = parseJks(bytes, '')
   try {
     if (password !== undefined) parseJks(bytes, password)

@@ -88,14 +88,15 @@ export function readPkcs12(bytes: Buffer, password: string | undefined): StoreCo
 
 function verifyMac(macData: Asn1, content: string, password: string): void {
   const digest = macDigests.get(oidOf(at(macData, 0, 0, 0)))
-  // With another MAC, such as PBMAC1, decryption alone detects a wrong password.
+  // Skip an unsupported MAC such as PBMAC1; a wrong password is then detected only by decryption.
   if (digest === undefined) return
   const [, salt, count] = childrenOf(macData)
   const iterations = count === undefined ? 1 : iterationsOf(count)
   const md = forge.md[digest].create()
   const saltBytes = forge.util.createBuffer(octetsOf(salt))
-  // The key is one digest long, so each further iteration hashes the result of the one before.
-  // Node does that several times faster than node-forge, and a reload runs on the event loop.
+  // The key is one digest long, so each further iteration just hashes the previous result. Use
+  // Node's hash for that: it is several times faster than node-forge, and reloading a store blocks
+  // the event loop.
   let key = bufferOf(
     forge.pkcs12.generateKey(password, saltBytes, 3, 1, md.digestLength, md).getBytes(),
   )

@@ -25,7 +25,7 @@ interface Store extends StoreContents {
   readonly password?: string | undefined
 }
 
-/** Ten times the size of an operating system's CA bundle. */
+/** The maximum size of a store: ten times the size of an operating system's CA bundle. */
 export const maxStoreBytes = 4 * 1024 * 1024
 
 /** The private key and its chain; undefined when none is configured. Throws ConfigError. */
@@ -73,7 +73,7 @@ export function trustOptions(
   )
 }
 
-/** One message for each store whose file contradicts its configured type. */
+/** Returns a warning for each key store or trust store whose format is not the configured type. */
 export function storeTypeWarnings(config: SslConfig): string[] {
   return (['ssl.keystore.type', 'ssl.truststore.type'] as const).flatMap(key => {
     const type = config(key)?.trim().toUpperCase()

@@ -50,7 +50,7 @@ export type FindingCode =
   | 'healthy'
   | 'unknown'
 
-/** Reads as "could not check WHAT: REASON". */
+/** A check that was not possible. It is displayed as "could not check WHAT: REASON". */
 export interface Unchecked {
   readonly what: string
   readonly reason: string

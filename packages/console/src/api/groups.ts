@@ -25,7 +25,7 @@ export interface GroupSummary {
 
 /** GET /api/v1/group?groupId= -> GroupDetail */
 export interface GroupDetail extends GroupSummary {
-  /** Empty while the group has none. */
+  /** The name of the group's partition assignor; empty while the group has none. */
   readonly assignor: string
   /** Null for a classic group. */
   readonly groupEpoch: number | null
@@ -107,7 +107,7 @@ export interface ResetRequest {
 }
 
 export interface ResetPreview {
-  /** A reset needs this to be 0. */
+  /** The number of group members. Offsets can be reset only if it is 0. */
   readonly members: number
   readonly partitions: readonly PartitionReset[]
 }

@@ -11,7 +11,9 @@ export interface Payload {
   /** JSON is as it was produced, and msgpack is shown as JSON. Hex is lower case without spaces. */
   readonly text: string
   readonly sizeBytes: number
-  /** Lists show 4,096 characters, and a single message 1,048,576. */
+  /**
+   * Whether the text was truncated: at 4,096 characters in lists, and 1,048,576 for one message.
+   */
   readonly isTruncated: boolean
   readonly problem?: string
 }
@@ -28,7 +30,9 @@ export interface Message {
   readonly headerCount: number
 }
 
-/** A condition on a record. It is data: there are no expressions and no regular expressions. */
+/**
+ * A condition on a record, as plain data: expressions and regular expressions are not supported.
+ */
 export interface Filter {
   readonly field: 'key' | 'value' | 'header'
   /** For `header`, its name. Otherwise a path into JSON or msgpack, such as `items.0.price`. */
@@ -72,9 +76,9 @@ export interface MessagesQuery extends TailQuery {
 
 export interface Messages {
   readonly items: readonly Message[]
-  /** `bytes` and `time`: the search used up its budget, and `cursor` continues it. */
+  /** `bytes` or `time`: the search reached its byte or time limit; pass `cursor` to continue it. */
   readonly stoppedBy: 'end' | 'limit' | 'bytes' | 'time'
-  /** Null at the end. Valid for ten minutes. */
+  /** Continues the query in a further request; valid for ten minutes. Null if nothing is left. */
   readonly cursor: string | null
   readonly scanned: Scanned
   /** Partitions that could not be read and are left out, such as those without a leader. */
@@ -99,7 +103,9 @@ export interface TailEvents {
     readonly skipped: number
   }
   readonly end: { readonly stoppedBy: 'bytes' | 'time' }
-  /** Also for a tail that cannot start, because an EventSource cannot read an error response. */
+  /**
+   * Also sent if the tail cannot start, because an EventSource cannot read an HTTP error response.
+   */
   readonly failure: ErrorResponse
 }
 

@@ -32,7 +32,9 @@ export interface Reassignment {
   readonly replicas: readonly number[]
   readonly adding: readonly number[]
   readonly removing: readonly number[]
-  /** The size of the log on all added replicas; null if a broker did not report it. */
+  /**
+   * The combined log size of the replicas being added; null if a broker did not report its size.
+   */
   readonly copiedBytes: number | null
   /** The size of the largest existing replica, times the number of added replicas. */
   readonly totalBytes: number | null

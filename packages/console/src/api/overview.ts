@@ -43,7 +43,7 @@ export interface Broker {
   readonly state: 'up' | 'fenced' | 'unreachable'
   readonly leaders: number
   readonly replicas: number
-  /** Of its volumes; null if they have no size, or the user may not see it. */
+  /** The broker's disk space; null if its volumes have no size, or the user may not see it. */
   readonly disk: { readonly totalBytes: number; readonly freeBytes: number } | null
 }
 
@@ -69,7 +69,7 @@ export interface Chart {
   /** One sentence that says what is measured. */
   readonly description: string
   readonly unit: 'records/s' | 'bytes/s' | 'ms' | 'bytes'
-  /** Each has one value for each of `times`; null where there is no measurement. */
+  /** The lines of the chart. Each has one value per entry of `times`; null if none was measured. */
   readonly lines: readonly { readonly label: string; readonly values: readonly (number | null)[] }[]
 }
 

@@ -25,7 +25,10 @@ export interface Topic {
    * Null if a leader did not respond in time.
    */
   readonly records: number | null
-  /** Of one replica of each partition; null if the brokers do not report it to the user. */
+  /**
+   * The topic's size, counting one replica of each partition; null if the brokers do not report it
+   * to the user.
+   */
   readonly sizeBytes: number | null
 }
 

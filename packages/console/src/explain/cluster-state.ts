@@ -8,7 +8,7 @@ import { numberText } from './core/text.ts'
 import { maxPartitions, minFreeBytes } from './limits.ts'
 import type { Observer } from './observer.ts'
 
-/** Without `minIsr`. */
+/** Reads the leader, replicas and ISR of each partition. Does not set `minIsr`. */
 export async function readReplicas(
   observer: Observer,
   topics: readonly string[],
@@ -84,7 +84,7 @@ export async function readDisks(
   for (const { key: brokerId, value, error } of results ?? []) {
     if (error !== undefined) observer.couldNotCheck(what, error)
     for (const { error, usableBytes, isCordoned, replicas } of value?.logDirs ?? []) {
-      // In Apache Kafka a cordoned directory is an operator's choice.
+      // Only Klamm cordons a directory because it is full; in Apache Kafka an operator does that.
       if (error !== undefined) observer.couldNotCheck(`a disk of broker ${brokerId}`, error)
       else if (usableBytes < 0)
         observer.couldNotCheck('disk space', 'the cluster does not report it')

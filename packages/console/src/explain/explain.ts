@@ -27,7 +27,7 @@ export interface ExplainRequest {
   readonly name: string
   /** How long to observe. Default: 10 s. */
   readonly windowMs?: number | undefined
-  /** Takes effect between two samples. */
+  /** Aborts the observation. It is checked between two samples. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -1,28 +1,37 @@
 // The limits of one explanation, each with its reason.
 
-/** Twice the usual commit interval of 5 s, so that a working consumer commits in the window. */
+/**
+ * The default observation window: twice the usual commit interval of 5 s, so that a working
+ * consumer commits within it.
+ */
 export const defaultWindowMs = 10_000
 export const minWindowMs = 1_000
 
-/** Twice the 30 s commit interval of Kafka Streams. */
+/** The longest observation window: twice the 30 s commit interval of Kafka Streams. */
 export const maxWindowMs = 60_000
 
 /** The window is divided into this many intervals, with a sample at both ends of each. */
 export const intervals = 10
 
-/** The most partitions that are sampled, which is the most that a topic can have. */
+/** The maximum number of partitions that are sampled, which equals the limit for one topic. */
 export const maxPartitions = 10_000
 
-/** Up to this many partitions, a share group's records are counted by state: a request each. */
+/**
+ * A share group's records are counted by state only if it has at most this many partitions, because
+ * that takes one request per partition.
+ */
 export const maxCountedPartitions = 500
 
-/** The most partitions in which records or producers are read, with fetches of 1 MiB. */
+/** The maximum number of partitions whose records or producers are read. A fetch is up to 1 MiB. */
 export const maxProbedPartitions = 20
 
-/** The most fetches that look for a record behind transaction markers and aborted records. */
+/**
+ * The maximum number of fetches to find the next record after transaction markers and aborted
+ * records.
+ */
 export const maxProbeFetches = 3
 
-/** The delayed jobs that are examined for retries and for being overdue. */
+/** The maximum number of delayed jobs that are checked for retries and for being overdue. */
 export const maxDelayedJobs = 100
 
 /** Keys, job ids and errors come from any client, and are shortened to this many characters. */

@@ -1,4 +1,4 @@
-// What the steps of one explanation share: the client, and the list of checks that failed.
+// State shared by all steps of one `explain` call: the client, and the checks that failed.
 
 import { KafkaError } from '@klamm/client'
 import { Admin, type ClientCore } from '@klamm/client/internal'
@@ -42,7 +42,7 @@ export class Observer {
   }
 }
 
-/** The first line, shortened. */
+/** The first line of `text`, truncated to `maxQuotedLength` characters. */
 export function quoted(text: string): string {
   const [line = ''] = text.slice(0, maxQuotedLength + 1).split('\n')
   return line.length > maxQuotedLength ? `${line.slice(0, maxQuotedLength - 1)}…` : line

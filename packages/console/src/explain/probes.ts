@@ -64,7 +64,8 @@ async function readNextRecord(
 ): Promise<ObservedPartition['nextRecord']> {
   const { progress, lastStable, logStart } = first(at.samples)
   let offset = Math.max(progress?.position ?? 0, logStart)
-  // Only a read_uncommitted group gets beyond the last stable offset, and the fetch does not.
+  // Only a read_uncommitted group can be beyond the last stable offset, and the read_committed
+  // fetch below cannot read there.
   if (offset > lastStable) return undefined
   for (let fetches = 0; offset < lastStable; fetches++) {
     if (fetches === maxProbeFetches) return undefined
@@ -100,7 +101,8 @@ async function findTransaction(
 ): Promise<Transaction | undefined> {
   const [found] = await admin.describeProducers([{ topic, partition }])
   const { lastStable } = last(samples)
-  // The last stable offset is never below the log start offset, but a transaction may start there.
+  // Compare with `<=`: a transaction may start below the log start offset, but the last stable
+  // offset is never below it.
   const producer = found?.producers.find(
     ({ currentTxnStartOffset: start }) => start >= 0 && start <= lastStable,
   )

@@ -63,7 +63,7 @@ export async function sample(observer: Observer, plan: SamplePlan): Promise<Samp
     if (KafkaError.is(round)) failure = round
     else rounds.push(round)
     if (atMs >= plan.windowMs || failure?.retriable === false) break
-    // A slow round skips samples instead of extending the window.
+    // If sampling is slow, skip samples instead of extending the observation window.
     const dueMs =
       startMs + Math.min(plan.windowMs, (Math.floor(atMs / intervalMs) + 1) * intervalMs)
     do await pause(clock, Math.max(0, Math.ceil(dueMs - clock.monotonicMs())), ends)
@@ -123,7 +123,7 @@ async function readProgress(
   const byPartition = new Map(positions.map(each => [keyOf(each), each]))
   return (at, { logStart, high }) => {
     const { offset = -1, shareLag } = byPartition.get(keyOf(at)) ?? {}
-    // A queue starts at its first job.
+    // A queue without a start offset yet begins at the log start; a group's position is unknown.
     if (offset < 0 && subject.queue === undefined) return undefined
     const position = offset < 0 ? logStart : offset
     const lag = shareLag ?? Math.max(0, high - Math.max(position, logStart))

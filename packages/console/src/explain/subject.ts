@@ -60,7 +60,8 @@ async function findGroupTopics(observer: Observer, groupId: string): Promise<Sub
   )
   const assigned = group.members.flatMap(({ assignment = [] }) => assignment)
   const read = [...(positions ?? []), ...assigned].map(({ topic }) => topic)
-  // Members may subscribe to topics that do not exist, which matters only if they read no other.
+  // Use the subscriptions only if the group has no offsets and no assignments, because members may
+  // subscribe to topics that do not exist.
   const topics = new Set(read.length > 0 ? read : group.members.flatMap(each => each.topics ?? []))
   return { topics: [...topics].sort(), group }
 }

@@ -85,7 +85,7 @@ export async function fetchPositions(
 export interface Offsets {
   /** Undefined if the partition's leader did not report the offset. */
   of(at: TopicPartition): number | undefined
-  /** The first failure. */
+  /** The first error that occurred while the end offsets were fetched. */
   readonly error: KafkaError | undefined
 }
 

@@ -1,4 +1,4 @@
-// @klamm/console/inspect: the questions about a cluster that both the console and the CLI ask.
+// @klamm/console/inspect: the cluster queries that the console and the CLI share.
 
 export type { ExplainKind, Explanation, Finding } from '../api/explain.ts'
 export { explain } from '../explain/explain.ts'

@@ -2,7 +2,7 @@
 
 import { KafkaError } from '@klamm/client'
 
-/** Errors that concern the caller or the client instead of one part. */
+/** Errors that affect the whole call instead of one part of the result, and so are rethrown. */
 const fatalCodes = ['ERR_ABORTED', 'ERR_CLOSED', 'SASL_AUTHENTICATION_FAILED']
 
 export async function orError<T>(work: Promise<T>): Promise<T | KafkaError> {

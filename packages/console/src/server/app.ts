@@ -45,7 +45,7 @@ export class App {
       const path = originalUrl?.startsWith('/') ? originalUrl.split('?', 1)[0] : undefined
       return this.#serve(request, path ?? getPath(request), baseUrl)
     },
-    // The globals `Request` and `Response` belong to the embedding service.
+    // Do not replace the globals `Request` and `Response`: the embedding service uses them.
     { overrideGlobalObjects: false },
   )
 
@@ -76,7 +76,7 @@ export class App {
   }
 
   async handle(request: FrameworkRequest, response: ServerResponse): Promise<void> {
-    // A body parser of the service has already read the stream.
+    // If a body parser of the embedding service has already consumed the stream, use its result.
     if (request.readableEnded && request.body !== undefined) {
       const { body } = request
       const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
@@ -92,7 +92,7 @@ export class App {
   #serve(request: Request, fullPath: string, mountPath: string): Response | Promise<Response> {
     const basePath = this.#settings.basePath ?? mountPath
     const isBelow = fullPath === basePath || fullPath.startsWith(`${basePath}/`)
-    // No route has the path `/-/`.
+    // Map a request outside the base path to `/-/`, which matches no route.
     const path = isBelow ? fullPath.slice(basePath.length) || '/' : '/-/'
     return this.#hono.fetch(request, { basePath, fullPath, path })
   }
@@ -101,7 +101,7 @@ export class App {
     const user = this.#sessions.require(c).open()
     if (this.#settings.isOwnerByDefault) await this.#checkOwnerAccess(user.context)
     const { signal } = c.req.raw
-    // Node 20 warns about a signal with more than ten concurrent calls.
+    // Node 20 warns if more than ten concurrent calls listen to one signal, so remove the limit.
     setMaxListeners(0, signal)
     c.set('context', {
       ...user.context,
@@ -109,7 +109,7 @@ export class App {
       call: { signal, timeoutMs: callTimeoutMs },
     })
     await next()
-    // A failed change may have been applied in part.
+    // Clear the cache even if the request failed, because its change may have been partly applied.
     if (c.req.method !== 'GET') user.clearCache()
   }
 

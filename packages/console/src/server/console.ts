@@ -6,7 +6,7 @@ import type { App } from './app.ts'
 import { type ConsoleOptions, settingsOf } from './options.ts'
 
 export interface WebConsole extends AsyncDisposable {
-  /** Visitors open the console with `?token=` and this; undefined with `token: false`. */
+  /** The access token, which visitors pass as `?token=`; undefined with `token: false`. */
   readonly token: string | undefined
   /** Handles a request of `node:http`, Express or Connect. Never rejects. */
   readonly handler: (request: IncomingMessage, response: ServerResponse) => Promise<void>

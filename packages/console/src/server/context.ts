@@ -25,14 +25,15 @@ export interface UserContext {
   readonly core: ClientCore
   readonly clock: Clock
   /**
-   * Returns the result of `load`, or one that is at most `maxAgeMs` old. Concurrent requests share
-   * one load, so it gets options of its own. Failures are not cached, and every request other than
-   * GET clears the cache.
+   * Returns the result of `load`, or a cached result that is at most `maxAgeMs` old. Concurrent
+   * requests share one call of `load`, so `load` gets its own call options instead of those of one
+   * request. Failures are not cached, and every request other than GET clears the cache.
    */
   cached<T>(key: string, maxAgeMs: number, load: (call: CallOptions) => Promise<T>): Promise<T>
   /**
-   * The user's instance of some state, such as a history: `create` runs once, and is also the key.
-   * `closed` aborts when the user's clients close.
+   * Returns per-user state, such as a lag history. `create` is called once per user, and the
+   * function itself is the key under which the state is stored. `closed` aborts when the user's
+   * clients close.
    */
   state<T>(create: (user: UserContext, closed: AbortSignal) => T): T
 }

@@ -46,7 +46,9 @@ export function isDenied(error: unknown): boolean {
   return KafkaError.is(error) && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
-/** For `catch`: a page that can do without a result shows none if Kafka does not return it. */
+/**
+ * A `catch` handler for optional data: if Kafka does not return it, the page is shown without it.
+ */
 export function unlessKafkaError(error: unknown): undefined {
   const isEnded = KafkaError.is(error) && endsRequest.includes(error.code)
   if (!KafkaError.is(error) || isEnded) throw error

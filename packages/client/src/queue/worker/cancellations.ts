@@ -35,8 +35,8 @@ export class Cancellations {
 
   /**
    * Reads the cancellations since `sinceMs`. Returns undefined if they are already known, and
-   * otherwise a promise that never rejects. The listener gets each cancellation that is read;
-   * afterwards `has` may have forgotten it again.
+   * otherwise a promise that never rejects. The listener is called for each cancellation that is
+   * read, because `has` may no longer report it by the time the promise resolves.
    */
   catchUp(sinceMs: number): Promise<void> | undefined {
     if (this.#state !== 'available' || this.#reader.covers(sinceMs)) return undefined

@@ -67,12 +67,15 @@ export class JobProcessor<Data, Result> {
     this.#cancellations = new Cancellations(context, { onCancel, onError })
   }
 
-  /** Starts to follow the cancellations. */
+  /** Starts reading the queue's job cancellations. */
   async start(): Promise<void> {
     await this.#cancellations.catchUp(this.#settings.clock.wallMs())
   }
 
-  /** The worker's slot is free when the promise resolves; the acknowledgement may follow later. */
+  /**
+   * Processes one job. When the promise resolves, the worker can start another job, although the
+   * record may not be acknowledged yet.
+   */
   process(message: ShareMessage): Promise<void> | undefined {
     const { headers, timestamp } = message
     const addedAt = integerIn(headers, addedHeader)
@@ -129,7 +132,7 @@ export class JobProcessor<Data, Result> {
     try {
       data = this.#queue.data.decode(message.value, id)
     } catch (error) {
-      // Another attempt would fail in the same way.
+      // Reject the record without a retry: decoding would fail in the same way on every attempt.
       const report = (): void => this.#options.onError(error)
       message.reject({ error: errorText(asError(error)) }).then(report, report)
       return undefined
@@ -179,7 +182,7 @@ export class JobProcessor<Data, Result> {
       this.#accept(message, job, result)
       return
     }
-    // The result is stored first, so that a crash between the two steps cannot lose it.
+    // Store the result before acknowledging the job, so that a crash in between cannot lose it.
     const event = { type: 'completed', id: job.id, addedAt, ...this.#encode(job, result) } as const
     const reported = result instanceof MissingResult ? (undefined as Result) : result
     void this.#writer.write(event).then(() => this.#accept(message, job, reported))

@@ -7,7 +7,7 @@ import { asError } from '../errors.ts'
 import { abortGraceMs } from '../limits.ts'
 import type { Job, JobContext } from '../types.ts'
 
-/** Why an attempt was ended from outside. */
+/** Why an attempt was aborted instead of being ended by its handler. */
 export type AbortCause = 'timeout' | 'cancelled' | 'lockLost' | 'closing'
 
 export type RunEnd<Result> =
@@ -41,7 +41,7 @@ class LazyContext implements JobContext {
 
 export class JobRun<Data, Result> {
   readonly job: Job<Data>
-  /** The job's `klamm.added`. */
+  /** When the job was added, from its `klamm.added` header. */
   readonly addedAt: number | undefined
   readonly #context = new LazyContext()
   readonly #settings: RunSettings
@@ -81,7 +81,8 @@ export class JobRun<Data, Result> {
   }
 
   /**
-   * Starts the timeout. It starts only now so that it excludes the time needed to start a thread.
+   * Starts the job's timeout. Called just before the handler, so that the timeout excludes the time
+   * needed to start a thread.
    */
   started(): void {
     const { clock, timeoutMs } = this.#settings

@@ -48,7 +48,7 @@ async function handlerIn(module: string): Promise<JobHandler> {
     default?: { default?: unknown }
   }>
   const exported = (await importModule(module)).default
-  // The second case is an ES module that was compiled to CommonJS.
+  // `exported.default` is the handler of an ES module that was compiled to CommonJS.
   const handler = [exported, exported?.default].find(each => typeof each === 'function')
   if (handler === undefined) throw new TypeError('its default export must be a function')
   return handler as JobHandler

@@ -82,7 +82,8 @@ export class ThreadPool implements AsyncDisposable {
     try {
       const options = { name: 'run', transferList: [port2], signal: terminate.signal }
       await pool.run(this.#task(run, port2), options)
-      // Piscina's reply comes on another port, and may have overtaken the last messages.
+      // Piscina delivers the result on a different message port, so it may arrive before the
+      // thread's last messages.
       for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port)) {
         onMessage(next.message)
       }

@@ -165,7 +165,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       autoAccept: false,
     })
     this.#isRunning = true
-    // A failure to join also rejects `running`.
+    // Ignore a failure to join the group here, because it also rejects `running`.
     this.#consumer.joined().then(this.#ready.resolve, () => undefined)
     await running
   }
@@ -185,7 +185,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     const isHandled = this.#readyCallers > 0 || (this.#listeners.get('error')?.size ?? 0) > 0
     this.#ready.reject(error)
     this.#report(error)
-    // A service whose worker has stopped must not appear healthy.
+    // Raise an unhandled rejection, so that a service whose worker stopped does not look healthy.
     if (!isHandled) void Promise.reject(error)
   }
 

@@ -14,12 +14,12 @@ import {
   Parser,
 } from 'yaml'
 
-/** Enough for about 5,000 topics or ACLs. */
+/** The maximum file size, which is enough for about 5,000 topics or ACLs. */
 export const maxYamlBytes = 512 * 1024
 
 /**
- * Tokens are keys, values, punctuation and spaces; parse time grows with their number. A topic has
- * about 30.
+ * The maximum number of YAML tokens (keys, values, punctuation and spaces) in a file, which limits
+ * the parse time. One topic takes about 30 tokens.
  */
 const maxYamlTokens = 250_000
 
@@ -30,7 +30,7 @@ export interface YamlDocument {
   readonly text: string
   /** Undefined: the file is empty or has only comments. */
   readonly root: ParsedNode | undefined
-  /** The error for a problem at an offset of the text. */
+  /** Creates the error for a problem at the character `offset` in the YAML text. */
   errorAt(offset: number, problem: string): ConfigError
 }
 
@@ -66,11 +66,12 @@ export function parseYamlDocument(text: string): YamlDocument {
     for (const { index } of text.slice(0, offset).matchAll(/\n/g)) lines.addNewLine(index + 1)
     throw errorAt(offset, 'this is a non-breaking space; replace it with an ordinary space')
   }
-  // The library's check for duplicate keys takes quadratic time; values.ts does it.
+  // Disable the library's quadratic-time check for duplicate keys; values.ts detects them instead.
   const composer = new Composer({ uniqueKeys: false })
   let root: ParsedNode | undefined
   for (const { contents, errors, warnings } of composer.compose(tokens(text, lines, errorAt))) {
-    // An unknown tag is only a warning, but it turns the password `!secret` into an empty string.
+    // The parser only warns about an unknown tag, but would turn the password `!secret` into an
+    // empty string, so treat that warning as an error.
     const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')
     if (error !== undefined) {
       throw errorAt(error.pos[0], problems[error.code] ?? 'invalid YAML syntax')
@@ -97,7 +98,8 @@ function* tokens(
       throw errorAt(parser.offset, `the file exceeds the limit of ${maxYamlTokens} YAML tokens`)
     }
     for (const token of parser.next(lexeme)) {
-      // The composer would collect an error for every further token of a file that is not YAML.
+      // Stop at the first error: for a file that is not YAML, the library would collect one error
+      // for every remaining token.
       if (token.type === 'error') throw errorAt(token.offset, 'invalid YAML syntax')
       yield token
     }

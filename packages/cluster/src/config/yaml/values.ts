@@ -43,7 +43,7 @@ export function valuesOf(document: YamlDocument, schema: JsonSchema): unknown {
   return new ValueReader(document, document.root).read(document.root, { schema, key: '', depth: 0 })
 }
 
-/** The part of an object or array schema that describes one member; `{}` when it is unknown. */
+/** The schema of one property of an object or one item of an array; `{}` if it is unknown. */
 export function memberSchema(schema: JsonSchema, key: PropertyKey): JsonSchema {
   const { items, properties = {}, additionalProperties } = schema
   const named = Object.hasOwn(properties, key) ? properties[String(key)] : additionalProperties
@@ -138,7 +138,7 @@ class ValueReader {
       const value = this.read(pair.value, { schema: member, key, depth: depth + 1 })
       entries.set(key, value ?? emptyValue(member))
     }
-    // Own keys win over merged ones, and earlier merged maps over later ones.
+    // The map's own keys override keys merged with `<<`. Among merged maps, the first one wins.
     return Object.fromEntries([...merged.reverse().flatMap(Object.entries), ...entries])
   }
 
@@ -166,8 +166,8 @@ class ValueReader {
 }
 
 /**
- * The value of a key that has none, such as `topics:` with every entry commented out: an empty list
- * or map if that is the key's default, otherwise null.
+ * The value to use for a key written without one, such as `topics:` with every entry commented out:
+ * an empty list or map if that is the key's default, otherwise null.
  */
 function emptyValue(schema: JsonSchema): unknown {
   const json = JSON.stringify(schema.default)
@@ -196,7 +196,10 @@ function scalarValue(
   return types.includes('string') ? spelledAsIn(words, source) : value
 }
 
-/** The value of a Kafka config is a string, number or boolean, and ends up as a string. */
+/**
+ * Converts the YAML value of a Kafka config to a string, number or boolean, which is later
+ * converted to a string.
+ */
 function configValue(value: unknown, source: string, key: string): unknown {
   if (`${value}` === source) return value
   // Keep the source text, to preserve leading zeros and 64-bit integers that a number would round.

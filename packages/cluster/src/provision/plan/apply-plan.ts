@@ -13,7 +13,9 @@ export interface Site {
   readonly admin: Admin
   readonly clock: Clock
   readonly passwordOf: (user: string) => string
-  /** Called when a broker has started with the desired revision. `zone` is set for a new broker. */
+  /**
+   * Called when a broker has started with the desired static settings. `zone` is set if it is new.
+   */
   readonly onStarted: (brokerId: number, zone?: string) => void
   readonly onRemoved: (brokerId: number) => void
 }

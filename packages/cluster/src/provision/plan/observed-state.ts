@@ -11,7 +11,7 @@ export const allBrokers = { type: 'broker', name: '' } as const
 
 /** State that the provisioner tracks because the cluster does not report it. */
 export interface TrackedState {
-  /** The revision that each broker was started with. */
+  /** The static settings that each broker was started with, by broker id. */
   readonly revisions: ReadonlyMap<number, Readonly<Record<string, string>>>
   readonly zones: ReadonlyMap<number, string>
   /** Password fingerprints of the provisioned users. */

@@ -162,7 +162,10 @@ function brokerSteps({ zones, brokersPerZone }: DesiredCluster, brokers: readonl
   return { missing, surplus: surplus.sort((a, b) => b.brokerId - a.brokerId) }
 }
 
-/** Adding a broker ends with a rebalance, so an empty broker means an interrupted rebalance. */
+/**
+ * Plans a rebalance if a broker has no replicas. Adding a broker always ends with a rebalance, so
+ * an empty broker means that the rebalance was interrupted.
+ */
 function balanceSteps(brokers: readonly FoundBroker[]): readonly Step[] {
   const total = brokers.reduce((sum, { replicas }) => sum + replicas, 0)
   const isIdle = total >= brokers.length && brokers.some(({ replicas }) => replicas === 0)
@@ -198,7 +201,10 @@ function topicSteps(topic: DesiredTopic, topics: FoundCluster['topics']): readon
   return steps
 }
 
-/** Adds ACLs before users, and adds before removing, to avoid briefly granting extra access. */
+/**
+ * Plans the ACL and user changes. New ACLs are created before users, and additions come before
+ * removals, so that no user briefly has extra access.
+ */
 function accessSteps(wanted: DesiredCluster, found: FoundCluster): readonly Step[] {
   const isIn = (acls: readonly FullAcl[]) => {
     const there = new Set(acls.map(textOfAcl))
@@ -282,7 +288,7 @@ function textOfChanges(changes: readonly ConfigChange[]): string {
   return texts.join(', ')
 }
 
-/** Omits the arrow when there was no previous value. */
+/** Formats a change as `from → to`, or only as `to` if there was no previous value. */
 function textOfChange(from: string | undefined, to = 'default'): string {
   return from === undefined ? to : `${from} → ${to}`
 }

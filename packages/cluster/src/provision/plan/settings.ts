@@ -38,7 +38,9 @@ export function startSpec(spec: CheckedProvision, dataDirectory: string): Cluste
   }
 }
 
-/** The address of all brokers, if every zone has the same subnet of one address. */
+/**
+ * The address that all brokers share if every zone has the same /32 subnet; otherwise undefined.
+ */
 function sharedHost([first = '', ...others]: readonly string[]): string | undefined {
   const isShared = first.endsWith('/32') && others.every(subnet => subnet === first)
   return isShared ? first.slice(0, -'/32'.length) : undefined
@@ -94,7 +96,7 @@ function accessConfig({ access }: CheckedProvision): Readonly<Record<string, str
     const name = `listener.name.${listenerName(each).toLowerCase()}.sasl.enabled.mechanisms`
     return each.sasl === undefined ? [] : [[name, each.sasl.join(',')] as const]
   })
-  // A config is omitted unless it is needed, because a new one restarts existing brokers.
+  // Set only the configs that are needed, because adding a config restarts existing brokers.
   return {
     listeners: listeners.map(each => `${listenerName(each)}://:${each.port}`).join(','),
     ...(listeners.some(({ name }) => name) && { 'listener.security.protocol.map': protocols }),

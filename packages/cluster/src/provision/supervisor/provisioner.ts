@@ -89,7 +89,7 @@ export class Provisioner implements AsyncDisposable {
   /** Set after taking over from a supervisor of another version, which may still run brokers. */
   #upgradeLauncher: UpgradeLauncher | undefined
   #admin: Admin | undefined
-  /** The revision that each broker was started with, and its zone. */
+  /** The static settings that each broker was started with, and its zone. */
   readonly #revisions = new Map<number, Readonly<Record<string, string>>>()
   readonly #zones = new Map<number, string>()
   /** Serializes operations. Never rejects. */
@@ -401,7 +401,10 @@ export class Provisioner implements AsyncDisposable {
     this.#tasks.spawn('watching the brokers', signal => this.#watch(cluster, admin, signal))
   }
 
-  /** Uses the cluster's initial broker count; brokers may have been added or removed since. */
+  /**
+   * The spec to start the cluster with. It uses the cluster's initial broker count, even if brokers
+   * have been added or removed since.
+   */
   #startSpec(spec: CheckedProvision): ClusterSpec {
     const brokersPerZone = this.#journal.facts.begunWith ?? spec.brokersPerZone
     return startSpec({ ...spec, brokersPerZone }, dataIn(this.#directory))

@@ -29,7 +29,7 @@ const topicRequests = {
     await admin.createTopics({ topics: [topic] }, options)
   },
 
-  /** Replaces all of the topic's own configs. */
+  /** Replaces all configs that are set on the topic; omitted ones return to their defaults. */
   async configure(admin: Admin, { name, configs }: { name: string; configs: Configs }) {
     const own = (await configsOf(admin, name)).filter(({ source }) => source === 'topic')
     const changes = { ...Object.fromEntries(own.map(each => [each.name, null])), ...configs }
@@ -60,7 +60,7 @@ export interface TopicRequest {
   readonly argument: unknown
 }
 
-/** `code` is that of a KafkaError. */
+/** The result of a topic request: a value, or the code and message of a KafkaError. */
 export type TopicResult<T = unknown> =
   | { readonly value: T }
   | { readonly code: string; readonly message: string; readonly isRetriable: boolean }

@@ -25,7 +25,7 @@ export interface HandoverState {
 
 export type FromOld =
   | { readonly kind: 'heritage'; readonly heritage: HandoverState }
-  /** The response to an `ask`: the broker's result in `value`, or an `error`. */
+  /** The response to an `ask` message (a request for one broker): either `value` or `error`. */
   | {
       readonly kind: 'answer'
       readonly id: number

@@ -72,7 +72,9 @@ export function diagnose(observed: Observations): Explanation {
   return { kind, name, windowMs: Math.round(windowMs), diagnosis, others, unchecked: facts }
 }
 
-/** A finding that explains a lack of progress replaces the findings that only describe it. */
+/**
+ * If a finding explains why there is no progress, drop the findings that only report that symptom.
+ */
 function throughputFindings(observed: Observations): (Finding | undefined)[] {
   const { kind, group } = observed
   if (kind === 'topic') return [quotaReached(observed), hotPartitions(observed)]
@@ -123,7 +125,10 @@ function settling(observed: Observations): Finding | undefined {
   }
 }
 
-/** The partitions with records in which a consumer group's lag is unknown. */
+/**
+ * Reports the non-empty partitions in which a consumer group has no committed offset, so that its
+ * lag there is unknown.
+ */
 function uncommitted({ group, partitions }: Observations): UncheckedFact[] {
   if (group === undefined || group.type === 'share') return []
   const found = partitions.filter(({ samples }) => {

@@ -18,7 +18,7 @@ export function sum<T>(items: readonly T[], of: (item: T) => number): number {
   return items.reduce((total, item) => total + of(item), 0)
 }
 
-/** The number of consecutive pairs that `differ`. */
+/** Counts the pairs of adjacent items for which `differ` returns true. */
 export function changes<T>(items: readonly T[], differ: (before: T, after: T) => boolean): number {
   return items.filter((item, i) => i > 0 && differ(items[i - 1] as T, item)).length
 }
@@ -91,7 +91,7 @@ export function isHeld({ samples }: Sampled): boolean {
 /** A partition is hot if it receives this many times the average of the other partitions. */
 const hotFactor = 4
 
-/** Fewer records in the window are not a load, however they are spread. */
+/** A partition that receives fewer records in the observation window never counts as hot. */
 const minHotRecords = 100
 
 /** The partition of a topic that received most records throughout the window, if there is one. */
@@ -99,7 +99,8 @@ export function hotPartition<P extends Sampled>(ofTopic: readonly P[]): P | unde
   const [top, ...others] = ofTopic.toSorted((a, b) => produced(b) - produced(a))
   if (top === undefined || others.length === 0 || produced(top) < minHotRecords) return undefined
   if (produced(top) * others.length < hotFactor * sum(others, produced)) return undefined
-  // A single large batch also goes to one partition.
+  // Require growth in several samples: a single large batch also goes to one partition, but does
+  // not make that partition hot.
   const growths = changes(top.samples, (before, after) => after.high > before.high)
   return growths >= Math.max(3, (top.samples.length - 1) / 2) ? top : undefined
 }

@@ -14,7 +14,10 @@ export interface Observations {
   readonly queue: ObservedQueue | undefined
   /** The partitions for which at least two samples exist. */
   readonly partitions: readonly ObservedPartition[]
-  /** Includes the partitions that the subject depends on, such as one of `__consumer_offsets`. */
+  /**
+   * Also includes partitions that the group, queue or topic depends on, such as a partition of
+   * `__consumer_offsets`.
+   */
   readonly replicas: readonly ReplicaState[]
   readonly fullDisks: readonly FullDisk[]
   readonly quotas: readonly Quota[]
@@ -22,7 +25,7 @@ export interface Observations {
 }
 
 export interface UncheckedFact extends Unchecked {
-  /** Without this fact, the subject cannot be called healthy. */
+  /** If true, the group, queue or topic cannot be reported as healthy without this check. */
   readonly isEssential: boolean
 }
 
@@ -54,18 +57,19 @@ export interface ObservedPartition extends TopicPartition {
   /** Oldest first. */
   readonly samples: readonly PartitionSample[]
   readonly leaderId: number | undefined
-  /** The members that it is assigned to in the last sample. */
+  /** The group members that the partition is assigned to in the last sample. */
   readonly members: readonly Member[]
   /** The average stored size of a record. */
   readonly bytesPerRecord?: number | undefined
   /**
-   * The first committed record at or after a position that did not move. Null if only transaction
-   * markers and aborted records lie before the last stable offset; undefined if it was not read.
+   * The first committed record at or after the group's position, if that position did not move.
+   * Null if only transaction markers and aborted records lie before the last stable offset;
+   * undefined if the record was not read.
    */
   readonly nextRecord?: { readonly offset: number; readonly timestamp: number } | null | undefined
   /** The transaction that holds the last stable offset, if it was looked up. */
   readonly transaction?: Transaction | undefined
-  /** Set for a partition that received most records, if they were read. */
+  /** A sample of record keys. Set only for a hot partition whose records were read. */
   readonly keys?: KeySample | undefined
 }
 
@@ -82,7 +86,10 @@ export interface Progress {
   /** The committed offset, or a share group's start offset. */
   readonly position: number
   readonly lag: number
-  /** The offset up to which the group may read, minus the lag: it counts finished records. */
+  /**
+   * A progress counter that grows with each finished record: the offset up to which the group may
+   * read, minus the lag.
+   */
   readonly finished: number
   /** The states of a share group's unfinished records, which only Klamm reports. */
   readonly records?: ShareRecords | undefined
@@ -122,7 +129,10 @@ export interface FullDisk {
   readonly usableBytes: number
 }
 
-/** In an entity, null stands for the default, and undefined for any user or client id. */
+/**
+ * A client quota. For `user` and `clientId`, null means the default quota, and undefined means any
+ * user or client id.
+ */
 export interface Quota {
   readonly user: string | null | undefined
   readonly clientId: string | null | undefined

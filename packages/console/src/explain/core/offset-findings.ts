@@ -16,11 +16,11 @@ import {
   subjectText,
 } from './text.ts'
 
-/** A transaction that was open for less than this is probably about to commit. */
+/** A transaction that has been open for less than this time is probably about to commit. */
 const longTransactionMs = 10_000
 
 export function offsetOutOfRange(observed: Observations): Finding | undefined {
-  // Brokers move the start offset of a share group into the log.
+  // Skip share groups: brokers automatically move their start offset back into the log's range.
   if (observed.group === undefined || observed.group.type === 'share') return undefined
   const unassigned = new Set(unassignedPartitions(observed))
   const read = observed.partitions.filter(each => !unassigned.has(each))
@@ -73,7 +73,10 @@ function deletedUnread({ samples }: ObservedPartition): number {
   return progress === undefined ? 0 : Math.max(0, logStart - progress.position)
 }
 
-/** A sample reads the position after the end offset, so this needs the end of a later sample. */
+/**
+ * Whether the group's position is beyond the end of the log. Compares with the last sample's end
+ * offset, because each sample reads the position after the end offset.
+ */
 function isBeyondEnd({ samples }: ObservedPartition): boolean {
   const { high } = last(samples)
   return samples.every(({ progress }) => progress !== undefined && progress.position > high)
@@ -104,7 +107,10 @@ export function openTransaction(observed: Observations): Finding | undefined {
   }
 }
 
-/** Whether the group has received every record before a held last stable offset, and no other. */
+/**
+ * Whether an open transaction holds the last stable offset, and the group has received every record
+ * before that offset and none after it.
+ */
 export function waitsForTransaction(partition: ObservedPartition): boolean {
   const { progress, lastStable } = last(partition.samples)
   if (progress === undefined || !isHeld(partition)) return false

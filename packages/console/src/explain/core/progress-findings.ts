@@ -29,7 +29,10 @@ import {
   subjectText,
 } from './text.ts'
 
-/** Twice the longest common commit interval, which is the 30 s of Kafka Streams. */
+/**
+ * After this time a commit is overdue: twice the longest common commit interval, which is the 30 s
+ * of Kafka Streams.
+ */
 const overdueMs = 60_000
 
 /** A partition is stuck, although its member keeps up with other partitions. */
@@ -113,7 +116,10 @@ export function stuckText(partition: ObservedPartition, observed: Observations):
   return `In ${partitionText(partition)} the committed offset stayed at ${position}, with a lag of ${numberText(lagOf(partition))}${next}.`
 }
 
-/** The lowest lag in each half of the window. Lag rises between commits, so these compare best. */
+/**
+ * The lowest lag in each half of the observation window. Lag rises between commits, so the minimums
+ * show the trend most reliably.
+ */
 function troughs(partition: ObservedPartition): [number, number] {
   const lags = progressOf(partition).map(({ lag }) => lag)
   const half = Math.ceil(lags.length / 2)
@@ -140,8 +146,8 @@ function byMember({ partitions }: Observations): ObservedPartition[][] {
 }
 
 /**
- * Whether a member committed repeatedly, and has no backlog where it did. A member that is merely
- * slow may work through one partition's backlog before it turns to the next.
+ * Whether a member committed repeatedly, and has no backlog in the partitions where it committed. A
+ * member that is merely slow may work through one partition's backlog before it starts on the next.
  */
 function keepsUp(own: readonly ObservedPartition[]): boolean {
   const moving = own.filter(each => consumed(each) > 0)
@@ -150,7 +156,7 @@ function keepsUp(own: readonly ObservedPartition[]): boolean {
   return moving.some(each => commits(each) >= 2) && !moving.some(isBehind)
 }
 
-/** 0 if unknown. */
+/** The age of the record at the group's position; 0 if unknown. */
 function ageMs({ nextRecord }: ObservedPartition, { nowMs }: Observations): number {
   return nextRecord && nextRecord.timestamp > 0 ? Math.max(0, nowMs - nextRecord.timestamp) : 0
 }

@@ -28,8 +28,9 @@ import {
 const minKeylessRecords = 10_000
 
 /**
- * The observed rate, as a multiple of a quota, at which the quota counts as the limit. A throttled
- * client works in bursts; the range is narrower if the quota may be another client's.
+ * The range of observed rates, as multiples of a quota, in which the quota is reported as the
+ * bottleneck. The range is wide because a throttled client works in bursts; it is narrower if the
+ * quota may belong to another client.
  */
 const quotaRanges = { applies: [0.6, 2.5], mayApply: [0.8, 1.25] } as const
 

@@ -74,7 +74,8 @@ export function rateLimit(observed: Observations): Finding | undefined {
   const finished = sum(partitions, consumed)
   const allowed = Math.floor(windowMs / duration) * max
   if (finished >= sum(partitions, backlogOf)) return undefined
-  // Within one period of the limiter nothing has to start, so idle workers are the only sign.
+  // If the observation window is shorter than one rate limit period, possibly no job is allowed to
+  // start in it, so idle workers are the only sign of the limit.
   const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
   if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
   return {
@@ -146,7 +147,10 @@ function isRetrying(partition: ObservedPartition): boolean {
   return isUnmoved(partition) && backingOff > partition.samples.length / 2
 }
 
-/** On Apache Kafka, `finished` combines two requests, so it jitters while records arrive. */
+/**
+ * Whether the share group finished any record in the partition. On Apache Kafka, `finished` is
+ * computed from two separate requests, so it fluctuates while records arrive.
+ */
 function hasFinished(partition: ObservedPartition): boolean {
   const progress = progressOf(partition)
   if (progress[0]?.records !== undefined) return consumed(partition) > 0

@@ -42,7 +42,7 @@ export function capitalized(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
 }
 
-/** What the subject consists of, and who reads it. */
+/** The nouns to use in findings: job and worker for a queue, otherwise record and member. */
 export function nounsOf({ kind }: Observations): { record: string; member: string } {
   return kind === 'queue'
     ? { record: 'job', member: 'worker' }

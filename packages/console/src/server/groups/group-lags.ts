@@ -15,10 +15,13 @@ import { concurrently } from '../concurrently.ts'
 import type { CallOptions } from '../context.ts'
 import { optionalTimeoutMs } from '../limits.ts'
 
-/** The requests for the offsets of groups that are in flight together. */
+/** The maximum number of concurrent requests for the offsets of groups. */
 const parallelGroups = 64
 
-/** The offsets that one list holds in memory. Further groups are listed without their lag. */
+/**
+ * The maximum number of offsets held in memory for one group list. Further groups are listed
+ * without their lag.
+ */
 const maxListedOffsets = 200_000
 
 export interface PartitionLag extends Position {
@@ -87,7 +90,7 @@ export function describedFields({ groupId, groupType, state, members }: AnyGroup
 
 /** Looks up the end offsets for these positions. An offline partition has no lag. */
 export async function lagReader(admin: Admin, all: readonly Position[], call: CallOptions) {
-  // The client retries an offline partition until the timeout.
+  // Use a short timeout, because the client retries an offline partition until it expires.
   const timeoutMs = optionalTimeoutMs + all.length / 10
   const ends = await fetchEndOffsets(admin, all, {
     ...call,

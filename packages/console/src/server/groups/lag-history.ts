@@ -3,11 +3,16 @@
 
 import type { LagPoint } from '../../api/groups.ts'
 
-/** 12 minutes for a page that polls every 2 s. */
+/**
+ * The maximum number of points per group: 12 minutes of history for a page that polls every 2 s.
+ */
 const maxPoints = 360
 const minIntervalMs = 2_000
 
-/** The groups of the largest page. The least recently updated is dropped. */
+/**
+ * The maximum number of groups with a history, equal to the largest page size. Beyond that, the
+ * least recently updated group is dropped.
+ */
 const maxGroups = 500
 
 export class LagHistory {
@@ -15,7 +20,7 @@ export class LagHistory {
 
   add(groupId: string, point: LagPoint): void {
     const points = this.#points.get(groupId) ?? []
-    // A poll every 2 s arrives a little early half of the time.
+    // Allow 10% of slack: a poll that is sent every 2 s arrives a little early half of the time.
     const sinceMs = point.timeMs - (points.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY)
     if (sinceMs < 0) points.length = 0
     else if (sinceMs < 0.9 * minIntervalMs) return

@@ -73,7 +73,7 @@ export async function applyReset(
     : admin.setOffsets(request, call))
 }
 
-/** The start and end offsets of the partitions, in their order; by default of all. */
+/** The start and end offsets of the `selected` partitions in that order, or of all partitions. */
 async function logsOf(
   admin: Admin,
   topic: string,
