@@ -60,7 +60,7 @@ function Shell({ session }: { session: Session }) {
   const page = href(path)
   const main = useRef<HTMLElement>(null)
   const shownPage = useRef(page)
-  // As after loading a new document: the keyboard and screen readers continue at its start.
+  // On navigation, move the focus and scroll position to the top, as a full page load would.
   useLayoutEffect(() => {
     if (shownPage.current === page) return
     shownPage.current = page

@@ -1,5 +1,5 @@
-// Every API key of Kafka and of Klamm, with its name, first flexible version and callers. This is
-// enough to parse a request header, even for an API that Klamm does not support.
+// Every API key of Kafka and of Klamm, with its name, first flexible version and allowed callers.
+// This is enough to parse a request header, even for an API that Klamm does not support.
 
 const never = Number.POSITIVE_INFINITY
 

@@ -1,5 +1,6 @@
 // Compiles a schema into a codec for one version: a tree with one small object per field, built
-// once per schema and version. Busy structs switch to generated code, where the host allows it.
+// once per schema and version. Frequently used structs switch to generated code, if the JavaScript
+// runtime allows code generation.
 
 import { assert } from '@klamm/base'
 import type { Codec } from './codec.ts'

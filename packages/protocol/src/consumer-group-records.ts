@@ -98,7 +98,10 @@ export const consumerGroupRecordTypes = {
       },
       { tag: 0 },
     ),
-    /** Klamm-specific: the embedded cluster run that an in-process member belongs to, or empty. */
+    /**
+     * Klamm-specific: for a member in the same process as an embedded cluster, the id of that
+     * cluster's run (one start to stop). Empty for other members.
+     */
     runId: string({ tag: ownTag }),
   }),
   targetMetadata: new RecordType('ConsumerGroupTargetAssignmentMetadata', 6, groupKey, {

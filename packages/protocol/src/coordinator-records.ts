@@ -19,7 +19,7 @@ import { decodeVersioned, encodeVersioned } from './versioned.ts'
 /** The first tag of Klamm-specific fields, far above the tags that Kafka uses. */
 const ownTag = 10_000
 
-/** v0 was written by brokers before 0.9, with its own value layout; v1 by all since. */
+/** Brokers before Kafka 0.9 wrote key v0, which has its own value layout. Later ones write v1. */
 export const OffsetCommitKey = dataSchema({
   name: 'OffsetCommitKey',
   versions: [0, 1],
@@ -95,7 +95,8 @@ export const GroupMetadataValue = dataSchema({
        */
       protocols: array({ name: string(), metadata: bytes() }, { since: 4, tag: ownTag }),
       /**
-       * Klamm-specific: the embedded cluster run that an in-process member belongs to, or empty.
+       * Klamm-specific: for a member in the same process as an embedded cluster, the id of that
+       * cluster's run (one start to stop). Empty for other members.
        */
       runId: string({ since: 4, tag: ownTag + 1 }),
     }),
@@ -151,7 +152,8 @@ export function decodeCoordinatorKey(key: Uint8Array): CoordinatorKey {
 }
 
 /**
- * Every broker since Kafka 2.1 can read v3. Only v1 stores expireTimestamp, and only v4 topicId.
+ * Defaults to v3, which every broker since Kafka 2.1 can read. Only v1 stores expireTimestamp, and
+ * only v4 stores topicId.
  */
 export function encodeOffsetCommitValue(value: OffsetCommitValueMessage, version = 3): Uint8Array {
   const { taggedExpireTimestamp = -1 } = value

@@ -123,7 +123,8 @@ export class FrameReader {
   /** The size of the next frame once its length prefix was read; -1 until then. */
   #frameBytes = -1
   /**
-   * The coalescing buffer. The last chunk, if any, ends where the filled part of this buffer ends.
+   * The buffer into which small chunks are coalesced. The last chunk, if any, ends where the filled
+   * part of this buffer ends.
    */
   #gathering: Buffer | undefined
   #gatheredBytes = 0

@@ -1,7 +1,7 @@
 // Limits on input from a peer. They are in addition to checking each declared length against the
 // bytes actually received before allocating.
 
-/** Maximum string size in UTF-8 bytes. The limit of an int16 length, applied to all encodings. */
+/** Maximum string size in UTF-8 bytes: the largest int16 length. Applies to compact strings too. */
 export const maxStringBytes = 0x7fff
 
 /** Error messages are truncated to this many UTF-16 units; each takes at most 3 bytes. */

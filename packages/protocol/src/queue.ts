@@ -1,5 +1,5 @@
-// The names that brokers and clients share for job queues: topics, configs and record headers.
-// Header values are UTF-8 text, numbers are decimal, and times are in ms since the epoch.
+// The topic, config and record header names that brokers and clients use for job queues. Header
+// values are UTF-8 text, numbers are decimal, and times are in ms since the epoch.
 
 import { Buffer } from 'node:buffer'
 import type { RecordHeader } from './records/record-cursor.ts'
@@ -7,11 +7,11 @@ import type { RecordHeader } from './records/record-cursor.ts'
 export const jobHeaders = {
   id: 'klamm.id',
   name: 'klamm.name',
-  /** The attempts made before this copy of the job; absent means 0. */
+  /** The number of attempts made before this record of the job was written; absent means 0. */
   attempts: 'klamm.attempts',
   /** When the job is due. The job keeps this header when it is moved into its queue. */
   at: 'klamm.at',
-  /** In a schedule topic: the key that the job gets in its queue. Any bytes. */
+  /** In a schedule topic: the record key (any bytes) to use when the job is moved to its queue. */
   key: 'klamm.key',
   priority: 'klamm.priority',
   cron: 'klamm.cron',
@@ -111,7 +111,9 @@ export interface CronSchedule {
   readonly missed: MissedPolicy
 }
 
-/** Returns a message for the producer if a header is invalid. */
+/**
+ * Parses a job's scheduling headers. Returns an error message for the producer if one is invalid.
+ */
 export function parseJobSchedule(headers: readonly RecordHeader[]): JobSchedule | string {
   const text = (key: string) => headerText(headers, key)
   const invalid = (key: string, expected: string) =>

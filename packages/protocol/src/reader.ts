@@ -143,7 +143,10 @@ export class Reader {
   #longUtf8(start: number, end: number): string {
     const text = this.#bytes.toString('utf8', start, end)
     if (3 * text.length <= maxStringBytes || Buffer.byteLength(text) <= maxStringBytes) return text
-    throw new DecodeError(`invalid UTF-8 grows beyond the limit of ${maxStringBytes} bytes`, start)
+    throw new DecodeError(
+      `the string exceeds ${maxStringBytes} bytes once its invalid UTF-8 is replaced with U+FFFD`,
+      start,
+    )
   }
 
   /** A view of the next bytes; it keeps the whole frame's memory alive. */

@@ -84,7 +84,7 @@ export const int16 = (options: Options<number> = {}) => scalar<number>('int16', 
 export const uint16 = (options: Options<number> = {}) => scalar<number>('uint16', options, 0)
 export const int32 = (options: Options<number> = {}) => scalar<number>('int32', options, 0)
 
-/** For offsets, timestamps, sizes and ids that we assign. Values beyond 2^53 are rejected. */
+/** For offsets, timestamps, sizes and ids that Klamm assigns. Values beyond 2^53 are rejected. */
 export const int64 = (options: Options<number> = {}) => scalar<number>('int64', options, 0)
 
 /**
@@ -122,7 +122,7 @@ export const nullableBytes = (options: NullableOptions<Uint8Array | null> = {}) 
 export const records = (options: NullableOptions<RecordsData> = {}) =>
   nullable(scalar<RecordsData>('records', options, null), options)
 
-/** What an array holds: a table of fields (a struct per element), or one field without options. */
+/** An array's element type: either the fields of a struct, or a single field without options. */
 export type Element = Fields | Field<unknown>
 export type Item<E> = E extends Field<infer T> ? T : E extends Fields ? Message<E> : never
 
@@ -157,7 +157,7 @@ export interface ApiSchema<
   readonly key: number
   /** Kafka's name, without Request or Response. */
   readonly name: Name
-  /** First and last version that the tables describe. */
+  /** The first and last version that this schema describes. */
   readonly versions: readonly [number, number]
   /** First flexible version (KIP-482); Infinity when there is none. */
   readonly flexibleSince: number
@@ -229,7 +229,7 @@ function arrayOf(element: Element): Wire {
   }
 }
 
-/** Relies on no schema having a field called `wire`. */
+/** Distinguishes a field from a struct's field table. No schema may have a field named `wire`. */
 function isField(element: Element): element is Field<unknown> {
   return 'wire' in element && 'nullableSince' in element
 }

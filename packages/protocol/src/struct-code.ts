@@ -22,7 +22,7 @@ export interface StructCode {
   write(writer: Writer, struct: Struct): void
 }
 
-/** Returns undefined if the host forbids code generation. */
+/** Returns undefined if the JavaScript runtime forbids code generation. */
 export function generateStructCode(fields: StructFields): StructCode | undefined {
   const constants: string[] = []
   const reads: string[] = []

@@ -22,7 +22,7 @@ export class Writer {
   #chunks: Uint8Array[] = []
   /** Bytes in `#chunks`. */
   #chunkBytes = 0
-  /** The number of open size-prefixed parts. While there are any, all output stays in the block. */
+  /** The number of open size-prefixed parts. While any is open, all output stays in `#block`. */
   #openParts = 0
 
   /** `blockBytes` is the initial buffer size; the buffer grows as needed. */
@@ -119,8 +119,8 @@ export class Writer {
   openPart(): number {
     this.#openParts += 1
     this.#reserve(1)
-    // The mark is relative to #start, so it stays valid when growing moves the block. #start itself
-    // does not advance, because no chunk is emitted while a part is open.
+    // The returned position is relative to #start, so it stays valid if the block is reallocated.
+    // #start itself does not advance, because no chunk is emitted while a part is open.
     return this.#offset - this.#start
   }
 

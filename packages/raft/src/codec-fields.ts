@@ -44,7 +44,7 @@ export const bytes: Field<Uint8Array> = {
   },
 }
 
-/** Cache of packed voter ids: every packet has two, and there are few distinct ones. */
+/** Cache of packed voter ids. Every packet contains two ids, and there are few distinct ids. */
 const packedVoters = new WeakMap<VoterId, readonly unknown[]>()
 
 export const voter: Field<VoterId> = {

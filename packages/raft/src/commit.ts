@@ -35,7 +35,7 @@ export function appendOwn(core: RaftCore, body: EntryBody): LogPosition {
   if (entry.kind === 'config') {
     core.membership.appended(entry)
     followVoters(core, leadership, position.index - 1)
-    // With fewer voters, uncommitted entries may already be on a majority.
+    // If a voter was removed, uncommitted entries may already be on a majority of the rest.
     maybeCommit(core)
   }
   return position

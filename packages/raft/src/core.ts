@@ -61,12 +61,12 @@ export class RaftCore {
   leadership: Leadership | undefined
   /** The snapshot being received in chunks. */
   partialSnapshot: PartialSnapshot | undefined
-  /** Round-robin position of the next node that an observer asks for the leader. */
+  /** The round-robin position of the next node that an observer asks who the leader is. */
   nextContact = 0
-  /** Limits this node to following one leader hint per timeout. */
+  /** Whether this node may contact a leader named by another node. Allowed once per timeout. */
   mayFollowHint = false
 
-  /** The last index returned to the driver for applying. */
+  /** The last index that `ready` returned for the caller to apply. */
   appliedIndex: LogIndex
   /** A snapshot from the leader that is not yet durable. Nothing can be applied until it is. */
   restoring: Snapshot | undefined

@@ -39,8 +39,8 @@ export function startPreVote(core: RaftCore): void {
 export function forgetLeader(core: RaftCore): void {
   const isPassive = core.role === 'follower' || core.role === 'observer'
   if (!isPassive || core.leader === undefined) return
-  // An observer looks for the new leader immediately. A voter waits for a candidate, or for its
-  // driver to start a campaign.
+  // An observer looks for the new leader immediately. A voter waits for a candidate, or for the
+  // caller to start an election.
   if (core.role === 'observer') core.electionDeadlineMs = core.nowMs
   core.leader = undefined
   core.leaderContactMs = undefined
@@ -124,10 +124,10 @@ export function onVoteResponse(core: RaftCore, from: VoterId, message: VoteRespo
 }
 
 /**
- * Handles a hint that names a leader which is not replicating to this node. This node may have been
- * removed while it was offline, so it asks to observe that leader and learns of any removal from
- * the log. At most one hint is followed per timeout; otherwise two nodes with stale hints could
- * redirect this node forever.
+ * Handles a hint (a leader named in another node's response) when that leader is not replicating to
+ * this node. This node may have been removed while it was offline, so it asks to observe that
+ * leader and learns of any removal from the log. At most one hint is followed per timeout;
+ * otherwise two nodes with stale hints could redirect this node forever.
  */
 export function followHint(core: RaftCore, leader: VoterId | undefined): void {
   if (leader === undefined || sameVoter(leader, core.id) || !core.mayFollowHint) return

@@ -42,9 +42,9 @@ export function becomeLeader(core: RaftCore): void {
 }
 
 /**
- * The first entry of a term; committing it commits all earlier entries. The cluster's first leader
- * writes the bootstrap voters, so a node that joins with an empty directory learns them from the
- * log.
+ * Creates the first entry of a term; committing it commits all earlier entries. The cluster's first
+ * leader writes the initial voter set here, so that a node that joins with an empty directory
+ * learns the voters from the log.
  */
 function firstEntry(core: RaftCore): EntryBody {
   const { membership } = core

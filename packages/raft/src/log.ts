@@ -55,7 +55,7 @@ export class RaftLog {
     return this.#commitIndex
   }
 
-  /** Entries up to this index are stored, or are in a write already passed to the driver. */
+  /** Entries up to this index are stored, or are part of a write that `ready` already returned. */
   get issuedIndex(): LogIndex {
     return this.#issuedIndex
   }
@@ -86,7 +86,7 @@ export class RaftLog {
     return this.#entries.slice(from - this.#start.index - 1, end - this.#start.index - 1)
   }
 
-  /** The last index at or below `index` whose term is at most `term`, not below `floor`. */
+  /** The last index at or below `index` whose term is at most `term`. Returns at least `floor`. */
   lastWithTermAtMost(term: Term, index: LogIndex, floor: LogIndex): LogIndex {
     let candidate = Math.min(index, this.lastIndex)
     while (candidate > floor && (this.termAt(candidate) ?? 0) > term) candidate -= 1
@@ -163,8 +163,8 @@ export class RaftLog {
   }
 
   /**
-   * Takes the entries not yet passed to storage. `changedFrom` is the first index whose stored
-   * content changes (infinity if none).
+   * Returns the entries not yet passed to storage, and marks them as passed. `changedFrom` is the
+   * first index whose stored content changes (infinity if none).
    */
   takeUnwritten(): { readonly entries: readonly Entry[]; readonly changedFrom: LogIndex } {
     const entries = this.#entries.slice(Math.max(0, this.#issuedIndex - this.#start.index))

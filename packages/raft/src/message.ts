@@ -77,8 +77,8 @@ export interface Heartbeat {
   /** The leader's commit index, capped at the receiver's match index. */
   readonly commit: LogIndex
   /**
-   * The leader's heartbeat round, echoed in the response. A read waits for a round that started
-   * after the read arrived.
+   * The sequence number of the leader's heartbeat round, echoed in the response. A linearizable
+   * read waits for a round that started after the read arrived.
    */
   readonly round: number
 }
@@ -119,8 +119,8 @@ export interface TimeoutNow {
 }
 
 /**
- * Asks the leader to replicate to the sender as an observer. Other nodes respond with a leader
- * hint.
+ * Asks the leader to replicate to the sender as an observer. A node that is not the leader responds
+ * with the leader's id, if it knows it.
  */
 export interface Observe {
   readonly kind: 'observe'

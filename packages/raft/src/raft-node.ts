@@ -1,6 +1,6 @@
 // One member of the metadata quorum, without I/O: inputs are method calls, and `ready` returns the
-// outputs. The driver supplies messages and time, processes each `Ready`, and owns disk and
-// network.
+// outputs. The caller (the driver) supplies messages and time, processes each `Ready`, and performs
+// all disk and network I/O.
 
 import type { Random } from '@klamm/base'
 import { assert } from '@klamm/base'
@@ -48,7 +48,7 @@ export interface RaftNodeOptions {
    * message, and its directory must be reformatted with a new directoryId (RAFT-16).
    */
   readonly state: PersistedState | Unreadable
-  /** Ids of nodes to ask for the leader while the log lists no voters. */
+  /** The ids of nodes to contact in order to find the leader while the log lists no voters. */
   readonly contacts?: readonly number[]
   readonly random: Random
   /** The current monotonic time. */
@@ -113,7 +113,8 @@ export class RaftNode {
   }
 
   /**
-   * The next time `tick` has work to do, barring other input. Undefined if no timeout is pending.
+   * The next time `tick` has work to do, unless other input arrives first. Undefined if no timeout
+   * is pending.
    */
   nextWakeMs(): number | undefined {
     return nextWakeMs(this.#core)
@@ -166,9 +167,9 @@ export class RaftNode {
   }
 
   /**
-   * Reports that the leader's process has exited. Otherwise a voter rejects all candidates within
-   * `electionTimeoutMs` of the leader's last message. A false report costs at most an election,
-   * because safety depends only on votes.
+   * Reports that the leader's process has exited. Without this call, a voter rejects all candidates
+   * within `electionTimeoutMs` of the leader's last message. A false report costs at most an
+   * election, because safety depends only on votes.
    */
   forgetLeader(nodeId: number): void {
     if (this.#core.leader?.nodeId === nodeId) forgetLeader(this.#core)
@@ -178,7 +179,7 @@ export class RaftNode {
     return hasReady(this.#core)
   }
 
-  /** Takes the work that accumulated since the last call. */
+  /** Returns and clears the work that has accumulated since the last call. */
   ready(): Ready {
     assert(this.#core.role !== 'unreadable', 'ready() must not be called on an unreadable node')
     this.#readyCount += 1
@@ -208,8 +209,7 @@ export class RaftNode {
 
   /**
    * Returns the index to pass to `compact` if at least `afterBytes` were appended since the last
-   * snapshot, otherwise undefined. The driver calls this after every input, so it is cheaper than
-   * `status`.
+   * snapshot, otherwise undefined. Cheaper than `status`, because it is called after every input.
    */
   compactableIndex(afterBytes: number): LogIndex | undefined {
     const { log, appliedIndex } = this.#core

@@ -14,8 +14,8 @@ interface WaitingRead {
 
 export class ReadQueue {
   /**
-   * Reads that arrived before the leader committed an entry in its term. Their index is not known
-   * yet.
+   * Reads that arrived before the leader committed an entry in its term. Their read index is not
+   * known yet.
    */
   #postponed: number[] = []
   /** Oldest first, so rounds are non-decreasing. */
@@ -27,7 +27,7 @@ export class ReadQueue {
     return this.#postponed.length + this.#waiting.length
   }
 
-  /** The round that heartbeats carry. */
+  /** The current heartbeat round number, which is sent in every heartbeat. */
   get round(): number {
     return this.#round
   }

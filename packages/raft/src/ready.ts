@@ -1,4 +1,4 @@
-// The output of a node. The driver takes a `Ready`, processes it, and reports when its write is
+// The output of a Raft node. The caller gets a `Ready`, processes it, and reports when its write is
 // durable.
 
 import type { Packet } from './message.ts'
@@ -14,9 +14,9 @@ import type {
 } from './types.ts'
 
 /**
- * One storage update. The driver applies it in one atomic transaction, in the order `truncateFrom`,
+ * One storage update. The caller applies it in one atomic transaction, in the order `truncateFrom`,
  * `snapshot`, `logStart`, `entries`, `hardState`, then flushes it and calls `persisted(id)`. If the
- * write fails, the driver must stop the node: a write must never be skipped.
+ * write fails, the caller must stop the node: a write must never be skipped.
  */
 export interface Write {
   /** The term and vote, when they changed. */
@@ -66,12 +66,13 @@ export interface Ready {
    * its index *and term* appears here; an entry with another term at that index means it was lost.
    */
   readonly apply: readonly Entry[]
-  /** Reads that are linearizable once `apply` has been applied. */
+  /** Reads that may be served once the entries in `apply` have been applied. */
   readonly reads: readonly ReadState[]
   /** Reads that failed because leadership was lost. Retry them on the new leader. */
   readonly failedReads: readonly number[]
   /**
-   * The latest change of role, term or leader since the previous `Ready`. Always set in the first.
+   * The latest change of role, term or leader since the previous `Ready`. Always set in the first
+   * `Ready`.
    */
   readonly role: RoleChange | undefined
 }

@@ -51,7 +51,7 @@ export interface Rules {
    */
   mayRelease(held: HeldMessage, persistedId: number, diskEndIndex: LogIndex): boolean
 
-  /** The end of the log prefix that is durable whether or not the in-flight writes complete. */
+  /** The last index that is durable regardless of whether the in-flight writes complete. */
   durableIndex(issuedIndex: LogIndex, diskEndIndex: LogIndex, firstChange: LogIndex): LogIndex
 
   /**
@@ -63,7 +63,10 @@ export interface Rules {
   /** The index a follower may commit after an append that carries `leaderCommit`. */
   followerCommit(leaderCommit: LogIndex, provenIndex: LogIndex, lastIndex: LogIndex): LogIndex
 
-  /** The commit index to send in a heartbeat, which does not verify the log beyond `matchIndex`. */
+  /**
+   * The commit index to send in a heartbeat. A heartbeat does not verify the follower's log, so
+   * this must not exceed `matchIndex`.
+   */
   heartbeatCommit(commitIndex: LogIndex, matchIndex: LogIndex): LogIndex
 
   /**
@@ -76,7 +79,8 @@ export interface Rules {
   revertsConfiguration(): boolean
 
   /**
-   * A change requires a committed entry in the current term (Ongaro 2015) and no pending change.
+   * A configuration change requires that the leader has committed an entry in its current term
+   * (Ongaro 2015) and that no other change is pending.
    */
   mayChangeConfiguration(hasCommittedInTerm: boolean, isPending: boolean): boolean
 

@@ -1,5 +1,4 @@
-// The status of one node, for operators, metrics and the driver's policies (compaction, voter
-// removal).
+// The status of one node, for operators, metrics, and decisions on compaction and voter removal.
 
 import type { RaftCore } from './core.ts'
 import type { Progress, ProgressState } from './progress.ts'
@@ -38,7 +37,7 @@ export interface Status {
   /** The index before the first retained entry. */
   readonly logStartIndex: LogIndex
   /**
-   * Total size of the entries after the snapshot. The driver uses it to decide when to snapshot.
+   * Total size of the entries after the snapshot, used to decide when to take the next snapshot.
    */
   readonly bytesSinceSnapshot: number
   /** The active configuration, committed or not. */
@@ -49,7 +48,9 @@ export interface Status {
    */
   readonly configurationIndex: LogIndex
   readonly isVoter: boolean
-  /** Leader only: an entry of its own term is committed, so its state is complete. */
+  /**
+   * Leader only: whether it has committed an entry in its term, and so knows all earlier commits.
+   */
   readonly hasCommittedInTerm: boolean
   readonly transferringTo: VoterId | undefined
   readonly pendingReads: number

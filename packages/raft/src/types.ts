@@ -15,7 +15,9 @@ export type LogIndex = number
  */
 export interface VoterId {
   readonly nodeId: number
-  /** Generated when the directory is formatted. Zero matches any directory of that node. */
+  /**
+   * Generated when the directory is formatted. The zero UUID matches any directory of that node.
+   */
   readonly directoryId: Uuid
 }
 

@@ -115,8 +115,8 @@ export class WriteQueue {
   }
 
   /**
-   * For the exhaustive checker: the state that affects future behaviour, with ids relative to
-   * `baseId`.
+   * Returns the state that affects future behaviour, with write ids relative to `baseId`. The
+   * exhaustive model checker uses it to compare states.
    */
   fingerprint(baseId: number): unknown {
     const pending = this.#pending.map(({ changedFrom, endIndex, hardState, id }) => [

@@ -1,6 +1,6 @@
-// The simulated disk of one machine, which outlives its processes. Each environment has a visible
-// layer and a durable layer; a crash decides which of the unflushed commits survive. The storage
-// engine that a process sees is in storage.ts.
+// The simulated disk of one machine, which outlives its processes. Each environment (key-value
+// database) has a visible layer and a durable layer; a crash decides which of the unflushed commits
+// survive. The storage engine that a process sees is in storage.ts.
 
 import { assert, type Random } from '@klamm/base'
 import { type Durability, StorageError } from '@klamm/base/env'
@@ -49,7 +49,7 @@ export interface PendingCommit {
 }
 
 /**
- * The on-disk state of one environment. Invariant: `visible` is `durable` with the first
+ * The on-disk state of one key-value database. Invariant: `visible` is `durable` with the first
  * `visibleCount` pending commits applied.
  */
 export class DiskFile {
@@ -58,9 +58,7 @@ export class DiskFile {
   durable = new SortedBytes()
   pending: PendingCommit[] = []
   visibleCount = 0
-  /**
-   * The number of commits made durable so far. The numbers of pending commits continue from here.
-   */
+  /** The number of commits made durable so far. Pending commits are numbered from here on. */
   durableCount = 0
 
   constructor(onHardened: (commit: PendingCommit) => void) {
@@ -102,8 +100,9 @@ export interface DiskImage {
 export class SimDisk {
   readonly random: Random
   /**
-   * Called with the environment name whenever a commit becomes durable, including during a crash.
-   * Checkers use it to compare what is on the disk with what the process claims is durable.
+   * Called with the database name whenever a commit becomes durable, including during a crash.
+   * Invariant checkers use it to compare the disk's contents with what the process claims is
+   * durable.
    */
   onDurable: ((name: string, puts: readonly StoredPut[]) => void) | undefined
   /** Called when the disk is wiped by `replace`. */
@@ -187,7 +186,7 @@ export class SimDisk {
     this.#files.delete(name)
   }
 
-  /** Fails the next `count` flushes, in any environment. Their commits stay visible. */
+  /** Fails the next `count` flushes, in any database. The affected commits stay visible. */
   failFlushes(count = Number.POSITIVE_INFINITY): void {
     this.#failingFlushes = count
   }
@@ -225,9 +224,10 @@ export class SimDisk {
   }
 
   /**
-   * Applies a process crash or power cut. Each environment keeps its durable commits and a random
-   * prefix of the pending ones. A process crash loses no resolved commit. With durability 'os', a
-   * power cut that loses resolved commits also deletes later environments that were never flushed.
+   * Applies a process crash or power cut. Each database keeps its durable commits and a random
+   * prefix of the pending ones. A process crash loses no commit whose promise has resolved. With
+   * durability 'os', a power cut that loses such commits also deletes the databases that come later
+   * in name order and were never flushed.
    */
   crashed(kind: CrashKind): void {
     const { durability } = this.#options
@@ -275,7 +275,10 @@ export class SimDisk {
     this.onReplaced?.()
   }
 
-  /** Flips one bit of a random value, in both layers. Returns its key, or undefined if empty. */
+  /**
+   * Flips one bit of a random value, in both the visible and the durable data. Returns the value's
+   * key, or undefined if there are no values.
+   */
   flipBit(name: string): { readonly key: Uint8Array } | undefined {
     const file = this.file(name)
     const entry = file.durable.at(this.random.below(file.durable.size))
@@ -288,7 +291,7 @@ export class SimDisk {
     return { key }
   }
 
-  /** Deletes a random key from both layers. */
+  /** Deletes a random key from both the visible and the durable data. */
   dropKey(name: string): { readonly key: Uint8Array } | undefined {
     const file = this.file(name)
     const entry = file.durable.at(this.random.below(file.durable.size))

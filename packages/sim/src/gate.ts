@@ -1,5 +1,6 @@
-// Controls event delivery to one incarnation of a node. Timers, network data and write completions
-// all pass through the gate: it drops them for a killed node and delays them for a frozen one.
+// Controls event delivery to one process on a simulated node. Timers, network data and write
+// completions all pass through the gate, which drops them if the process was killed and delays them
+// while it is frozen.
 
 import type { Timer } from '@klamm/base/env'
 import type { Scheduler } from './scheduler.ts'

@@ -4,7 +4,7 @@
 import type { Random } from '@klamm/base'
 import type { Scheduler } from './scheduler.ts'
 
-/** The two networks of a broker; a fault can be limited to one of them. */
+/** A broker's two networks: to clients and to other brokers. A fault can be limited to one. */
 export type Plane = 'client' | 'peer'
 
 export interface LinkOptions {
@@ -71,7 +71,7 @@ export class Link {
     return bytes / this.#options.bytesPerMs
   }
 
-  /** Draws the latency of one segment on an open link, in ms. */
+  /** Returns a random latency for one segment on an open link, in ms. */
   delayMs(): number {
     const { lossProbability, retransmitMs } = this.#options
     let delayMs = this.#options.minDelayMs
@@ -86,13 +86,13 @@ export class Link {
     return Math.min(delayMs, maxDelayMs)
   }
 
-  /** Draws whether an arriving segment resets its connection. */
+  /** Randomly decides whether an arriving segment resets its connection. */
   resets(): boolean {
     const { resetProbability } = this.#options
     return resetProbability > 0 && this.#random.chance(resetProbability)
   }
 
-  /** Draws the offset at which to split an arriving segment of `bytes`; 0 for no split. */
+  /** Returns a random offset at which to split an arriving segment of `bytes`; 0 for no split. */
   splitAt(bytes: number): number {
     const { splitProbability } = this.#options
     if (bytes < 2 || splitProbability === 0) return 0
@@ -103,7 +103,7 @@ export class Link {
     return !this.#blocked.has(plane) && this.#cloggedUntilMs <= this.#scheduler.nowMs
   }
 
-  /** Whether the link is blocked until explicitly healed, as opposed to temporarily clogged. */
+  /** Whether the link is blocked until it is healed. False if traffic is only temporarily held. */
   isBlocked(plane: Plane): boolean {
     return this.#blocked.has(plane)
   }
@@ -180,7 +180,7 @@ export class Links {
     for (const link of this.#links.values()) link.set(options)
   }
 
-  /** Unblocks and unclogs every link. Latency and loss settings are unchanged. */
+  /** Removes all blocks and temporary stalls. Latency and loss settings are unchanged. */
   heal(): void {
     for (const link of this.#links.values()) link.heal()
   }

@@ -16,7 +16,7 @@ import type { Scheduler } from './scheduler.ts'
 import { SimStream } from './stream.ts'
 import type { Trace } from './trace.ts'
 
-/** One incarnation of a node, as seen by the network. */
+/** One process on a simulated node, from its start until it stops or crashes. */
 export interface NetworkNode {
   readonly name: string
   readonly gate: Gate
@@ -74,7 +74,7 @@ export class SimNetwork {
     }
   }
 
-  /** Returns the `Network` for one incarnation of a node, on one of the two planes. */
+  /** Returns the `Network` for one process on a node, on either the client or the peer network. */
   attach(node: NetworkNode, plane: Plane): Network {
     this.#poweredOff.delete(node.name)
     return {
@@ -144,7 +144,7 @@ export class SimNetwork {
     }
   }
 
-  /** Unblocks and unclogs every link. Latency and loss settings are unchanged. */
+  /** Removes all blocks and temporary stalls. Latency and loss settings are unchanged. */
   heal(): void {
     this.#links.heal()
   }
@@ -263,7 +263,7 @@ export class SimNetwork {
   }
 }
 
-/** One `connect` in progress. Its outcome is delivered through the node's gate. */
+/** One `connect` in progress. Its outcome is delayed if the node is frozen, dropped if killed. */
 class Attempt {
   readonly node: NetworkNode
   readonly address: Address

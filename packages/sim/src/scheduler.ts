@@ -11,7 +11,8 @@ interface Event extends Timer {
 }
 
 /**
- * Cancelled events are purged from the heap once there are this many and they make up half of it.
+ * Cancelled events are purged from the heap once their number reaches both this minimum and half of
+ * the heap's size.
  */
 const maxCancelledBeforeCleaning = 1_000
 
@@ -27,7 +28,7 @@ export class Scheduler {
   #eventCount = 0
   #cancelledCount = 0
   #isRunning = false
-  /** The number of `outside` calls in progress. */
+  /** The number of `outside` calls (real I/O) in progress. Virtual time is paused during them. */
   #outsideCount = 0
 
   /** Virtual milliseconds since the simulation started. May be fractional. */

@@ -1,4 +1,4 @@
-// Deterministic, insecure `Secrets`: random bytes follow from the seed, and hashing is synchronous.
+// Deterministic, insecure `Secrets`: random bytes derive from the seed, and hashing is synchronous.
 
 import { pbkdf2Sync } from 'node:crypto'
 import type { Random } from '@klamm/base'

@@ -1,5 +1,5 @@
-// A sorted map with byte keys: one layer of a simulated environment. Appending is cheap, and clones
-// share the values.
+// A sorted map with byte keys, which holds the visible or the durable data of a simulated database.
+// Appending is cheap, and clones share the values.
 
 import { compareBytes } from '@klamm/base'
 

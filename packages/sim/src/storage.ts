@@ -96,7 +96,7 @@ interface EnvironmentContext {
 /** A promise that never settles, returned for the commits of a dead process. */
 const never = new Promise<void>(() => {})
 
-/** A caller waiting for all commits up to number `upTo`. */
+/** A caller waiting for all commits up to sequence number `upTo`. */
 interface Waiting {
   readonly upTo: number
   readonly isForFlush: boolean

@@ -39,7 +39,7 @@ export interface StreamEndOptions {
   readonly link: Link
   /** Identifies the connection in the trace. */
   readonly connection: string
-  /** A block lasting longer than this, in ms, breaks the connection at the sending end. */
+  /** If the link stays blocked longer than this, in ms, the sending end's connection breaks. */
   readonly stallLimitMs: number
   readonly onClosed: (stream: SimStream) => void
 }
@@ -75,8 +75,8 @@ export class SimStream implements ByteStream {
   }
 
   /**
-   * Connects two ends. Data from `b` does not arrive before `readyMs`, the time at which `a`
-   * becomes connected.
+   * Joins the two ends of a connection. Data from `b` does not arrive before `readyMs`, the time at
+   * which `a` becomes connected.
    */
   static join(a: SimStream, b: SimStream, readyMs: number): void {
     a.#other = b
@@ -236,7 +236,7 @@ export class SimStream implements ByteStream {
 
   /**
    * After `delayMs`, breaks the connection if the stall that began at `sinceMs` still continues and
-   * the link is blocked, not just clogged.
+   * the link is blocked. A link that only holds traffic temporarily does not break it.
    */
   #breakAfter(delayMs: number, sinceMs: number): void {
     const { link, plane, scheduler } = this.#options

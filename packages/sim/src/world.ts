@@ -44,8 +44,8 @@ export class SimWorld {
   }
 
   /**
-   * Returns an independent random stream by name, such as `faults` or `workload`. Drawing from one
-   * stream never affects another, so a failing run can be shrunk.
+   * Returns an independent random stream by name, such as `faults` or `workload`. Using one stream
+   * never affects another, so a failing run can be reduced to a smaller test case.
    */
   random(name: string): Random {
     return this.#random.fork(name)
@@ -108,7 +108,7 @@ export class SimNode {
     this.#gate = gate
     this.#incarnation += 1
     this.#record('start', `${this.#incarnation}`)
-    // Ignore events from a dead incarnation.
+    // Ignore events from a process that has been killed or stopped.
     const record = (kind: string, detail: string): void => {
       if (gate.isAlive) this.#record(kind, detail)
     }

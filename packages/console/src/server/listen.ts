@@ -23,7 +23,10 @@ export interface ConsoleServer extends AsyncDisposable {
 
 const defaultPort = 9480
 
-/** Browsers open six each. The limit keeps file descriptors for brokers in the same process. */
+/**
+ * Each browser opens up to six connections. The limit leaves file descriptors free for brokers that
+ * run in the same process.
+ */
 const maxConnections = 256
 
 /** Rejects with ConfigError if an option is invalid or the given port is in use. */

@@ -8,9 +8,9 @@ import type { Cluster } from '@klamm/cluster'
 
 /** Set either `cluster` or `kafka`. */
 export interface ConsoleOptions {
-  /** A cluster of `startCluster`. The charts show its metrics. */
+  /** A cluster returned by `startCluster`. The charts show its metrics. */
   readonly cluster?: Cluster | undefined
-  /** Any Kafka cluster: a client or, with `login`, the options of one. */
+  /** A client for any Kafka cluster. If `login` is set, pass the client's options instead. */
   readonly kafka?: Kafka | KafkaOptions | undefined
   /**
    * With `kafka`, the SASL mechanism with which users log in under their own names. A `cluster`
@@ -29,8 +29,8 @@ export interface ConsoleOptions {
   /** The path of the console, such as `/admin/kafka`. Default: Express's mount path, or `/`. */
   readonly basePath?: string | undefined
   /**
-   * The names under which browsers reach the console, besides `localhost` and IP addresses. Add
-   * the port if a proxy changes the Host header and the port is not the default.
+   * The host names at which browsers reach the console, besides `localhost` and IP addresses.
+   * Include the port if a proxy changes the Host header and the port is not the default.
    */
   readonly allowedHosts?: readonly string[] | undefined
   /** With `kafka`, the `/metrics` URLs of a Klamm cluster, for the charts. */
@@ -43,9 +43,9 @@ export interface ConsoleOptions {
 
 export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
   readonly token: string | undefined
-  /** The mechanism; undefined if there is no login. */
+  /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
-  /** Whether visitors act as the owner of `cluster` although `login: false` did not ask for it. */
+  /** Whether visitors get the access of `cluster`'s owner without an explicit `login: false`. */
   readonly isOwnerByDefault: boolean
 }
 
@@ -79,7 +79,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
     throw new ConfigError(`basePath must be a path such as /admin/kafka, got '${basePath}'`)
   }
   if (options.faults === true && cluster === undefined) {
-    throw new ConfigError('faults can only be injected with the option cluster')
+    throw new ConfigError('faults can only be injected if the option cluster is set')
   }
   for (const host of options.allowedHosts ?? []) {
     if (/^[\w.-]+(?::\d+)?$/.test(host)) continue
@@ -100,7 +100,10 @@ export function settingsOf(options: ConsoleOptions): Settings {
   }
 }
 
-/** `readonly: true` or `readOnly: 'true'` must not give a console that accepts changes. */
+/**
+ * Rejects unknown options and non-boolean flags, so that a typo such as `readonly: true` or
+ * `readOnly: 'true'` does not leave the console writable.
+ */
 function checkNamesAndFlags(options: ConsoleOptions): void {
   const unknown = Object.keys(options).find(name => !names.includes(name))
   if (unknown !== undefined) {
@@ -120,7 +123,7 @@ function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
   }
   if (cluster === undefined) {
     if (login === undefined || (kafka !== undefined && 'brokers' in kafka)) return login
-    throw new ConfigError('with login, kafka must be the options of a client, such as { brokers }')
+    throw new ConfigError('when login is set, kafka must be client options, such as { brokers }')
   }
   const access = cluster.localAccess()
   if (access.login !== undefined) return login ?? access.login.mechanism

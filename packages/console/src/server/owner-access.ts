@@ -1,6 +1,6 @@
-// Without a login, the console of an embedded cluster acts as its owner, to whom no ACL applies.
-// The options show only the static config. Users in the data directory or a dynamic config also
-// turn ACLs on, so the console asks a broker.
+// Without a login, the console of an embedded cluster acts as the cluster's owner, bypassing ACLs.
+// This check denies that access if the cluster enforces ACLs. It has to query a broker: the options
+// show only the static config, but stored users or a dynamic config also enable ACLs.
 
 import { once } from 'node:events'
 import { Deadline } from '@klamm/base/env'
@@ -10,10 +10,13 @@ import { ApiError } from './errors.ts'
 
 const maxAgeMs = 2_000
 
-/** Once there is an answer, a broker that hangs delays a request by at most this many ms. */
+/** The longest wait for a new check result, in ms, when a previous result is available. */
 const refreshWaitMs = 300
 
-/** While no broker responds, the last answer applies: a visitor can restart what they killed. */
+/**
+ * Returns a function that throws FORBIDDEN if the cluster enforces ACLs. While no broker responds,
+ * the previous result is used, so that a visitor can restart the brokers they killed.
+ */
 export function ownerAccessCheck(): (owner: UserContext) => Promise<void> {
   let isEnforced: boolean | undefined
   const ask = async ({ admin }: UserContext, call: CallOptions): Promise<void> => {

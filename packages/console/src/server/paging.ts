@@ -20,7 +20,10 @@ export interface Columns<T> {
   readonly sort: Readonly<Record<string, (item: T) => string | number>>
 }
 
-/** Fetch what is expensive to know, such as offsets, afterwards: only for the items of the page. */
+/**
+ * Returns the requested page. Callers should fetch expensive data, such as offsets, afterwards and
+ * only for the items on that page.
+ */
 export function pageOf<T>(c: Context, all: readonly T[], columns: Columns<T>): Page<T> {
   const { search, sort, page: requested, pageSize } = queryOf(c, pageQuery)
   const order = orderOf(columns, sort)

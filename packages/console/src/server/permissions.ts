@@ -1,5 +1,5 @@
-// What the user's ACLs allow on the cluster resource. Metrics and faults do not go through the
-// Kafka protocol, so the console has to check these itself.
+// Reads the user's permissions on the cluster resource. Metrics and fault injection bypass the
+// Kafka protocol, so the console has to authorize them itself.
 
 import { KafkaError } from '@klamm/client'
 import { errorOf } from '@klamm/client/internal'
@@ -20,7 +20,10 @@ const lastKnown = (): { permissions: Permissions } => ({
   permissions: { canDescribe: false, canAlter: false },
 })
 
-/** While no broker responds, the last known ones apply: a user can restart what they killed. */
+/**
+ * While no broker responds, returns the last known permissions, so that a user can restart the
+ * brokers they killed.
+ */
 export function permissionsOf(user: UserContext): Promise<Permissions> {
   const known = user.state(lastKnown)
   return user.cached('permissions', 2_000, async () => {

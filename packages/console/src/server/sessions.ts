@@ -1,5 +1,6 @@
-// Who a request comes from. Two cookies are independent of each other: one proves that the browser
-// had the token, and needs no memory here; the other names a login with its own Kafka clients.
+// Authenticates requests, using two independent cookies. The token cookie proves that the browser
+// presented the console's token, and needs no server-side state. The login cookie identifies a
+// login session, which has its own Kafka clients.
 
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Clock, Timer } from '@klamm/base/env'
@@ -12,16 +13,19 @@ import { callTimeoutMs, loginMs, maxLogins, maxLoginsPerUser, maxPendingLogins }
 import type { Settings } from './options.ts'
 import { User } from './user.ts'
 
-/** Where a request is in the embedding service. */
+/** A request's path, split at the point where the console is mounted in the host application. */
 export interface Mount {
   /** Without a trailing slash; empty at the root. */
   readonly basePath: string
   readonly fullPath: string
-  /** Below `basePath`. */
+  /** The part of the path after `basePath`. */
   readonly path: string
 }
 
-/** Hono's context type is invariant in the variables of the routes, so this is a part of it. */
+/**
+ * A subset of Hono's `Context`. The full type is invariant in its route variables, so it would not
+ * accept the contexts of all routes.
+ */
 type MountedContext = Pick<Context, 'req' | 'header'> & { readonly env: Mount }
 
 interface Login {
@@ -34,9 +38,9 @@ const clientId = 'klamm-console'
 export class Sessions {
   readonly #settings: Settings
   readonly #clock: Clock
-  /** The user of every request if there is no login. */
+  /** The user that all requests share if the console has no login. */
   readonly #shared: User | undefined
-  /** By the hash of the cookie, least recently used first. */
+  /** Login sessions, keyed by the hash of their cookie, least recently used first. */
   readonly #logins = new Map<string, Login>()
   readonly #pending = new Set<User>()
 
@@ -46,7 +50,7 @@ export class Sessions {
     if (settings.login === undefined) this.#shared = new User(null, () => this.#kafka(), clock)
   }
 
-  /** Whether the request has the token's cookie or the token, if one is required. */
+  /** Whether the request carries the token or the token cookie. True if no token is required. */
   hasToken(c: MountedContext): boolean {
     const { token } = this.#settings
     if (token === undefined) return true
@@ -87,7 +91,7 @@ export class Sessions {
     return user
   }
 
-  /** A broker checks the password, on a new connection. */
+  /** Logs the user in. A broker checks the password, on a new connection. */
   async logIn(c: MountedContext, username: string, password: string): Promise<User> {
     const { login: mechanism } = this.#settings
     if (mechanism === undefined) throw new ApiError('INVALID_REQUEST', 'this console has no login')
@@ -107,7 +111,7 @@ export class Sessions {
       this.#pending.delete(user)
     }
     const id = randomBytes(32).toString('base64url')
-    // The browser's previous login makes room first.
+    // End this browser's previous session first, so that it does not count against the limits.
     const ended = [this.#end(keyOf(cookieOf(c, 'login'))), this.#makeRoomFor(username)]
     const expiry = this.#clock.setTimer(loginMs, () => void this.#end(keyOf(id)))
     this.#logins.set(keyOf(id), { user, expiry })
@@ -116,7 +120,7 @@ export class Sessions {
     return user
   }
 
-  /** False if the request has no login. */
+  /** Ends the request's login session. Returns false if it has none. */
   async logOut(c: MountedContext): Promise<boolean> {
     const key = keyOf(cookieOf(c, 'login'))
     if (!this.#logins.has(key)) return false
@@ -130,7 +134,7 @@ export class Sessions {
     await Promise.all([...ended, ...[this.#shared, ...this.#pending].map(user => user?.close())])
   }
 
-  /** Ends the least recently used login if a further one would exceed a limit. */
+  /** Ends the least recently used login session if adding another would exceed a limit. */
   async #makeRoomFor(username: string): Promise<void> {
     const all = [...this.#logins]
     const own = all.filter(([, { user }]) => user.name === username)
@@ -158,7 +162,7 @@ export class Sessions {
   }
 }
 
-/** Browsers send a host's cookies to all of its ports, so each port has its own names. */
+/** Browsers send a host's cookies to all of its ports, so cookie names include the port. */
 function nameOf(c: MountedContext, kind: 'token' | 'login'): string {
   return `klamm_${kind}_${/:(\d+)$/.exec(hostOf(c))?.[1] ?? 'default'}`
 }

@@ -1,4 +1,4 @@
-// What the routes of topics and messages read about a topic: its metadata, offsets and sizes.
+// Reads a topic's metadata, offsets and sizes for the topic and message routes.
 
 import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
@@ -66,8 +66,9 @@ export async function sizesOf(
 }
 
 /**
- * Undefined if the broker does not respond or denies it. `admin.describeLogDirs` would first
- * refresh the metadata of all topics, and send every broker all partitions.
+ * Returns undefined if the broker does not respond or denies the request. Avoids
+ * `admin.describeLogDirs`, which would first refresh the metadata of all topics and then send the
+ * full partition list to every broker.
  */
 export async function logDirsOf(
   { core }: UserContext,

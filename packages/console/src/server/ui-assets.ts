@@ -1,5 +1,6 @@
-// The files of the console's page. The `klamm` package contains them in `console-ui/`. A checkout
-// builds them from packages/console/ui on the first request, so starting a cluster costs nothing.
+// Loads the static files of the console's UI. The `klamm` package ships them in `console-ui/`. A
+// source checkout builds them from packages/console/ui on the first request, so the build does not
+// slow down cluster startup.
 
 import { createHash } from 'node:crypto'
 import { readdir, readFile } from 'node:fs/promises'
@@ -10,7 +11,7 @@ export interface Asset {
   /** The Content-Type. */
   readonly type: string
   readonly body: Uint8Array<ArrayBuffer>
-  /** With its quotes. */
+  /** The ETag header value, including its quotes. */
   readonly etag: string
 }
 
@@ -45,7 +46,7 @@ function assetOf(name: string, text: string): Asset {
 
 async function readFiles(): Promise<ReadonlyMap<string, string>> {
   if (new URL(import.meta.url).pathname.endsWith('.ts')) {
-    // A computed specifier keeps the bundler out of the package.
+    // The import path is computed to keep the UI's bundler out of the published package.
     const builder = new URL('ui-build.ts', import.meta.url).href
     const module = (await import(builder)) as { buildUi: typeof buildUi }
     return (await module.buildUi()).files

@@ -1,5 +1,5 @@
-// Builds the console's page from packages/console/ui. Only a checkout runs this: on the first
-// request for the page, and in `npm run build`.
+// Builds the console's UI from packages/console/ui. This runs only in a source checkout: on the
+// first request for the page, and in `npm run build`.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -9,7 +9,7 @@ export function uiRoutes(sessions: Sessions) {
   return new Hono<{ Bindings: Mount }>().get('/:name?', async c => {
     const { search, searchParams } = new URL(c.req.url)
     const { fullPath, basePath } = c.env
-    // The UI's URLs are relative. So are the redirects, which therefore work behind a proxy.
+    // Redirects are relative, like all of the UI's URLs, so that they work behind a proxy.
     if (fullPath === basePath) return c.redirect(`./${basePath.split('/').at(-1)}/${search}`, 303)
     const token = searchParams.get('token')
     if (token !== null) {

@@ -23,7 +23,7 @@ export class User {
     this.#clock = clock
   }
 
-  /** Call it for each request: it restarts the idle timer. */
+  /** Returns the user's clients and restarts the idle timer. Call it for each request. */
   open(): Clients {
     if (this.#isClosed) throw new ApiError('CLOSED', 'the session has ended')
     const clients = this.#clients ?? this.#newClients()
@@ -39,7 +39,7 @@ export class User {
 
   #newClients(): Clients {
     const clients = new Clients(this.#connect(), this.#clock)
-    // An embedded cluster also closes its clients, and the timer must not outlive it.
+    // An embedded cluster closes its clients when it stops, so cancel the idle timer then too.
     clients.context.core.scope.signal.addEventListener('abort', () => {
       this.#idleTimer?.cancel()
       this.#clients = undefined
@@ -51,7 +51,7 @@ export class User {
 
 interface Entry {
   readonly result: Promise<unknown>
-  /** Infinite while it loads. */
+  /** Infinity while the result is still loading. */
   loadedAtMs: number
 }
 
@@ -88,7 +88,7 @@ class Clients {
     if (found !== undefined && clock.monotonicMs() - found.loadedAtMs <= maxAgeMs) {
       return found.result as Promise<T>
     }
-    // Closing the clients ends the load, so its signal never has to abort.
+    // This signal never aborts: closing the clients already cancels the call.
     const result = load({ signal: new AbortController().signal, timeoutMs: callTimeoutMs })
     const entry: Entry = { result, loadedAtMs: Number.POSITIVE_INFINITY }
     this.#cache.delete(key)

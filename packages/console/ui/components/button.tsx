@@ -9,7 +9,7 @@ interface ButtonProps {
   /** Any of `primary`, `danger`, `destructive`, `quiet` and `compact`. */
   look?: string
   icon?: IconName
-  /** The accessible name, if the content does not say enough. */
+  /** The accessible name, for a button whose content does not describe it. */
   label?: string
   disabled?: boolean
   title?: string

@@ -11,9 +11,9 @@ import { Card } from './layout.tsx'
 
 const height = 150
 const colorCount = 6
-/** Lines beyond these are drawn, but not listed in the legend. */
+/** The maximum number of lines in the legend. Further lines are drawn but not listed. */
 const maxLegendLines = 12
-/** The time axis covers at least this, so that the first samples are not stretched across it. */
+/** The minimum span of the time axis, so that the first few samples are not stretched across it. */
 const minSpanMs = 60_000
 
 interface ChartProps {
@@ -173,7 +173,7 @@ function drawEvents(
     ctx.lineTo(x, bbox.top + bbox.height)
   }
   ctx.stroke()
-  // Labels cycle through four rows, to the left of their line if there is space, and cover lines.
+  // Draw labels over the lines, cycling through four rows, and left of their marker if they fit.
   marks.forEach(({ x, label }, i) => {
     const { width } = ctx.measureText(label)
     const gap = 4 * scale

@@ -1,5 +1,6 @@
-// Modal forms and confirmations. One is open at a time, outside the page's tree, so that it
-// survives a refresh of the row that opened it. The browser's `dialog` handles focus and Escape.
+// Modal forms and confirmations. Only one dialog is open at a time. It is rendered outside the
+// page's component tree, so that it survives a refresh of the row that opened it. The browser's
+// `dialog` element handles focus and Escape.
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -26,7 +27,7 @@ export function DialogHost() {
   return <>{useStore(open)}</>
 }
 
-/** Returned by `onSubmit` for a step after which the dialog stays open. */
+/** `onSubmit` returns this to keep the dialog open, for example between two steps. */
 export const stayOpen = Symbol('stay open')
 
 interface DialogProps {
@@ -52,7 +53,7 @@ export function Dialog(props: DialogProps) {
   useLayoutEffect(() => {
     const dialog = element.current
     dialog?.showModal()
-    // Closing it before it is removed returns the focus to the button that opened it.
+    // Closing the dialog before it is removed returns the focus to the button that opened it.
     return () => dialog?.close()
   }, [])
   return (
@@ -64,7 +65,7 @@ export function Dialog(props: DialogProps) {
     >
       <form
         onInput={onInput}
-        // A held Enter key must not confirm the step that it has just opened.
+        // Ignore key repeat, so that holding Enter does not also confirm the next step.
         onKeyDown={event => {
           if (event.repeat && event.key === 'Enter') event.preventDefault()
         }}

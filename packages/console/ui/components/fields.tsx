@@ -26,7 +26,7 @@ export function Input({ label, hint, type = 'text', ...attributes }: InputProps)
       {ids => (
         <input
           class="input"
-          // Preact's types have one variant for each type of input, and accept no union of them.
+          // Preact has a separate props type for each input `type`, and rejects a union of them.
           type={type as 'text'}
           autocomplete="off"
           spellcheck={false}
@@ -51,7 +51,7 @@ export function TextArea({ label, hint, ...attributes }: TextAreaProps) {
 interface SelectProps<T extends string> extends Labelled {
   /** The label of each value, or a list of pairs if the values are not fixed. */
   options: Readonly<Record<T, string>> | readonly (readonly [T, string])[]
-  /** Without it, the form holds the value, and the first option is preselected. */
+  /** If omitted, the select is uncontrolled and its first option is preselected. */
   value?: T
   onChange?: (value: T) => void
 }
@@ -66,7 +66,7 @@ export function Select<T extends string>(props: SelectProps<T>) {
       {ids => (
         <select
           class="input"
-          // Not `change`: a form that renders on `input` would restore the old value before it.
+          // Not `onChange`: a form that re-renders on `input` would reset the value first.
           onInput={event => onChange?.(event.currentTarget.value as T)}
           {...ids}
           {...attributes}

@@ -15,7 +15,7 @@ interface HeaderProps {
   /** The label of the list that this page belongs to. */
   parent?: string
   subtitle?: ComponentChildren
-  /** Buttons. */
+  /** The page's action buttons. */
   children?: ComponentChildren
 }
 
@@ -69,7 +69,7 @@ export function tabOf<T extends string>(route: Route, tabs: Readonly<Record<T, s
   return names.find(name => name === route.query.get('tab')) ?? (names[0] as T)
 }
 
-/** Tabs are links. Each starts without the previous tab's search and page. */
+/** Renders tabs as links. Switching tabs clears the search text and page number. */
 export function Tabs({ tabs }: { tabs: Readonly<Record<string, string>> }) {
   const route = useRoute()
   const current = tabOf(route, tabs)

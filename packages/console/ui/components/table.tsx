@@ -21,7 +21,9 @@ export interface TableProps<T> {
   rowKey: (row: T) => string
   /** The content of an expanded row. */
   detail?: (row: T) => ComponentChildren
-  /** The server's order if the URL has none. Default: by the first column that can be sorted. */
+  /**
+   * The sort order that the server uses if the URL has none. Default: the first sortable column.
+   */
   defaultSort?: string
 }
 
@@ -97,7 +99,7 @@ function Heading<T>({ column, sort }: { column: Column<T>; sort: string | undefi
     )
   }
   const order = sort === key ? 'ascending' : sort === `-${key}` ? 'descending' : undefined
-  // The largest numbers are the interesting ones, so they come first.
+  // Numeric columns sort in descending order first, because the largest values matter most.
   const isNextDescending = order === undefined ? look === 'number' : order === 'ascending'
   return (
     <th scope="col" class={look} aria-sort={order}>

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { count } from '../lib/format.ts'
 import { shorten, textParts } from '../lib/visible.ts'
 
-/** Characters of a block that are shown at first, and that each "Show more" adds. */
+/** The number of characters shown initially in a text block, and added by each "Show more". */
 const blockStep = 20_000
 
 interface PlainProps {
@@ -59,7 +59,7 @@ export function CodeBlock({ text, label, isJson = false }: BlockProps) {
   )
 }
 
-/** Splitting at it gives strings, numbers and literals at the odd indexes. */
+/** Splitting JSON text on this pattern puts strings, numbers and literals at the odd indexes. */
 const jsonValue = /("[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+)/
 
 function Json({ text }: { text: string }) {
@@ -77,7 +77,7 @@ function Json({ text }: { text: string }) {
   return <>{parts}</>
 }
 
-/** The reason why some numbers of a row are missing, below its name. */
+/** Shown below a row's name to explain why some of the row's numbers are missing. */
 export function RowProblem({ error }: { error: string | null }) {
   if (error === null) return null
   return (

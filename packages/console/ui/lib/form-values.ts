@@ -5,7 +5,7 @@ export function textOf(form: FormData, name: string): string {
   return typeof value === 'string' ? value : ''
 }
 
-/** `{ [name]: number }`, or nothing if the field is empty. */
+/** Returns `{ [name]: number }`, or an empty object if the field is empty. */
 export function numberField<Name extends string>(
   form: FormData,
   name: Name,

@@ -8,7 +8,7 @@ const whole = new Intl.NumberFormat('en-US')
 const short = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })
 const threeDigits = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
 
-/** Exact also for the decimal strings in which the API sends 64-bit numbers. */
+/** Formats an integer. The API sends 64-bit numbers as decimal strings, which stay exact here. */
 export function count(value: Maybe<number | string>): string {
   if (value === null || value === undefined) return dash
   return whole.format(typeof value === 'string' ? BigInt(value) : value)
@@ -49,7 +49,7 @@ export function duration(ms: Maybe<number>): string {
   return two(Math.floor(seconds / 3600), 24, 'd', 'h')
 }
 
-/** Local time as `2026-01-31 14:05:09.120`. A timestamp that is no date is shown as a number. */
+/** Formats local time as `2026-01-31 14:05:09.120`, or as a number if `ms` is not a valid date. */
 export function timestamp(ms: Maybe<number>): string {
   if (ms === null || ms === undefined || ms < 0) return dash
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000)

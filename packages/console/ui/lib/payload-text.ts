@@ -2,7 +2,7 @@
 
 const jsonToken = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g
 
-/** Deeper levels are not indented further, which keeps the output linear in the input. */
+/** Deeper levels are not indented further, so the output size stays linear in the input size. */
 const maxIndent = 16
 
 /**

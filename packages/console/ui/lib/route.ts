@@ -24,7 +24,7 @@ export function withQuery(route: Route, changes: Query): string {
   return href(route.path, { ...Object.fromEntries(route.query), ...changes })
 }
 
-/** Empty, or `?` and the parameters. */
+/** Returns `?` followed by the parameters, or an empty string if there are none. */
 export function queryString(query: Query): string {
   const parameters = new URLSearchParams()
   for (const [name, value] of Object.entries(query)) {
@@ -42,7 +42,7 @@ export function choiceOf<const T extends string>(
   return choices.find(choice => choice === route.query.get(name)) ?? choices[0]
 }
 
-/** A URL that was typed or cut short can contain a `%` that starts no escape. */
+/** Tolerates a `%` that starts no valid escape, as in a mistyped or truncated URL. */
 function decode(segment: string): string {
   try {
     return decodeURIComponent(segment)

@@ -33,7 +33,7 @@ export function useApi<T>(url: string, refreshMs = defaultRefreshMs): Resource<T
         if (!signal.aborted) setState({ url, data })
       } catch (caught) {
         if (signal.aborted) return
-        // The previous URL's data would look like the response to this one.
+        // Drop data from a previous URL, which would be mistaken for this URL's response.
         const error = asError(caught)
         setState(last => ({ url, data: last.url === url ? last.data : undefined, error }))
       }

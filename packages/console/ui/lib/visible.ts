@@ -1,13 +1,13 @@
 // Makes text from the cluster safe to read: characters that are invisible, or that reorder the text
-// around them, are replaced with their code points. Two different names then never look the same
-// because of one.
+// around them, are replaced with their code points. Such characters then cannot make two different
+// names look the same.
 
 export interface TextPart {
   readonly text: string
   readonly isEscape: boolean
 }
 
-/** Emoji sequences come first: their joiners and variation selectors are part of the picture. */
+/** Matches emoji sequences first, so that their joiners and variation selectors are not escaped. */
 const special =
   /(\p{Extended_Pictographic}\ufe0f?\p{Emoji_Modifier}?(?:\u200d\p{Extended_Pictographic}\ufe0f?\p{Emoji_Modifier}?)*)|[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]+/gu
 
@@ -35,7 +35,7 @@ export function textParts(text: string, isMultiline = false): TextPart[] {
   return parts
 }
 
-/** For places that take only a string: titles, labels and options. */
+/** Escapes invisible characters, for places that accept only a string: titles, labels, options. */
 export function visible(text: string, maxLength = 200): string {
   return textParts(shorten(text, maxLength))
     .map(part => part.text)

@@ -16,7 +16,7 @@ import { useApi } from '../lib/use-api.ts'
 import { ClusterCharts } from './cluster-charts.tsx'
 import { HealthNotice } from './overview.tsx'
 
-/** An action with a `warning` does harm, and asks first. */
+/** An action with a `warning` is disruptive, and asks for confirmation first. */
 const actions: Readonly<Record<FaultAction, { label: string; done: string; warning?: string }>> = {
   kill: {
     label: 'Kill',

@@ -28,7 +28,7 @@ export const CreatePartitions = apiSchema({
       name: string(),
       /** The new total number of partitions. */
       count: int32(),
-      /** One per new partition; null for automatic placement. */
+      /** One assignment per new partition; null for automatic placement. */
       assignments: nullableArray({
         brokerIds: array(int32()),
       }),

@@ -59,7 +59,7 @@ export const DescribeConfigs = apiSchema({
             name: string(),
             /** Null when unset or sensitive. */
             value: nullableString(),
-            /** As configSource. */
+            /** Uses the same values as `configSource`. */
             source: int8(),
           },
           { since: 1 },

@@ -18,15 +18,15 @@ import {
 
 /** The lists that DescribeSchedule can page through. */
 export const scheduleLists = {
-  /** Jobs and cron schedules that wait for their time. */
+  /** Jobs and cron schedules that are waiting for their due time. */
   waiting: 0,
   /** Cron schedules only. */
   cron: 1,
-  /** Due jobs that their target topic cannot take, for example because it does not exist. */
+  /** Due jobs that cannot be written to their target topic, for example because it is missing. */
   blocked: 2,
 } as const
 
-/** A position in a list, which is ordered by due time and then by offset. -1 and -1: none. */
+/** A position in a list sorted by due time and then by offset. Both fields are -1 for none. */
 const position = { dueMs: int64Clamped({ default: -1 }), offset: int64Clamped({ default: -1 }) }
 
 /**
@@ -44,9 +44,9 @@ export const DescribeSchedule = apiSchema({
     list: int8(),
     partitions: array({
       partitionIndex: int32(),
-      /** The size of the page of `list`; 0 for none. The broker may return fewer entries. */
+      /** The maximum number of `list` entries to return, or 0. The broker may return fewer. */
       maxEntries: int32(),
-      /** The `next` of the previous page. */
+      /** Where the page starts: the `next` field of the previous response. */
       from: struct(position),
       /** If not empty, the entries with these keys are returned instead of a page. */
       ids: array(bytes()),
@@ -59,17 +59,17 @@ export const DescribeSchedule = apiSchema({
       partitionIndex: int32(),
       errorCode: int16(),
       errorMessage: nullableString(),
-      /** All jobs and cron schedules, including the blocked ones. */
+      /** The number of jobs and cron schedules, including the blocked ones. */
       count: int64(),
       cronCount: int64(),
       blockedCount: int64(),
-      /** The first due time of the `waiting` list; -1 if that is empty. */
+      /** The earliest due time in the `waiting` list; -1 if the list is empty. */
       nextDueMs: int64({ default: -1 }),
       entries: array({
         id: bytes(),
         offset: int64(),
         dueMs: int64(),
-        /** Why the target topic cannot take the job; null unless it is blocked. */
+        /** Why the job cannot be written to its target topic; null unless the job is blocked. */
         blockedReason: nullableString(),
         value: bytes(),
         headers: array({ key: string(), value: nullableBytes() }),

@@ -25,14 +25,20 @@ export const DescribeSharePartitions = apiSchema({
         startOffset: int64(),
         /** The high watermark, or the last stable offset for a read_committed group. */
         endOffset: int64(),
-        /** Beyond 5,000 batches, this includes transaction markers and aborted records. */
+        /**
+         * The number of records waiting for delivery. Beyond 5,000 batches, the count includes
+         * transaction markers and aborted records.
+         */
         waiting: int64(),
         active: int32(),
         backingOff: int32(),
         deadLettering: int32(),
         /** The max timestamp of the first batch with a waiting record; -1 if there is none. */
         oldestWaitingTimestamp: int64(),
-        /** The first 1,000 ranges of finished offsets above the start offset, inclusive. */
+        /**
+         * The first 1,000 ranges of finished offsets above the start offset. Both ends of a range
+         * are inclusive.
+         */
         finished: array({ firstOffset: int64(), lastOffset: int64() }),
       }),
     }),

@@ -35,7 +35,7 @@ export const JoinGroup = apiSchema({
     memberId: string(),
     /** Set by a static member; null for a dynamic one. */
     groupInstanceId: nullableString({ since: 5 }),
-    /** consumer, connect, … */
+    /** The type of the group's protocol, such as `consumer` or `connect`. */
     protocolType: string(),
     /** Assignors in order of preference, each with its metadata. */
     protocols: array({
@@ -58,7 +58,7 @@ export const JoinGroup = apiSchema({
     /** Whether the leader must skip computing a new assignment. */
     skipAssignment: bool({ since: 9 }),
     memberId: string(),
-    /** All members, for the leader; empty for the others. */
+    /** The group leader receives all members; other members receive an empty list. */
     members: array({
       memberId: string(),
       /** Set by a static member; null for a dynamic one. */

@@ -52,7 +52,7 @@ export const Metadata = apiSchema({
       rack: nullableString({ since: 1 }),
     }),
     clusterId: nullableString({ since: 2 }),
-    /** -1 when there is none. A broker id: clients cannot reach controllers. */
+    /** A broker's id, because clients cannot reach controllers directly; -1 when there is none. */
     controllerId: int32({ since: 1, default: -1 }),
     topics: array({
       errorCode: int16(),

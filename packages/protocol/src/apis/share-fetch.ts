@@ -1,5 +1,5 @@
 // ShareFetch (key 78) and ShareAcknowledge (key 79): requests and responses in every version. The
-// two APIs use one share session and count its epoch together.
+// two APIs use the same share session, and a request of either API increments its epoch.
 
 import {
   apiSchema,
@@ -49,9 +49,11 @@ const acknowledgementBatch = {
   lastOffset: int64Clamped(),
   /** One type for the whole range, or one for each offset. */
   acknowledgeTypes: array(int8()),
-  /** Klamm only: why the records were released or rejected. It goes into their dead letters. */
+  /** Klamm only: why the records were released or rejected. Copied to their dead-letter records. */
   klammError: nullableString({ tag: 10_000, default: null }),
-  /** Klamm only: the released records were never started, so their delivery does not count. */
+  /**
+   * Klamm only: the released records were not processed, so this delivery attempt is not counted.
+   */
   klammNotAttempted: bool({ tag: 10_001 }),
 }
 
@@ -88,7 +90,10 @@ export const ShareFetch = apiSchema({
     /** The preferred number of records in one acquired range. */
     batchSize: int32(),
     shareAcquireMode: int8({ since: 2 }),
-    /** Set if any acknowledgement is a renewal. The four limits above must then be 0. */
+    /**
+     * Set if any acknowledgement is a renewal. `minBytes`, `maxBytes`, `maxRecords` and `maxWaitMs`
+     * must then be 0.
+     */
     isRenewAck: bool({ since: 2 }),
     /** Partitions to add to the session, and partitions with acknowledgements. */
     topics: array({

@@ -16,8 +16,8 @@ import { sharePartitionFields } from '../share-records.ts'
 const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields }
 
 /**
- * A broker reads or changes the stored state of one share group on its share coordinator. It
- * replaces Kafka's APIs 83 to 87 (decision 46).
+ * Sent by a broker to a share coordinator, to read or change the stored state of one share group.
+ * This API replaces Kafka's API keys 83 to 87 (decision 46).
  */
 export const ShareState = apiSchema({
   key: 10_010,
@@ -28,7 +28,7 @@ export const ShareState = apiSchema({
     groupId: string(),
     /** 0 describe, 1 initialize, 2 load, 3 write, 4 reset, 5 delete. */
     action: int8(),
-    /** For reset and delete: they fail if the group's state was used after this epoch. */
+    /** A reset or delete fails if the group's state was used after this epoch. */
     epoch: int64(),
     partitions: array(partition),
   },

@@ -31,7 +31,7 @@ export const SyncGroup = apiSchema({
     groupInstanceId: nullableString({ since: 3 }),
     protocolType: nullableString({ since: 5 }),
     protocolName: nullableString({ since: 5 }),
-    /** From the leader; empty from the others. */
+    /** The group leader sends all members' assignments; other members send an empty list. */
     assignments: array({
       memberId: string(),
       assignment: bytes(),

@@ -31,7 +31,7 @@ export const WriteTxnMarkers = apiSchema({
       transactionResult: bool(),
       topics: array({ name: string(), partitionIndexes: array(int32()) }),
       coordinatorEpoch: int32(),
-      /** At 2, the marker's epoch must be higher than the epoch of the open transaction. */
+      /** If this is 2, the marker's epoch must be higher than the open transaction's epoch. */
       transactionVersion: int8({ since: 2 }),
     }),
   },

@@ -4,7 +4,7 @@
 import { array, dataSchema, int32, type Message, nullableBytes, string } from '../schema.ts'
 import { decodeVersioned, encodeVersioned } from '../versioned.ts'
 
-/** v1 to v3 add no fields: the version only tracks that of the subscription. */
+/** v1 to v3 add no fields. They exist only to match the versions of the subscription. */
 export const ConsumerProtocolAssignment = dataSchema({
   name: 'ConsumerProtocolAssignment',
   versions: [0, 3],

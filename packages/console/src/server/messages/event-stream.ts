@@ -1,4 +1,4 @@
-// Sends the events of a tail as server-sent events, one whenever the browser has room for it.
+// Streams a live tail as server-sent events. Sends each event only when the browser is ready.
 
 import { Buffer } from 'node:buffer'
 import type { UnderlyingSource } from 'node:stream/web'
@@ -7,13 +7,13 @@ import { failureOf } from '../errors.ts'
 import type { TailEvent } from './tail.ts'
 
 export interface EventStream {
-  /** The signal aborts when the stream ends. */
+  /** Produces the events to send. `signal` aborts when the stream ends. */
   readonly events: (signal: AbortSignal) => AsyncIterator<TailEvent, void>
   readonly clock: Clock
   readonly maxMs: number
-  /** Ends the stream, also if the browser does not read it. */
+  /** Aborting this signal ends the stream, even if the browser is not reading it. */
   readonly closed: AbortSignal
-  /** Called once. */
+  /** Called once, when the stream ends. */
   readonly onEnd: () => void
   readonly log: Logger
 }
@@ -57,7 +57,7 @@ export function eventStream(options: EventStream): ReadableStream<Uint8Array> {
       } catch (thrown) {
         if (abort.signal.aborted) return
         const { error } = failureOf(thrown)
-        if (error.code === 'INTERNAL') log.error('a tail of the console failed', { error: thrown })
+        if (error.code === 'INTERNAL') log.error('a console live tail failed', { error: thrown })
         send(controller, { name: 'failure', data: { error } })
       }
     },

@@ -1,5 +1,5 @@
-// One Fetch request to each leader. It has no session and does not wait, so the brokers hold
-// nothing for the console between two requests.
+// Sends one Fetch request to each partition leader. The requests use no fetch session and do not
+// wait for data, so the brokers keep no state for the console between requests.
 
 import { zeroUuid } from '@klamm/base'
 import type { KafkaError, Outcome } from '@klamm/client'
@@ -30,10 +30,10 @@ export type FetchAll = <F extends PartitionFetch>(
   fetches: readonly F[],
 ) => Promise<readonly Outcome<F, Fetched>[]>
 
-/** Of the response of one broker. */
+/** Maximum size of one broker's Fetch response. */
 const responseBytes = 4 * 1024 * 1024
 
-/** Includes retries, and is long enough for a leader election. */
+/** The fetch timeout, including retries. It is long enough for a leader election. */
 const timeoutMs = 5_000
 
 /** The last version that addresses topics by name. */
@@ -84,7 +84,7 @@ export function fetcherOf({ core, call }: RequestContext, isCommitted: boolean):
     )
 }
 
-/** All partitions are of one topic. */
+/** Builds the Fetch request. All of `fetches` must belong to the same topic. */
 function requestOf(fetches: readonly PartitionFetch[], isCommitted: boolean): FetchRequest {
   const partitions = fetches.map(({ partition, offset, maxBytes }) => ({
     partition,

@@ -7,13 +7,16 @@
 import { Buffer } from 'node:buffer'
 import { Unpackr } from 'msgpackr'
 
-/** The timestamp of the specification, and what JavaScript libraries write for `undefined`. */
+/**
+ * Allowed extension types: -1 is the standard timestamp, and 0 is how JavaScript libraries encode
+ * `undefined`.
+ */
 const safeExtensions = [-1, 0]
 
 /** Binary data becomes hex, and an integer beyond 2^53 a string. Throws if the input is invalid. */
 export function msgpackAsJson(bytes: Buffer): string | undefined {
   for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
-  // A copy, because the library attaches a view to its input and returns views of it.
+  // Pass a copy: msgpackr attaches a view to its input buffer and returns views of that buffer.
   const data: unknown = new Unpackr({ useRecords: false }).unpack(Buffer.from(bytes))
   return JSON.stringify(data, function (this: Record<string, unknown>, key, converted: unknown) {
     const value = this[key]
@@ -23,12 +26,15 @@ export function msgpackAsJson(bytes: Buffer): string | undefined {
   })
 }
 
-/** The position of the next token; the elements of a map or an array are tokens of their own. */
+/**
+ * Returns the position after the token at `at`. Each element of a map or an array counts as a
+ * separate token.
+ */
 function skipToken(bytes: Buffer, at: number): number {
   const type = bytes.readUInt8(at)
   const next = at + 1
   const isIn = (first: number, last: number): boolean => type >= first && type <= last
-  /** For types whose size doubles from `first` on. */
+  /** Returns 1, 2, 4, … for the consecutive type codes that start at `first`. */
   const sizeFrom = (first: number): number => 1 << (type - first)
   const afterData = (size: number): number => next + size + bytes.readUIntBE(next, size)
   const checkExtension = (position: number): void => {

@@ -8,33 +8,36 @@ import type { FetchedBatch } from '@klamm/client/internal'
 import { openedBytes, RecordCursor, RecordsError, type StoredRecord } from '@klamm/protocol'
 import type { Fetched } from './fetch.ts'
 
-/** What remains to be read; enough to continue in a later request. */
+/** The unread offset range of one partition, and the state needed to resume in a later request. */
 export interface Remainder {
   readonly partition: number
   readonly start: number
   /** Exclusive. */
   readonly end: number
-  /** The number of offsets in the next backward window. */
+  /** The number of offsets to fetch next when reading backwards. */
   readonly window: number
   readonly fetchBytes: number
 }
 
 export interface ScanOptions {
   readonly isBackwards: boolean
-  /** The most records that the caller will take. */
+  /** The maximum number of records that the caller will request with `take`. */
   readonly limit: number
   readonly isMatch: (record: StoredRecord) => boolean
-  /** Counts the work done. */
+  /** Running totals of the records and bytes scanned. The scan adds to them. */
   readonly scanned: { records: number; bytes: number }
   readonly warn: (message: string) => void
 }
 
 const maxFetchBytes = 1024 * 1024
 
-/** What a decoded record or header counts as, besides its bytes. */
+/** The overhead in bytes that each decoded record or header adds to `scanned.bytes`. */
 const objectBytes = 32
 
-/** Of one batch. A header takes two bytes, so a compressed batch can have 30 million. */
+/**
+ * Maximum number of headers decoded per batch. A header can be as small as two bytes, so a
+ * compressed batch can contain 30 million headers.
+ */
 const maxHeaders = 500_000
 
 export class PartitionScan {
@@ -46,13 +49,15 @@ export class PartitionScan {
   #end: number
   #window: number
   #fetchBytes: number
-  /** Fetched but not decoded, the next one last. */
+  /** Batches that are fetched but not yet decoded. The last element is decoded next. */
   #batches: FetchedBatch[] = []
-  /** The matches of the current batch, the next one last. */
+  /** The matching records of the current batch. The last element is returned next. */
   #matches: StoredRecord[] = []
-  /** The position after the last of `#matches`; undefined if the batch has more matches. */
+  /**
+   * The offset to move to once `#matches` is empty; undefined if the batch may have more matches.
+   */
   #afterMatches: number | undefined
-  /** Where the backward window starts. */
+  /** The first offset of the range that is being fetched when reading backwards. */
   #windowStart = 0
 
   constructor(remainder: Remainder, options: ScanOptions) {
@@ -75,7 +80,7 @@ export class PartitionScan {
     }
   }
 
-  /** What the caller has to do before `next` is known. */
+  /** The step that the caller must perform before the `next` match is available. */
   get needs(): 'fetch' | 'decode' | 'nothing' {
     if (this.#matches.length > 0 || this.isDone) return 'nothing'
     return this.#batches.length > 0 ? 'decode' : 'fetch'
@@ -118,12 +123,12 @@ export class PartitionScan {
     if (canGrow) this.#fetchBytes = Math.min(maxFetchBytes, 2 * this.#fetchBytes)
   }
 
-  /** The log now starts at this offset. */
+  /** Skips the offsets below `offset`, for example because retention has deleted them. */
   skipTo(offset: number): void {
     this.#start = Math.max(this.#start, offset)
   }
 
-  /** Leaves out the rest of the partition. */
+  /** Skips the rest of the partition, with a warning. */
   giveUp(reason: string): void {
     this.#options.warn(`partition ${this.partition} is left out: ${reason}`)
     this.leftOut = this.#end - this.#start
@@ -157,7 +162,7 @@ export class PartitionScan {
     else this.skipTo(offset)
   }
 
-  /** Forwards the first `limit` matches; backwards at least the last `limit`. */
+  /** Returns the first `limit` matches or, when reading backwards, at least the last `limit`. */
   #matchesIn({ bytes, header }: FetchedBatch): StoredRecord[] {
     const { isBackwards, limit, isMatch, scanned, warn } = this.#options
     let found: StoredRecord[] = []
@@ -166,7 +171,7 @@ export class PartitionScan {
     let headerCount = 0
     try {
       const body = openedBytes(bytes, header)
-      // One match keeps all of the decompressed batch in memory.
+      // Count the decompressed size, because a single match keeps the whole batch in memory.
       scanned.bytes += Math.max(0, body.length - bytes.length)
       const cursor = new RecordCursor(body, header, bytes)
       while (cursor.next()) {

@@ -9,7 +9,7 @@ import { msgpackAsJson } from './msgpack.ts'
 /** Larger payloads are not parsed: parsing blocks the event loop, and multiplies their size. */
 export const maxParsedBytes = 4 * 1024 * 1024
 
-/** Bytes that are parsed at most once, however many filters look at them. */
+/** A record key or value, parsed lazily and at most once however many filters read it. */
 export class Decoded {
   readonly bytes: Buffer
   readonly #requested: Format | 'auto'
@@ -101,7 +101,7 @@ export function cut(text: string, maxChars: number): string {
   return text.slice(0, last >= 0xd800 && last <= 0xdbff ? maxChars - 1 : maxChars)
 }
 
-/** `name` is that of the field, for the error. */
+/** Converts text from the browser to bytes. `name` identifies the field in error messages. */
 export function encode({ format, text }: PayloadInput, name: string): Uint8Array {
   if (format === 'text') return Buffer.from(text)
   if (format === 'hex') {

@@ -58,7 +58,7 @@ export async function rangesOf(
       return []
     }
     const [start = -1, end = 0] = [starts[i]?.value?.offset, ends[i]?.value?.offset]
-    // No record is as new as the time.
+    // A negative start offset means that no record has a timestamp at or after `query.time`.
     return [{ partition, start: start < 0 ? end : Math.max(start, query.offset ?? 0), end }]
   })
   return { ranges, warnings }

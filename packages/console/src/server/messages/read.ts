@@ -1,4 +1,4 @@
-// Connects searches and tails to the cluster, and keeps the cursors of searches.
+// Runs message searches and live tails against the cluster, and stores the search cursors.
 
 import { randomBytes } from 'node:crypto'
 import type { StoredRecord } from '@klamm/protocol'
@@ -20,9 +20,12 @@ export interface PageQuery extends RangeQuery, View {
   readonly cursor?: string | undefined
 }
 
-/** A position in every partition is too long for a URL, so the console keeps it. */
+/**
+ * The state needed to continue a search. It has an offset for every partition, which is too long
+ * for a URL, so it is stored on the server.
+ */
 interface Cursor {
-  /** What the positions refer to. */
+  /** Identifies the search: topic name, topic id and the `from` parameter. */
   readonly subject: string
   readonly remainders: readonly Remainder[]
   readonly warnings: readonly string[]
@@ -31,12 +34,12 @@ interface Cursor {
 
 const cursorMs = 10 * 60_000
 
-/** Per user. The oldest is dropped. */
+/** Maximum number of search cursors per user. Beyond it, the oldest cursor is dropped. */
 const maxCursors = 32
 
 const newCursors = () => new Map<string, Cursor>()
 
-/** The budget of one poll of a tail. */
+/** The byte and time limits for one poll of a live tail. */
 const poll = { maxBytes: 8 * 1024 * 1024, maxMs: 1_000 }
 
 export async function readPage(
@@ -78,7 +81,7 @@ export async function readPage(
   return { items, stoppedBy, cursor, scanned, warnings }
 }
 
-/** Also finds a record of an open or aborted transaction. Throws NOT_FOUND. */
+/** Reads one record, even if its transaction is open or aborted. Throws NOT_FOUND. */
 export async function readRecord(
   context: RequestContext,
   name: string,
@@ -127,7 +130,8 @@ export async function* readTail(
       limit,
     })
   }
-  // Offsets need only Describe, so a user without Read would not be denied until a record arrives.
+  // Check the Read permission now with an empty fetch. Listing offsets needs only Describe, so
+  // otherwise a user without Read would not be denied until a record arrives.
   const probe = { topic: name, partition: query.partition ?? 0, offset: 0, maxBytes: 0 }
   const isLed = (partitions[probe.partition]?.leaderId ?? -1) >= 0
   for (const { error } of await fetcherOf(context, false)(isLed ? [probe] : [])) {

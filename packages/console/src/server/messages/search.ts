@@ -31,7 +31,7 @@ export interface Found {
 
 export const maxWarnings = 10
 
-/** Decoding pauses this often, in ms, because brokers may share the event loop. */
+/** Decoding yields after this many ms, because brokers may run on the same event loop. */
 const sliceMs = 10
 
 export async function search(options: Search): Promise<Found> {
@@ -49,10 +49,10 @@ export async function search(options: Search): Promise<Found> {
   let spent: 'bytes' | 'time' | undefined
   let hasDecoded = false
   while (records.length < limit) {
-    // Without any progress, the cursor would lead to the same page again.
+    // Until a batch is decoded, relax the limits: otherwise the cursor would repeat this page.
     if (hasDecoded && scanned.bytes >= options.maxBytes) spent ??= 'bytes'
     if (clock.monotonicMs() >= endMs + (hasDecoded ? 0 : options.maxMs)) spent ??= 'time'
-    // When the budget is spent, the matches so far are returned, whatever other partitions hold.
+    // Once a limit is reached, return the matches so far without reading the other partitions.
     const undecoded = spent === undefined ? scans.find(scan => scan.needs === 'decode') : undefined
     const empty =
       spent === undefined && undecoded === undefined
@@ -100,7 +100,7 @@ function firstOf(scans: readonly PartitionScan[], isBackwards: boolean): Partiti
   return first
 }
 
-/** A partition that cannot be read is given up, with a warning. */
+/** Fetches more batches for each scan. An unreadable partition is skipped with a warning. */
 async function refill(
   scans: readonly PartitionScan[],
   { topic, fetchAll, startOf }: Search,
@@ -123,7 +123,7 @@ async function refill(
   await Promise.all(results)
 }
 
-/** Throws an error that makes it pointless to read the other partitions. */
+/** Rethrows `error` unless it affects only one partition, so that the others can still be read. */
 export function rethrowUnlessOfPartition(error: KafkaError): void {
   if (isDenied(error) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error
   unlessKafkaError(error)

@@ -1,5 +1,6 @@
-// The live tail. It fetches only when the browser has taken the previous event, so a slow browser
-// holds one event in the console and nothing in the brokers. It skips what it cannot show in time.
+// The live tail. It fetches only after the browser has read the previous event, so a slow browser
+// costs one buffered event in the console and nothing in the brokers. Records that arrive faster
+// than they can be shown are skipped.
 
 import type { Clock } from '@klamm/base/env'
 import type { Message, TailEvents } from '../../api/messages.ts'
@@ -26,10 +27,10 @@ export type TailEvent = {
 
 const pollMs = 250
 
-/** More than anyone can read in the time between two polls. */
+/** Maximum messages per event. This is more than a person can read between two polls. */
 export const maxItemsPerEvent = 100
 
-/** Proxies close connections that stay silent. */
+/** An idle stream sends an empty event this often, because proxies close silent connections. */
 const heartbeatMs = 5_000
 
 export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
@@ -50,7 +51,7 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     await clock.sleep(waitMs, signal)
     const startMs = clock.monotonicMs()
     const ranges = (await tail.ranges()).flatMap(({ partition, start, end }) => {
-      // A partition that had no leader at first starts at its end, and a new one at its start.
+      // Tail an initially leaderless partition from its end, and a newly added one from its start.
       const position = positions.get(partition) ?? (partition < tail.partitions ? end : start)
       positions.set(partition, end)
       if (position < end) skipped += Math.max(0, start - position)
@@ -62,7 +63,7 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
     scanned.bytes += found.scanned.bytes
     skipped += found.leftOut
     for (const { start, end } of found.remainders) skipped += end - start
-    // With very many partitions, polling takes at most half of the time.
+    // Wait longer after a slow poll (many partitions), so polling takes at most half the time.
     waitMs = Math.max(pollMs, Math.min(heartbeatMs, clock.monotonicMs() - startMs))
   }
   yield { name: 'end', data: { stoppedBy: 'bytes' } }

@@ -1,5 +1,5 @@
-// Which records a query matches, and how it shows them. Filters are data: their only operations
-// are comparisons and substring searches, whose cost is bounded by the sizes of their inputs.
+// Matches records against a query's filters, and formats them for display. Filters cannot run code:
+// they only compare values and search for substrings, so their cost is bounded by the input size.
 
 import type { StoredRecord } from '@klamm/protocol'
 import { z } from 'zod'
@@ -97,7 +97,10 @@ function numberOf(text: string): number {
   return text.trim() === '' ? Number.NaN : Number(text)
 }
 
-/** A string as it is, and anything else as JSON. Undefined if the path does not exist. */
+/**
+ * Returns the value at a dotted path: a string unchanged, and anything else as JSON. Returns
+ * undefined if the path does not exist.
+ */
 function textAt(data: unknown, path: string): string | undefined {
   let found = data
   for (const name of path.split('.')) {
@@ -107,7 +110,7 @@ function textAt(data: unknown, path: string): string | undefined {
   try {
     return typeof found === 'string' ? found : JSON.stringify(found)
   } catch {
-    // It is nested too deeply.
+    // The value is nested too deeply for JSON.stringify.
     return ''
   }
 }

@@ -3,23 +3,23 @@
 import type { Clock, Logger } from '@klamm/base/env'
 import type { Chart, ChartEvent, Series } from '../../api/overview.ts'
 
-/** The value of each line of each chart at one time, by label. */
+/** The values of all charts at one point in time, keyed by chart id and then by line label. */
 export type Sample = Partial<Record<Chart['id'], ReadonlyMap<string, number | null>>>
 
 export interface Source {
   readonly name: Series['source']
   readonly charts: readonly Omit<Chart, 'lines'>[]
-  /** Rates refer to the time since the previous call. */
+  /** Takes a sample. Rates are averaged over the time since the previous call. */
   sample(): Promise<Sample>
 }
 
-/** 15 minutes at the shortest interval. */
+/** The number of samples kept: 15 minutes of history at the shortest sampling interval. */
 export const maxSamples = 450
 
 const minIntervalMs = 2_000
 const maxIntervalMs = 30_000
 
-/** On a large cluster the interval grows, so that sampling takes about this share of the time. */
+/** The target fraction of time spent sampling. On a large cluster the interval grows to meet it. */
 const busyShare = 0.05
 
 export class History {
@@ -49,7 +49,8 @@ export class History {
       this.#samples.push({ time, sample })
       if (this.#samples.length > maxSamples) this.#samples.shift()
       this.#started.resolve()
-      // One slow sample, or one that waited a whole interval for a broker, is not a large cluster.
+      // Do not lengthen the interval for a single slow sample, or for one that waited a whole
+      // interval for a broker: neither indicates a large cluster.
       const tookMs = clock.monotonicMs() - startMs
       const costMs = tookMs < minIntervalMs ? Math.min(tookMs, previousMs) : previousMs
       previousMs = tookMs < minIntervalMs ? tookMs : previousMs

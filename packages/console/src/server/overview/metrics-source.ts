@@ -84,7 +84,7 @@ export function metricsSource(scrape: () => Promise<string>, clock: Clock): Sour
   return { name: 'metrics', charts, sample }
 }
 
-/** The labels that are read here never contain a quote. */
+/** Returns a label's value. Ignores escapes, because the labels read here contain no quotes. */
 function labelOf(labels: string, name: string): string {
   const at = `,${labels}`.indexOf(`,${name}="`)
   return at < 0 ? '' : labels.slice(at + name.length + 2, labels.indexOf('"', at + name.length + 2))
@@ -94,7 +94,10 @@ function increase<K>(sums: Map<K, number>, key: K, by: number): void {
   sums.set(key, (sums.get(key) ?? 0) + by)
 }
 
-/** Interpolates as Prometheus does, in cumulative counts by upper bound in seconds. */
+/**
+ * Estimates a quantile by interpolation, as Prometheus does. `buckets` maps each upper bound, in
+ * seconds, to its cumulative count.
+ */
 function quantileMs(buckets: ReadonlyMap<number, number>, quantile: number): number | null {
   const rank = quantile * (buckets.get(Number.POSITIVE_INFINITY) ?? 0)
   if (rank === 0) return null

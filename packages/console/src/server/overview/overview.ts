@@ -1,4 +1,4 @@
-// Derives the overview and the cluster's health, with its reasons, from a survey.
+// Builds the overview page's data, including cluster health, from the state collected in survey.ts.
 
 import type { Broker, Health, HealthReason, Overview, Zone } from '../../api/overview.ts'
 import type { Disk, Survey, SurveyedBroker, SurveyedTopic } from './survey.ts'
@@ -88,7 +88,10 @@ function healthOf(
   return { status: reasons[0]?.severity ?? 'healthy', reasons }
 }
 
-/** Klamm cordons a full log directory. In Apache Kafka an operator does, for any reason. */
+/**
+ * Klamm cordons a log directory when it is full. In Apache Kafka, only an operator cordons one, and
+ * may do so for any reason.
+ */
 function diskProblem(disk: Disk): [HealthReason['severity'], string] | undefined {
   const { totalBytes, freeBytes, isCordoned } = disk
   const isLow = freeBytes < 0.1 * totalBytes
@@ -105,7 +108,7 @@ function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
   for (const { partitions } of topics) {
     for (const { leaderId, replicaNodes } of partitions) {
       for (const brokerId of replicaNodes) {
-        // Before version 4.0, Kafka lists a broker that is down only as a replica.
+        // Before Kafka 4.0, a broker that is down appears only in the partitions' replica lists.
         const count = counts.get(brokerId) ?? { leaders: 0, replicas: 0 }
         counts.set(brokerId, count)
         count.replicas += 1

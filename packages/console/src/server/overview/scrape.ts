@@ -4,15 +4,18 @@ import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, type Logger } from '@klamm/base/env'
 import type { Settings } from '../options.ts'
 
-/** Klamm itself waits two seconds for a broker that hangs. */
+/** Longer than the two seconds that Klamm's metrics endpoint waits for a hung broker. */
 const timeoutMs = 5_000
 
-/** Several times the metrics of a broker with 10,000 topics. */
+/** Maximum response size: several times the size of the metrics of a broker with 10,000 topics. */
 const maxBytes = 64 * 1024 * 1024
 
 type Scrape = (clock: Clock) => Promise<string>
 
-/** Undefined if the console has no metrics. Concurrent calls share one scrape. */
+/**
+ * Returns a function that reads the metrics, or undefined if the console has no metrics source.
+ * Concurrent calls of that function share one scrape.
+ */
 export function scraperOf(settings: Settings, log: Logger): Scrape | undefined {
   const scrape = scrapeOf(settings, log)
   if (scrape === undefined) return undefined

@@ -17,7 +17,7 @@ import { logDirsOf } from '../topics.ts'
 
 export interface Survey {
   readonly clusterId: string | null
-  /** Why no broker responded; the brokers are then the last known ones. */
+  /** Set if no broker responded: the reason. `brokers` then lists the last known brokers. */
   readonly failure: string | undefined
   readonly brokers: readonly SurveyedBroker[]
   /** `none`: no controller responds. `unknown`: the cluster does not report it to this user. */
@@ -59,7 +59,7 @@ interface Probe {
 
 const lastKnown = (): { brokers: readonly BrokerDescription[] } => ({ brokers: [] })
 
-/** Shared by the requests of one second. */
+/** Returns the state of the cluster. The result is cached for one second. */
 export function surveyOf(user: UserContext): Promise<Survey> {
   return user.cached('survey', 1_000, async () => {
     const known = user.state(lastKnown)
@@ -82,7 +82,7 @@ export function surveyOf(user: UserContext): Promise<Survey> {
 
 async function survey(user: UserContext): Promise<Survey> {
   const { core } = user
-  // After two seconds the client knows that a broker hangs, and sends the retry to another one.
+  // The client detects a hung broker after two seconds, so the retry goes to a different broker.
   const anyBroker = () => requestMetadata(user, 'any', [], optionalTimeoutMs + 200)
   const first = (await anyBroker().catch(unlessKafkaError)) ?? (await anyBroker())
   core.brokers.learn(first.brokers.map(({ nodeId, ...rest }) => ({ id: nodeId, ...rest })))
@@ -164,7 +164,7 @@ async function controllerOf({ core }: UserContext, via: number): Promise<Survey[
   const body = {
     topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
   }
-  // A broker waits for a controller before it responds, which must not delay other requests.
+  // The broker holds this request until it reaches a controller, so use a separate connection.
   const options = { timeoutMs: optionalTimeoutMs, lane: 'coordinator' } as const
   try {
     const response = await core.brokers.request(via, DescribeQuorum, body, options)

@@ -1,4 +1,5 @@
-// Explain: observes a group, queue or topic with the user's client, and returns the diagnosis.
+// The Explain route: observes a group, queue or topic with the user's client, and returns a
+// diagnosis of whether and why it is stuck.
 
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -8,7 +9,7 @@ import type { ConsoleEnv } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { integerParameter, queryOf } from '../input.ts'
 
-/** Per user. Each holds the samples of up to 10,000 partitions. */
+/** Maximum concurrent Explain requests per user. Each holds samples of up to 10,000 partitions. */
 const maxExplanations = 4
 
 const query = z.object({

@@ -20,7 +20,7 @@ const request: z.ZodType<FaultRequest> = z.strictObject({
   brokerId: z.int(),
 })
 
-/** A user who logged in needs Alter on the cluster, with which they could change any ACL. */
+/** A logged-in user needs Alter on the cluster, which already allows changing any ACL. */
 export async function mayInjectFaults(settings: Settings, user: UserContext): Promise<boolean> {
   if (settings.faults !== true || settings.readOnly === true) return false
   return settings.login === undefined || (await permissionsOf(user)).canAlter
@@ -31,7 +31,7 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
   const injector = settings.cluster && new Injector(settings.cluster)
   const injectorFor = async (user: UserContext): Promise<Injector> => {
     if (injector !== undefined && (await mayInjectFaults(settings, user))) return injector
-    const message = 'faults need a development cluster, and the permission Alter on the cluster'
+    const message = 'fault injection needs a development cluster and Alter permission on it'
     throw new ApiError('FORBIDDEN', message)
   }
   return new Hono<ConsoleEnv>()
@@ -49,7 +49,7 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       if (events.length > maxEvents) events.shift()
       const done = allowed.inject(action, brokerId)
       done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
-      // A restarted broker is not ready until there is a quorum, which may need further requests.
+      // Limit the wait: a restarted broker needs a quorum, which may require restarting others.
       using deadline = new Deadline(clock, optionalTimeoutMs, label)
       const late = new Promise(resolve => deadline.signal.addEventListener('abort', resolve))
       await Promise.race([done, late])

@@ -21,7 +21,9 @@ import { applyReset, previewReset, type ResetTarget } from '../groups/reset.ts'
 import { bodyOf, checked, integerParameter, queryOf } from '../input.ts'
 import { pageOf } from '../paging.ts'
 
-/** The most groups whose members and lag are read to sort or filter one list. */
+/**
+ * The maximum number of groups whose members and lag are read in order to sort or filter a list.
+ */
 const maxSortedGroups = 2_000
 const maxTopicLags = 1_000
 const maxShownAssignment = 100
@@ -151,7 +153,10 @@ const listedSorts = {
   state: (each: Pick<GroupSummary, 'state'>) => each.state,
 }
 
-/** Reads the members and lag only of the page, unless the order or the filter depends on them. */
+/**
+ * Reads members and lag only for the groups on the requested page, unless sorting or filtering
+ * depends on those values.
+ */
 async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   const { admin, cached, call } = c.var.context
   const { search, sort, topic } = queryOf(c, listQuery)
@@ -179,7 +184,7 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   const matches = ({ groupId }: GroupOverview): boolean => groupId.toLowerCase().includes(wanted)
   const matching = all.filter(matches)
   if (matching.length > maxSortedGroups) {
-    const rule = `sorting by members or lag, and selecting by topic, need at most ${maxSortedGroups} groups`
+    const rule = `member or lag sorting and topic filters allow at most ${maxSortedGroups} groups`
     throw new ApiError('INVALID_REQUEST', `${rule}, got ${matching.length}; narrow the search`)
   }
   // Only the full list is cached: a key for each search would keep many large results.

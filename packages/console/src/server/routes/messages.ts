@@ -41,7 +41,7 @@ const messagesQuery = tailQuery
   .refine(
     query => query.from === 'newest' || query.from === 'oldest' || query[query.from] !== undefined,
     {
-      error: 'from=offset needs an offset, and from=time a time',
+      error: 'from=offset needs an offset, and from=time needs a time',
     },
   )
 
@@ -92,7 +92,7 @@ export function messageRoutes(log: Logger) {
       const part = c.req.param('part') === 'key' ? 'key' : 'value'
       const bytes = record[part]
       if (bytes === null) throw new ApiError('NOT_FOUND', `the record has no ${part}`)
-      // A browser must never render the bytes. The topic's name has only safe characters.
+      // Force a download, so that the bytes are never rendered. Topic names need no escaping.
       return c.body(new Uint8Array(bytes), 200, {
         'content-type': 'application/octet-stream',
         'content-disposition': `attachment; filename="${topic}-${partition}-${offset}-${part}.bin"`,
@@ -104,7 +104,7 @@ export function messageRoutes(log: Logger) {
 
 function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
   const headers = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' }
-  // The body of the response to HEAD is dropped without being cancelled.
+  // For HEAD, do not start a stream: the body would be discarded without being cancelled.
   if (c.req.method === 'HEAD') return c.body(null, 200, headers)
   const { context } = c.var
   const { clock, core, call } = context

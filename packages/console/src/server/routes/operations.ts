@@ -20,7 +20,7 @@ import { pageOf } from '../paging.ts'
 
 const openStates = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
-/** The most transactions that are described in order to sort them by their start. */
+/** The maximum number of transactions to describe in order to sort them by start time. */
 const maxSortedTransactions = 2_000
 const maxShownPartitions = 20
 
@@ -152,7 +152,7 @@ async function describe(
   return listed.flatMap((overview, i) => {
     const found = results[i]?.value
     const { transactionalId, producerId, state, coordinatorId } = found ?? overview
-    // It may have ended since it was listed.
+    // The transaction may have ended since it was listed.
     if (!openStates.includes(state)) return []
     const { startTimeMs = -1, timeoutMs = null, partitions = [] } = found ?? {}
     return {

@@ -23,17 +23,23 @@ import { ApiError } from '../errors.ts'
 import { bodyOf, integerParameter, queryOf } from '../input.ts'
 import { pageOf } from '../paging.ts'
 
-/** The queues of a list whose counts are requested together. */
+/** The number of queues whose job counts are requested concurrently. */
 const parallelQueues = 16
 
-/** A user's requests that list or change jobs. Each has connections of its own, and reads logs. */
+/**
+ * Maximum concurrent requests per user that list or change jobs. Each request opens its own
+ * connections and reads partition logs.
+ */
 const maxOpenQueues = 8
 
-/** Of the jobs in a listing or a request. */
+/** Maximum number of jobs in one listing, and of job ids in one request. */
 const maxJobs = 500
 const maxDataBytes = 16 * 1024
 
-/** Klamm's client stays below this length, but any producer can write names, keys and errors. */
+/**
+ * Maximum length of a job's name, key or error text. Klamm's client stays below it, but other
+ * producers can write longer ones.
+ */
 const maxTextLength = 4_096
 
 const limit = integerParameter(1, maxJobs).default(50)
@@ -122,7 +128,10 @@ async function summaryOf(
 
 const openQueues = () => ({ count: 0 })
 
-/** Closes the queue when the browser disconnects, which ends a listing; a change continues. */
+/**
+ * Runs `use` with an open queue, and closes the queue if the browser disconnects. Closing aborts a
+ * job listing, but a change that is in progress continues.
+ */
 async function withQueue<T>(
   c: Context<ConsoleEnv>,
   use: (queue: Queue<JobData>) => Promise<T>,
@@ -154,7 +163,7 @@ async function withQueue<T>(
   }
 }
 
-/** Keeps only the start of each payload, so that a listing does not hold whole fetches. */
+/** Keeps only the start of each payload, so that a listing does not retain whole fetch buffers. */
 const jobData: Serde<JobData> = {
   serialize: ({ text, encoding }) => Buffer.from(text, encoding),
   deserialize(data) {
@@ -163,7 +172,7 @@ const jobData: Serde<JobData> = {
     const shown = { bytes: data.length, isTruncated }
     if (!isUtf8(data))
       return { ...shown, encoding: 'base64', text: Buffer.from(start).toString('base64') }
-    // A streaming decoder holds back a character that the cut has split.
+    // With `stream: true`, a multi-byte character that was split by the truncation is omitted.
     return { ...shown, encoding: 'utf8', text: new TextDecoder().decode(start, { stream: true }) }
   },
 }

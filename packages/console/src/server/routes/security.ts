@@ -11,14 +11,14 @@ import { pageOf } from '../paging.ts'
 
 const mechanisms: readonly ScramMechanism[] = ['scram-sha-256', 'scram-sha-512']
 
-/** The most that Kafka accepts. */
+/** The SCRAM iteration count: the maximum that Kafka accepts. */
 const iterations = 16_384
 
 const name = z.string().min(1).max(1_000)
 
 const setUser: z.ZodType<SetUserRequest> = z.strictObject({ name, password: name })
 
-/** Every field is required: in a deletion, an omitted one would match all ACLs. */
+/** Every field is required, because in a delete request an omitted field would match all ACLs. */
 const acl: z.ZodType<Acl> = z.strictObject({
   principal: name,
   permission: z.enum(['allow', 'deny']),
@@ -41,7 +41,7 @@ export const securityRoutes = new Hono<ConsoleEnv>()
   .put('/users', async c => {
     const { admin, call } = c.var.context
     const { name: user, password } = await bodyOf(c, setUser)
-    // Apache Kafka rejects a request that changes a user twice.
+    // One request per mechanism: Apache Kafka rejects a request that changes a user twice.
     for (const mechanism of mechanisms) {
       await admin.alterScramUsers([{ user, mechanism, password, iterations }], call)
     }

@@ -1,4 +1,5 @@
-// The session: the only routes that work without one, and in read-only mode with other methods.
+// The session routes. Only these work without a session, and only these accept methods other than
+// GET in read-only mode.
 
 import { Hono } from 'hono'
 import { z } from 'zod'

@@ -29,7 +29,7 @@ const count = z
   .min(1)
   .max(2 ** 31 - 1)
 const configName = z.string().min(1).max(1_000)
-/** Kafka's strings have a 16-bit length in bytes. */
+/** Limited so that the value fits in a Kafka string, whose byte length is a 16-bit integer. */
 const configValue = z.string().max(10_000)
 
 const createTopic = z.strictObject({
@@ -176,7 +176,7 @@ async function withTotals(context: RequestContext, topics: readonly Summary[]): 
   })
 }
 
-/** Undefined if any value is. */
+/** Returns the sum, or undefined if any value is undefined. */
 function sum(values: readonly (number | undefined)[]): number | undefined {
   const total = values.reduce<number>((all, value) => all + (value ?? Number.NaN), 0)
   return Number.isNaN(total) ? undefined : total

@@ -183,7 +183,7 @@ const memberColumns: readonly Column<GroupMember>[] = [
   },
 ]
 
-/** `children` says what to do if the group has no members. */
+/** `children` is the hint that is shown if the group has no members. */
 export function Members(props: { groupId: string; label: string; children: string }) {
   const { groupId, label, children } = props
   return (

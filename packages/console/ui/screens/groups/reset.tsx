@@ -17,7 +17,7 @@ import { apiUrl, change, request, session } from '../../lib/api.ts'
 import { partitionsOf, textOf } from '../../lib/form-values.ts'
 import { count, dash, plural } from '../../lib/format.ts'
 
-/** The preview lists only the first partitions. Its totals cover all. */
+/** The maximum number of partitions listed in the preview. The totals include all partitions. */
 const maxRows = 200
 
 const targets = {

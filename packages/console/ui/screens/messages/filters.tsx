@@ -11,7 +11,7 @@ import { textOf } from '../../lib/form-values.ts'
 import { setQuery, useRoute } from '../../lib/router.ts'
 import { visible } from '../../lib/visible.ts'
 
-/** The server's limits. */
+/** These limits match the ones that the server enforces. */
 const maxFilters = 10
 const maxValueLength = 256
 

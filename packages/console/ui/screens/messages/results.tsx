@@ -10,11 +10,13 @@ import { bytes, count, plural } from '../../lib/format.ts'
 import type { Query } from '../../lib/route.ts'
 import { MessageTable } from './message-table.tsx'
 
-/** Loading more drops the first rows beyond this. */
+/**
+ * The maximum number of rows kept. Beyond it, "Load more" drops the rows that were loaded first.
+ */
 const maxRows = 500
 
 interface Found extends Messages {
-  /** All messages loaded so far, including the dropped ones. */
+  /** The number of messages loaded so far, including those dropped from the page. */
   readonly total: number
 }
 
@@ -33,7 +35,7 @@ function useSearch(topic: string, query: Query) {
   const [state, setState] = useState<{ found?: Found | undefined; error?: Error; isBusy?: true }>(
     {},
   )
-  /** The results to continue; without them, the search starts again. A new object starts a load. */
+  /** Setting a new object starts a load: the page following `after`, or else a new search. */
   const [wanted, setWanted] = useState<{ after?: Found | undefined }>({})
   useEffect(() => revision.subscribe(() => setWanted({})), [])
   useEffect(() => {
@@ -53,7 +55,7 @@ function useSearch(topic: string, query: Query) {
 
 interface ResultsProps {
   topic: string
-  /** Must not change: give the component another key. */
+  /** Must not change. To run a different query, remount the component with a new `key`. */
   query: Query
   isFiltered: boolean
 }

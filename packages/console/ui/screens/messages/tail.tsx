@@ -30,13 +30,13 @@ function useTail(url: string): { state: TailState; restart: () => void } {
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
     const source = new EventSource(url)
-    // Each stream counts from zero, while the page's counts continue after a restart.
+    // Each new stream counts skipped messages from zero, so add the count of earlier streams.
     const skippedBefore = state.skipped
     const on = <Name extends keyof TailEvents>(
       name: Name,
       handle: (data: TailEvents[Name]) => void,
     ) => source.addEventListener(name, event => handle(JSON.parse(event.data)))
-    // An EventSource would reconnect by itself, and hide that it missed messages meanwhile.
+    // Close the EventSource: it would otherwise reconnect and silently miss messages in between.
     const stop = (status: TailState['status']): void => {
       source.close()
       setState(last => ({ ...last, status }))
@@ -70,7 +70,7 @@ export function Tail({ topic, url }: { topic: string; url: string }) {
   const [isPausedByButton, setPaused] = useState(false)
   const open = useRoute().query.get('open')
   const shown = useRef(state)
-  // An expanded row would move away while it is read.
+  // Pause while a row is expanded, so that new messages do not move it while the user reads it.
   const isPaused = isPausedByButton || shown.current.rows.some(row => keyOf(row) === open)
   if (!isPaused) shown.current = state
   const { rows } = shown.current

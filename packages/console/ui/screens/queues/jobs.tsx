@@ -23,7 +23,7 @@ import { setQuery, useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
 import { visible } from '../../lib/visible.ts'
 
-/** The server's limit. */
+/** The maximum number of jobs that the server returns in one listing. */
 export const maxListed = 500
 const defaultListed = 50
 

@@ -52,7 +52,7 @@ const operations: Readonly<Record<Acl['resourceType'], readonly Acl['operation']
   user: ['createTokens', 'describeTokens', 'all'],
 }
 
-/** As Kafka's tools spell it: `DescribeConfigs`. */
+/** Capitalizes an operation as Kafka's tools do, for example `DescribeConfigs`. */
 function operationLabel(operation: string): string {
   return operation.charAt(0).toUpperCase() + operation.slice(1)
 }
@@ -142,7 +142,7 @@ export function AclDialog() {
   const [resourceType, setResourceType] = useState<Acl['resourceType']>('topic')
   const isCluster = resourceType === 'cluster'
   const add = async (form: FormData): Promise<string> => {
-    // The cluster's name and pattern are fixed, and their disabled fields are not in the form.
+    // For the cluster resource, the name and pattern fields are disabled and so not submitted.
     const fixed = { resourceName: 'kafka-cluster', patternType: 'literal', resourceType }
     const acl = { ...fixed, ...Object.fromEntries(form), host: textOf(form, 'host') || '*' }
     await change('POST', apiUrl('acls'), acl)

@@ -76,7 +76,7 @@ export function AddPartitionsDialog({ topic: { name, partitions } }: { topic: To
 export function DeleteTopicDialog({ topic: { name, records } }: { topic: Topic }) {
   const remove = async (form: FormData): Promise<string> => {
     if (textOf(form, 'name') !== name) throw new Error(`Type ${name} to delete the topic.`)
-    // Not `change`: that would reload the page of the deleted topic.
+    // Use `request`, because `change` would reload the page of the deleted topic.
     await request('DELETE', apiUrl(`topics/${name}`))
     navigate(href(['topics']))
     return `Deleted topic ${name}`
