@@ -35,7 +35,7 @@ test.each([
 test.each([
   [{ zones: 0 }, 'zones'],
   [{ zones: ['a', 'a'] }, 'zones: the names must be unique'],
-  [{ zones: 3, port: 65_534 }, 'port: 3 brokers do not fit above 65534'],
+  [{ zones: 3, port: 65_534 }, 'port: 3 brokers need consecutive ports up to 65536'],
   [{ durability: 'fsync' }, "durability: 'fsync' needs a data directory"],
   [{ host: '0.0.0.0' }, "that clients can reach, got '0.0.0.0'"],
   [{ host: '10.0.0.1' }, 'or set allowUnauthenticated: true'],

@@ -111,7 +111,7 @@ test(
         () => kafka.queue('a:b'),
         "the name of a queue must be 1 to 200 letters, digits, '.', '_' or '-'",
       ],
-      [() => kafka.queue('mail.later'), "'.later' marks the topics of other queues"],
+      [() => kafka.queue('mail.later'), "'.later' is reserved for the internal topics"],
       [open({ defaultJobOptions: {} }), 'set attempts and backoff directly'],
       [open({ concurrency: 2 }), 'queue.worker(handler, { concurrency })'],
       [open({ attempts: 0 }), 'attempts must be an integer from 1 to 1000, got 0'],

@@ -74,7 +74,8 @@ export type Durability =
   /**
    * Survives a process crash: the data is in the page cache. Applies to append-only environments;
    * others are flushed as with 'fsync'. After a power cut, everything covered by `sync` remains,
-   * plus a prefix of the later commits, with environments ordered by name.
+   * plus a prefix of the later commits. In that order, all commits to an environment come before
+   * those to an environment with a later name.
    */
   | 'os'
   /** No durability: the data is kept in memory or in temporary files. */

@@ -47,6 +47,6 @@ export function checkQueueName(name: string): void {
   }
   const reserved = /^dlq\.|\.(high|low|later|job-events|job-control)$/.exec(name)?.[0]
   if (reserved === undefined) return
-  const problem = `'${reserved}' marks the topics of other queues`
+  const problem = `'${reserved}' is reserved for the internal topics of queues`
   throw invalid(`a queue cannot be named ${name}: ${problem}; choose another name`)
 }

@@ -104,7 +104,7 @@ test.each([
   ['config: { min.insync.replica: 2 }', "did you mean 'min.insync.replicas'?"],
   ['topics: [{ name: a, config: { retention.sm: 1 } }]', "did you mean 'retention.ms'?"],
   ['users: [{ name: ada, password: secret }]', 'require a listener with authentication'],
-  ['topics: [{ name: a, replicas: 2 }]', 'a: 2 replicas need as many brokers, not 1'],
+  ['topics: [{ name: a, replicas: 2 }]', 'a: 2 replicas need 2 brokers, but the cluster has 1'],
   ['topics: [{ name: a b }]', 'topics.0.name must be 1 to 249 letters, digits,'],
   ['access: { listeners: [{ protocol: SSL, port: 9092 }] }', 'access.tls: SSL needs a keystore'],
   ['network: { subnets: { a: 127.0.1.0/24, b: 127.0.1.0/25 } }', 'overlap'],

@@ -225,7 +225,7 @@ function checkFeasible(spec: CheckedProvision): void {
   if (wide !== undefined) {
     const { name, replicas } = wide
     throw new ConfigError(
-      `topics: ${name}: ${replicas} replicas need as many brokers, not ${brokers}`,
+      `topics: ${name}: ${replicas} replicas need ${replicas} brokers, but the cluster has ${brokers}`,
     )
   }
   const secured = access.listeners.find(({ protocol }) => protocol.endsWith('SSL'))

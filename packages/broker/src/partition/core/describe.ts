@@ -65,7 +65,7 @@ export function describeFollowerAction(action: FollowerAction): string {
   switch (action.kind) {
     case 'append': {
       const restart =
-        action.restartAt === undefined ? '' : ` after a restart at ${action.restartAt}`
+        action.restartAt === undefined ? '' : ` to a new log from offset ${action.restartAt}`
       return `append ${action.batchCount}${restart}`
     }
     case 'truncate':
