@@ -9,7 +9,7 @@ const statuses = {
   TopicExistsException: 409,
   InternalServerErrorException: 500,
   ServiceUnavailableException: 503,
-  // Application Auto Scaling.
+  // The following errors belong to Application Auto Scaling.
   ValidationException: 400,
   InvalidNextTokenException: 400,
   ObjectNotFoundException: 400,

@@ -1,3 +1,3 @@
-// @klamm/msk: the API of Amazon MSK in front of provisioned clusters.
+// @klamm/msk: serves the Amazon MSK API, backed by provisioned Klamm clusters.
 
 export { type MskOptions, type MskServer, startMsk } from './start-msk.ts'

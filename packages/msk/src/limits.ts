@@ -1,6 +1,9 @@
 // The limits of the MSK API. docs/msk.md lists those that users can reach.
 
-/** The size of a request body, in bytes. The largest valid one holds a configuration in base64. */
+/**
+ * The maximum size of a request body, in bytes. The largest valid request contains a configuration
+ * in base64.
+ */
 export const maxBodyBytes = 256 * 1024
 
 /** Open connections to the API. With `maxBodyBytes`, this bounds the memory for requests. */
@@ -27,13 +30,19 @@ export const maxConfigurations = 100
 /** Revisions per configuration. */
 export const maxRevisions = 100
 
-/** The base64 characters of all revisions together, because each change rewrites the state file. */
+/**
+ * The maximum total length of all configuration revisions, in base64 characters. It is limited
+ * because each change rewrites the whole state file.
+ */
 export const maxPropertiesChars = 4 * 1024 * 1024
 
 /** Tags per resource, as on AWS. */
 export const maxTags = 50
 
-/** SCRAM secrets per cluster. Each `apply` of the provisioner hashes every password. */
+/**
+ * The maximum number of SCRAM secrets per cluster. It is limited because the provisioner hashes
+ * every password on each `apply`.
+ */
 export const maxSecrets = 100
 
 /** Items per page, which is also the default. */

@@ -42,7 +42,7 @@ export interface MskOptions {
   readonly keysFile?: string | undefined
   /** The SCRAM secrets that clusters can be associated with, in YAML or JSON. */
   readonly secretsFile?: string | undefined
-  /** Each cluster takes the first 200 free ports from here on. Default: 20000. */
+  /** Each cluster uses the first block of 200 free ports at or above this port. Default: 20000. */
   readonly brokerPort?: number | undefined
   /** The minimum level that the server logs to standard error. Default: `warn`. */
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | 'silent' | undefined
@@ -85,7 +85,7 @@ const optionsSchema = z.strictObject({
 export function startMsk(options: MskOptions = {}): Promise<MskServer> {
   return startMskWith(options, nodeClock, (home, id) => {
     const cluster = new ProvisionedCluster(home, id)
-    // Without a home, no later server could stop the brokers.
+    // With a temporary home directory, no later server could find the brokers to stop them.
     if (options.home === undefined) cluster.stopWithThisProcess()
     return cluster
   })

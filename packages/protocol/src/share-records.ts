@@ -40,8 +40,8 @@ export const shareGroupRecordTypes = {
 /** The fields that describe one share partition's state, in records and in the ShareState API. */
 export const sharePartitionFields = {
   /**
-   * Identifies the most recent time that a partition leader loaded the state. Only that leader may
-   * write the state.
+   * Identifies the most recent load of the state by a partition leader. Only that leader may write
+   * the state.
    */
   stateEpoch: int64(),
   /** The leader epoch of the data partition when its leader loaded the state. */
@@ -57,7 +57,9 @@ export const sharePartitionFields = {
   finishedCount: int64(),
   /** The state of the offsets from the start offset on. Only partition leaders decode it. */
   ranges: bytes(),
-  /** For how long after the start of its last write the leader may deliver records. */
+  /**
+   * How long the partition leader may deliver records, counted from the start of its last write.
+   */
   leaseMs: int32({ tag: 0 }),
 }
 

@@ -1,5 +1,5 @@
-// Random access to the records of a stored batch. If a worker acquires ten records at a time from a
-// batch of a thousand, it receives batches of ten, and the stored batch is read and parsed only
+// Random access to the records of a stored batch. If a consumer acquires ten records at a time from
+// a batch of a thousand, it receives batches of ten, and the stored batch is read and parsed only
 // once.
 
 import { concatBytes, putInt32, totalBytes } from '@klamm/base'

@@ -30,7 +30,10 @@ export interface CopierOptions {
   readonly onChange: () => void
 }
 
-/** Records to copy, and the state that they were taken from; a reload replaces that state. */
+/**
+ * The records to copy, and the share partition state that they belong to. That state object is
+ * replaced when the share partition is reloaded.
+ */
 interface Work {
   readonly state: SharePartitionState
   readonly records: readonly FailedRecord[]
@@ -121,7 +124,7 @@ export class RecordCopier {
     return isOnline && records.length > 0 ? { state, records, signal } : undefined
   }
 
-  /** Writes dead letters. Like `#reschedule`, returns the problem if the work must be retried. */
+  /** Writes dead letters. Like `#reschedule`, returns the reason if the write must be retried. */
   async #deadLetter({ state, records, signal }: Work): Promise<string | undefined> {
     const { deadLetterTopic: topic, copiesDeadLetters } = this.#options.group.config
     if (topic === undefined) {
@@ -181,7 +184,7 @@ export class RecordCopier {
       byPartition.set(partition, jobs)
     }
     // If the topic rejects the batch, each record is sent alone. A record that is still rejected
-    // backs off in place.
+    // backs off in its original partition.
     const batches = [...byPartition]
     for (const [partition, batch] of batches) {
       const copies = batch.map(({ job }) => job)
@@ -215,7 +218,10 @@ export class RecordCopier {
     return `topic ${topic} must have errors.deadletterqueue.group.enable=true`
   }
 
-  /** The job priority that routes a job from `topic` back to this partition's topic, if any. */
+  /**
+   * The priority that a job in the back-off topic `topic` needs in order to be delivered back to
+   * this partition's topic; undefined if there is none.
+   */
   #priorityIn(topic: string) {
     const target = this.#configOf(topic)?.scheduleTarget
     const { topicName } = this.#options.partition

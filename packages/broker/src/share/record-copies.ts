@@ -1,4 +1,5 @@
-// Builds the copies of a failed record: its dead letter (KIP-1191), and its back-off job.
+// Builds the copies of a failed record: its dead letter (KIP-1191), and the scheduled job that is
+// written to the back-off topic.
 
 import {
   headerInteger,
@@ -50,13 +51,16 @@ const causes = {
   unknown: 'The record was rejected or reached the delivery limit.',
 } as const
 
-/** How much of the record a dead letter holds. `context` is for groups that do not copy records. */
+/**
+ * How much of the original record a dead letter contains. `context` is used for groups that are
+ * configured not to copy records into dead letters.
+ */
 export type DeadLetterContent = 'whole' | 'withoutValue' | 'withoutRecord' | 'context'
 
 export function deadLetter(failed: FailedRecord, form: DeadLetterContent, wallMs: number) {
   const { content, range } = failed
   const isCopied = typeof content !== 'string' && (form === 'whole' || form === 'withoutValue')
-  // A record that was redriven may still have the headers of its earlier dead letter.
+  // A record that was resent from a dead letter topic may still have its old dead letter headers.
   const headers = isCopied ? content.headers.filter(({ key }) => !isDeadLetterHeader(key)) : []
   const context = {
     topic: failed.topic,

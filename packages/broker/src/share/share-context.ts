@@ -25,7 +25,10 @@ export interface ShareOptions {
 export interface ShareContext extends ShareOptions {
   readonly scope: TaskScope
   readonly openedBatches: OpenedBatches
-  /** The broker-wide total, which each share partition updates; see `maxUnfinishedRecords`. */
+  /**
+   * The number of unfinished records on this broker. Each share partition updates it; see
+   * `maxUnfinishedRecords`.
+   */
   readonly memory: { unfinishedRecords: number }
 }
 

@@ -1,4 +1,4 @@
-// The fetching half of one ShareFetch request: acquires records from the session's partitions
+// Handles the fetch part of one ShareFetch request: acquires records from the session's partitions
 // within the request's limits, and waits if there are none.
 
 import type { Timer } from '@klamm/base/env'
@@ -78,7 +78,7 @@ export class ShareFetch {
   readonly signal: AbortSignal
   readonly #options: ShareFetchOptions
   readonly #result = Promise.withResolvers<readonly FetchedPartition[]>()
-  /** The share partitions that this fetch is parked at. */
+  /** The share partitions on which this fetch is waiting for records. */
   readonly #parkedAt = new Set<SharePartition>()
   readonly #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
@@ -136,8 +136,9 @@ export class ShareFetch {
   }
 
   /**
-   * Waits until all partitions that have records also have a lease. Otherwise a partition whose
-   * lease happens to be valid would go first, regardless of priorities and of the rotation.
+   * Waits until the leader holds a `DeliveryLease` for every partition that has records. Otherwise
+   * a partition whose lease happens to be valid would be read first, regardless of topic priorities
+   * and of the round-robin order.
    */
   #waitsForLeases(ready: readonly ReadyPartition[], nowMs: number): boolean {
     if (this.#renewalDeadlineMs === undefined) {
@@ -145,7 +146,8 @@ export class ShareFetch {
       if (renewals.length === 0) return false
       this.#renewalDeadlineMs = nowMs + maxLeaseRenewalWaitMs
       const resume = guarded(this.#options.partitions.context, () => {
-        // This attempt must not wait again: the leases of many partitions could expire in turn.
+        // Do not wait for leases a second time: with many partitions, one lease after another could
+        // expire, and the fetch would keep waiting.
         this.#renewalDeadlineMs = nowMs
         this.#attempt()
         this.#renewalDeadlineMs = undefined
@@ -175,7 +177,8 @@ export class ShareFetch {
         fetched.push({ partition, result: { error: 'NOT_LEADER_OR_FOLLOWER' } })
         continue
       }
-      // The group's offsets may have been reset while it had no members.
+      // Sync the state with the share coordinator first, because the group's offsets may have been
+      // reset while it had no members.
       let sync = member.syncs.get(partition)
       if (sync?.of !== share) {
         sync = { of: share, number: share.store.sync() }
@@ -188,7 +191,8 @@ export class ShareFetch {
     const rotated = ready.splice(member.fetchCount % Math.max(1, ready.length)).concat(ready)
     const priorities = partitions.group(groupId)?.priorities
     if (priorities === undefined) return rotated
-    // Wait for all loads, or a low-priority topic would go first because it was loaded first.
+    // Wait until all share partitions are loaded. Otherwise a low-priority topic could be read
+    // first just because it was loaded first.
     if (isLoading) return []
     const positionOf = ({ partition }: SharePartition): number => {
       return priorities.position(partition.topicName, limits.maxRecords)

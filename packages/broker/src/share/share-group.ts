@@ -1,5 +1,5 @@
-// What the share partitions of one group have in common on this broker: its configs, rate limits
-// and priorities.
+// The state that all share partitions of one group on this broker have in common: the group's
+// configs, rate limits and topic priorities.
 
 import { type ShareGroupConfig, shareGroupConfig } from '../config/share-group-config.ts'
 import { deadLettersEnabled, type MetadataImage } from '../metadata/index.ts'
@@ -61,7 +61,9 @@ export class ShareGroup {
     return { limiter, rate }
   }
 
-  /** Drops the limiters whose window is empty. Returns true if none is left. */
+  /**
+   * Drops the rate limiters that have no deliveries in their window. Returns true if none is left.
+   */
   pruneRateLimits(nowMs: number): boolean {
     for (const topic of this.#limiters.keys()) {
       const limit = this.rateLimit(topic)

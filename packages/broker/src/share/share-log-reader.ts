@@ -1,5 +1,5 @@
-// A partition's log as a share partition sees it during one synchronous step: the index, single
-// records, and the batches of a ShareFetch response.
+// Read access to a partition's log for a share partition, valid until the caller next yields to the
+// event loop. Provides the index, single records, and the batches of a ShareFetch response.
 
 import {
   crc32c,
@@ -55,7 +55,8 @@ export class ShareLogReader implements ShareLog {
     const record = this.record(offset)
     if ('problem' in record) return record.isDeleted ? noRecord : noKey
     const { key } = record
-    // Keys with the same hash are ordered as one key, which delays them but never breaks the order.
+    // Keys with the same hash are treated as one key, which may delay records but never reorders
+    // them.
     return key === null ? noKey : crc32c(key) >>> 2
   }
 

@@ -41,7 +41,7 @@ export class SharePartition {
   readonly partition: Partition
   readonly store: StateStore
   readonly events = noEvents()
-  /** The callbacks of parked fetches, oldest first. Each tries to acquire records. */
+  /** The callbacks of waiting fetches, oldest first. Each callback tries to acquire records. */
   readonly parked = new Set<() => void>()
   readonly #context: ShareContext
   readonly #leader: PartitionLeader
@@ -51,7 +51,10 @@ export class SharePartition {
   #usedMs: number
   #reloadMs = 0
   #deletionMs = 0
-  /** The number of the write that must confirm the start offset before the first deletion. */
+  /**
+   * The result of `store.sync()` for the write that must confirm the start offset before any
+   * records are deleted.
+   */
   #deletionSync: number | undefined
   /** This share partition's part of `ShareContext.memory`. */
   #unfinishedRecords = 0
@@ -112,8 +115,8 @@ export class SharePartition {
   }
 
   /**
-   * Renews the lease if it has expired and there are records to deliver, and then returns the
-   * promise of `StateStore.renewLease`.
+   * Renews the `DeliveryLease` if it has expired and there are records to deliver. In that case,
+   * returns the promise of `StateStore.renewLease`.
    */
   renewLeaseIfNeeded(nowMs: number): Promise<void> | undefined {
     const { store } = this
@@ -137,8 +140,8 @@ export class SharePartition {
     const { plan, acquired } = state.acquire(member, limits, inputs)
     if (plan.isIncomplete) this.#updateAt(inputs.nowMs)
     if (acquired.length > 0) this.#updateAt(inputs.nowMs + inputs.rules.lockDurationMs)
-    // A write in flight calls `changed` when it ends. Calling `changed` during that write would
-    // retry this fetch forever.
+    // If a write is in flight, leave the call to `changed` to the end of that write. Calling it now
+    // would retry this fetch in an endless loop.
     if (state.hasChanges && this.store.isIdle) this.changed()
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch
     if (acquired.length === 0) return undefined
@@ -197,7 +200,10 @@ export class SharePartition {
     void Promise.resolve().then(this.#update)
   }
 
-  /** Drops the locks without counting an attempt. Parked fetches look the partition up again. */
+  /**
+   * Drops the locks without counting a delivery attempt. Waiting fetches look up the partition
+   * again.
+   */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -274,7 +280,8 @@ export class SharePartition {
     if (!this.isQueue) this.#deletionSync = undefined
     const offset = this.#deletableEnd()
     if (offset === 0) return
-    // The group's offsets may have been reset before the topic became a queue.
+    // Sync with the share coordinator before the first deletion, because the group's offsets may
+    // have been reset before the topic became a queue.
     this.#deletionSync ??= this.store.sync()
     if (!this.store.hasSynced(this.#deletionSync)) return
     if (nowMs < this.#deletionMs) {

@@ -1,6 +1,6 @@
 // The share partitions of a broker. A share partition is loaded on first use and unloaded when
-// idle. Those of a queue (`klamm.queue.group`) stay loaded as long as the broker leads them,
-// because their dead letters, deletions and metrics must not depend on a running worker.
+// idle. Share partitions of a queue topic (`klamm.queue.group`) stay loaded while the broker leads
+// them, because their dead letters, deletions and metrics must not depend on a running consumer.
 
 import { LogThrottle, TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'
@@ -78,7 +78,8 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
   }
 
   /**
-   * Unloads a share partition immediately if it has no state and is not in use, to free its slot.
+   * Unloads a share partition immediately if it has no stored state and is not in use, so that it
+   * does not count towards `maxSharePartitions`.
    */
   closeIfUnknown(share: SharePartition): void {
     const { store, group, partition } = share
@@ -104,7 +105,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
       else this.#queueTopics.delete(name)
     }
     if (brokers.length + topics.length + configs.length === 0 && !featuresChanged) return
-    // The new image is not current until all publishers have run.
+    // Defer this work: the new metadata image becomes current only after all publishers have run.
     void Promise.resolve().then(
       guarded(this.context, () => {
         this.#loadQueues()

@@ -121,8 +121,8 @@ export class ShareService {
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
-    // An unused state may be stale, because the offsets of a group without members can be reset.
-    // After a reset the first sync fails, so try twice.
+    // If the share partition is not in use, its state may be stale, because the offsets of a group
+    // without members can be reset. After a reset the first sync fails, so try twice.
     let isCurrent = store.state !== undefined && share.isInUse
     for (let attempt = 1; !isCurrent; attempt++) {
       const result = store.nextResult()

@@ -30,7 +30,10 @@ export class StateStore {
   readonly #backoff: Backoff
   #loaded: { readonly state: SharePartitionState; readonly stored: LoadedShareState } | undefined
   #lease = new DeliveryLease()
-  /** Set while writes repeat until one of them ends within its lease. */
+  /**
+   * Set while the delivery lease is being renewed. Writes are repeated until one completes before
+   * the lease that it requested expires.
+   */
   #renewal: PromiseWithResolvers<void> | undefined
   #storedStartOffset = 0
   /** Loads and writes are numbered from 1. */
@@ -87,8 +90,9 @@ export class StateStore {
   }
 
   /**
-   * Loads the state or, if it is loaded, writes it even if it is unchanged, because only a write
-   * detects that the group's offsets were reset. Returns the number to pass to `hasSynced`.
+   * Loads the state. If the state is already loaded, writes it even if it is unchanged, because
+   * only a write detects that the group's offsets were reset. Returns a request number for
+   * `hasSynced`.
    */
   sync(): number {
     const requested = this.#started + 1
@@ -101,7 +105,9 @@ export class StateStore {
     return this.#completed >= number
   }
 
-  /** The result of the next load or write that starts. A failed one is still retried afterwards. */
+  /**
+   * The result of the next load or write that starts. If that request fails, it is still retried.
+   */
   nextResult(): Promise<ErrorName> {
     if (this.#isClosed) return Promise.resolve('NOT_LEADER_OR_FOLLOWER')
     this.#next ??= Promise.withResolvers()

@@ -1,5 +1,6 @@
-// The partitions assigned to this consumer: adding and removing them. If a handler outlives its
-// partition and the partition is assigned again, delivery waits for that handler to preserve order.
+// Adds and removes the partitions assigned to this consumer. If a partition is assigned again while
+// a handler from its earlier assignment is still running, delivery waits for that handler, to
+// preserve order.
 
 import type { ClientCore } from '../core.ts'
 import { isOtherTopic, type TopicInfo } from '../metadata/topic-info.ts'
@@ -37,7 +38,7 @@ export class Assignment<K, V> {
     return this.owned.get(`${topic}-${partition}`)
   }
 
-  /** The partition as the application last saw it, whether or not it is still assigned. */
+  /** The partition's last position in this consumer, whether or not it is still assigned. */
   lastSeen({ topic, partition }: TopicPartition): LastPosition | undefined {
     return this.get(topic, partition)?.fetch ?? this.#lastPositions.get(`${topic}-${partition}`)
   }
@@ -47,7 +48,7 @@ export class Assignment<K, V> {
     return this.#unfinishedHandlers.has(key)
   }
 
-  /** Whether any of these topics has a different id than its assigned partitions. */
+  /** Whether any of these topics now has a different topic id than its assigned partitions have. */
   isAnyRecreated(topics: readonly TopicInfo[]): boolean {
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
     return [...this.owned.values()].some(({ topic, fetch: { topicId } }) => {

@@ -39,7 +39,7 @@ export class Pauses {
   }
 }
 
-/** `topicId`: the topic that an offset refers to, when that is known. */
+/** A seek to apply later. `topicId` is the id of the topic that the offset belongs to, if known. */
 export type PendingSeek = SeekTarget & { readonly topicId?: Uuid | undefined }
 
 export interface PartitionOverrides {

@@ -30,7 +30,9 @@ export class HandlerSlots<K, V> {
   #concurrency = 0
   #onReturn: Acknowledgement | undefined
   #running = 0
-  /** Fetched but not started; those before `#next` have been taken. */
+  /**
+   * Messages that were fetched and wait for a handler. Those before index `#next` have been taken.
+   */
   #waiting: ShareMessage<K, V>[] = []
   #next = 0
   #isStarting = false

@@ -123,7 +123,8 @@ export class MembershipDriver {
     if (KafkaError.is(cause) && cause.code !== 'ERR_UNSUPPORTED_VERSION') return cause
     const why = this.#errorMessage ? `${error} (${this.#errorMessage})` : error
     const what = `membership in share group ${this.#options.groupId} failed: ${why}`
-    // Klamm has several limits with this error code, and gives its own advice for each.
+    // Klamm returns this error code for several limits, and its message already has specific
+    // advice.
     const isExplained = error === 'GROUP_MAX_SIZE_REACHED' && this.#member?.isKlamm === true
     const message = isExplained || advice[error] === undefined ? what : `${what}: ${advice[error]}`
     return new KafkaError(codeOf(error), message, { fatal: true, retriable: false, cause })

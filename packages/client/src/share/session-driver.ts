@@ -40,7 +40,7 @@ const fatalErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNSUPPORTED_VERSION',
 ])
 
-/** Errors that follow from failovers and lost locks, which are reported per message. */
+/** Errors that are expected after failovers and lost locks. They are reported for each message. */
 const expectedErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'COORDINATOR_NOT_AVAILABLE',
   'INVALID_RECORD_STATE',

@@ -174,7 +174,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   readonly #close = once(async () => {
-    // The caller may be a listener or a handler, in the middle of a step of the engine.
+    // Defer the work: the caller may be a listener or a handler that `ShareEngine` is calling.
     await Promise.resolve()
     try {
       await this.#engine.stop()

@@ -1,5 +1,5 @@
-// Connects the parts of a running share consumer: the membership and the metadata decide where to
-// fetch, the free handler slots decide how much, and `#poll` sends whatever is then due.
+// Connects the parts of a running share consumer. The group assignment and the metadata determine
+// where to fetch, the free handler slots determine how much, and `#poll` sends the due requests.
 
 import { NextTurn, Notifier, type Timer } from '@klamm/base/env'
 import type { EventHub } from '../consumer/events.ts'
@@ -17,7 +17,7 @@ import { type ShareMessage, settle } from './share-message.ts'
 import type { ResolvedShareOptions } from './share-options.ts'
 import type { Member } from './share-requests.ts'
 
-/** The parts that need to know the member, and so exist after the first heartbeat. */
+/** The components that need the member's identity, and so are created after the first heartbeat. */
 interface Fetching<K, V> {
   readonly member: Member
   readonly fetcher: ShareFetcher<ShareMessage<unknown, unknown>>
@@ -42,7 +42,7 @@ export class ShareEngine<K, V> {
   #timerAtMs = Number.POSITIVE_INFINITY
   /** The time at which messages that still wait for a slot are released. */
   #surplusAtMs = Number.POSITIVE_INFINITY
-  /** When to look again for the topics and leaders that the assignment lacks. */
+  /** When to refresh metadata again for assigned partitions whose topic or leader is unknown. */
   #lookupAtMs = Number.POSITIVE_INFINITY
   /** When `stop` gives up waiting for handlers; undefined while the consumer runs. */
   #stopAtMs: number | undefined
@@ -79,7 +79,8 @@ export class ShareEngine<K, V> {
     scope.spawn('share group membership', async () => {
       try {
         await metadata.topics(topics, { signal })
-        // A topic that is created later shows up in the assignment.
+        // No need to poll for missing topics: a topic that is created later appears in the
+        // assignment.
         using watch = metadata.watch(topics, { looksForMissing: false })
         watch.onChange(() => this.#onMetadataChange())
         await this.#membership.run(signal, (member, assignment) =>
@@ -126,7 +127,10 @@ export class ShareEngine<K, V> {
     this.#timer?.cancel()
   }
 
-  /** Waits for the condition until the later of `minAtMs` and the limit of `stop`. */
+  /**
+   * Waits until `isDone` returns true, but at most until `minAtMs` or the deadline of `stop`,
+   * whichever is later.
+   */
   async #until(isDone: () => boolean, minAtMs: number): Promise<void> {
     const { env, scope } = this.#core
     while (!isDone() && !scope.signal.aborted) {
@@ -204,7 +208,9 @@ export class ShareEngine<K, V> {
     })
   }
 
-  /** Handlers start as soon as a response arrives; only requests wait for the next iteration. */
+  /**
+   * Handlers start as soon as a response arrives; only requests wait for the next event loop turn.
+   */
   #onProgress(): void {
     this.#settleFinished()
     this.slots.start()
@@ -232,8 +238,8 @@ export class ShareEngine<K, V> {
   }
 
   /**
-   * Releases messages that have waited too long for a slot. Apache Kafka counts a release as a
-   * delivery, so with Kafka the messages keep waiting until `stop`.
+   * Releases messages that have waited too long for a handler slot. Apache Kafka counts a release
+   * as a delivery, so with Kafka the messages keep waiting until `stop`.
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()

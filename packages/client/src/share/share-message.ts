@@ -102,7 +102,7 @@ export class ShareMessage<K = Buffer, V = Buffer> {
     return this.#lock
   }
 
-  /** Reports the end of the lock to the application. Returns the error if it was lost. */
+  /** Reports the end of the lock to the application. Returns the error if the lock was lost. */
   [settle](): KafkaError | undefined {
     if (this.#lock.loss === undefined) {
       this.#confirmation?.resolve()

@@ -37,8 +37,8 @@ export interface ShareRunOptions<K = Buffer, V = Buffer> {
   /** How many handlers run at a time, whatever the number of partitions. Default: 1. */
   readonly concurrency?: number | undefined
   /**
-   * With `false`, a handler that returns frees its slot but leaves the message locked, to be
-   * acknowledged later. Default: `true`.
+   * With `false`, a message stays locked after its handler returns, and must be acknowledged later.
+   * It then no longer counts towards `concurrency`. Default: `true`.
    */
   readonly autoAccept?: boolean | undefined
   /** Closes the consumer gracefully. */

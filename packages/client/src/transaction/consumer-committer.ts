@@ -22,7 +22,7 @@ export function consumerCommitter<K, V>(
   const owners = partitions.map(({ topic, partition }) => {
     const owned = assignment.get(topic, partition)
     // A reassigned partition delivers nothing while a handler from its earlier assignment runs. So
-    // if such a handler is still running, it must be the caller, and its offsets are outdated.
+    // if such a handler is still running, that handler is the caller, and its offsets are outdated.
     if (owned !== undefined && !assignment.hasUnfinishedHandler(owned)) return owned
     throw notAssignedError({ topic, partition })
   })
@@ -31,7 +31,7 @@ export function consumerCommitter<K, V>(
     isLive: true,
     async member(wasRejected, signal) {
       const member = await consumer.groupMetadata({ signal })
-      // A revocation waits for the handler, so a retry during it would delay the whole group.
+      // A revocation waits for the handler, so retrying during a revocation would delay the group.
       const lost = owners.find(({ state, fetch }) => {
         return state === 'removed' || (wasRejected && state === 'revoking') || fetch.isRecreated
       })

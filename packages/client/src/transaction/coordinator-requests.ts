@@ -41,14 +41,15 @@ export interface Session {
   readonly version: TransactionVersion
 }
 
-/** `next` is the id and epoch for the next transaction, under version 2. */
+/** Under transaction version 2, `next` is the producer id and epoch for the next transaction. */
 export type Reply =
   | { readonly error: KafkaError; readonly next?: undefined }
   | { readonly error?: undefined; readonly next?: ProducerIdentity | undefined }
 
 /**
- * Obtains a producer id and epoch, which fences earlier producers with this transactional id. Given
- * `current`, bumps its epoch instead, unless it has been fenced. Rejects with KafkaError.
+ * Obtains a producer id and epoch, which fences earlier producers with this transactional id. If
+ * `current` is given, bumps that producer's epoch instead, unless that producer has been fenced.
+ * Rejects with KafkaError.
  */
 export async function initProducerId(
   core: ClientCore,
@@ -66,7 +67,7 @@ export async function initProducerId(
   const highest = ({ key }: ApiSchema): number =>
     apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion ?? -1
   if (highest(EndTxn) < 0 || highest(InitProducerId) < firstBumpVersion) {
-    const problem = `broker ${brokerId} does not support transactions as of Apache Kafka 2.5`
+    const problem = `broker ${brokerId} lacks the transaction APIs of Apache Kafka 2.5`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; upgrade the cluster`)
   }
   const feature = finalizedFeatures.find(({ name }) => name === 'transaction.version')

@@ -14,7 +14,7 @@ import type { CloseOptions, Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { TransactionScope } from './transaction.ts'
 
-/** Consumer options that would break exactly-once processing, with the only value allowed. */
+/** Consumer options that exactly-once processing depends on, each with its only allowed value. */
 const fixed = {
   autoCommit: false,
   isolationLevel: 'read_committed',
@@ -22,16 +22,19 @@ const fixed = {
 } as const
 
 export interface PipelineOptions<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData> {
-  /** The input. `fromBeginning` defaults to true. */
+  /** Options of the consumer that reads the input. `fromBeginning` defaults to true. */
   readonly consumer: Omit<ConsumerOptions<K, V>, keyof typeof fixed> & { readonly groupId: string }
   /**
-   * The output. `transactionalId` defaults to the group id plus the `groupInstanceId` or a random
-   * suffix, and `transactionTimeoutMs` to 10 s.
+   * Options of the producer that writes the output. `transactionalId` defaults to the group id plus
+   * the `groupInstanceId` or a random suffix, and `transactionTimeoutMs` to 10 s.
    */
   readonly producer?: ProducerOptions<OutK, OutV> | undefined
 }
 
-/** Where a handler writes its output. The pipeline sends the offsets and commits. */
+/**
+ * The transaction to which a handler writes its output. The pipeline itself adds the input offsets
+ * and commits the transaction.
+ */
 export type PipelineOutput<K = RawData, V = RawData> = Omit<TransactionScope<K, V>, 'sendOffsets'>
 
 export interface PipelineHandlers<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData> {
@@ -95,7 +98,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   readonly #closing = new AbortController()
   #hasRun = false
 
-  /** Takes ownership of both clients. `core` is the producer's. */
+  /** Takes ownership of the consumer and the producer. `core` belongs to the producer. */
   constructor(core: ClientCore, consumer: Consumer<K, V>, producer: Producer<OutK, OutV>) {
     this.#core = core
     this.#consumer = consumer
@@ -110,7 +113,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   /**
    * Processes messages until the pipeline is closed. After a failed transaction, its messages are
    * redelivered within the consumer's `restart` limit. Rejects on a fatal error, which closes the
-   * pipeline; a new one continues exactly where this one has committed.
+   * pipeline; a new pipeline resumes exactly at the committed offsets.
    */
   async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
     const { eachMessage, eachBatch, signal } = handlers

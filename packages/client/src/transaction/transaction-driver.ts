@@ -1,5 +1,5 @@
-// Drives the transaction machine, which makes the decisions: finds the coordinator, sends the
-// machine's requests with backoff, and reports the outcome of each transaction.
+// Does the I/O for the transaction state machine, which makes the decisions: finds the coordinator,
+// sends the requests with backoff, and reports the outcome of each transaction.
 
 import { Backoff, type BackoffOptions, present } from '@klamm/base'
 import { Notifier } from '@klamm/base/env'
@@ -28,7 +28,7 @@ export type OutcomeListener = (outcome: Outcome<KafkaError>) => void
 export interface DriverOptions {
   readonly core: ClientCore
   readonly settings: TransactionSettings
-  /** Called when a transaction begins, with the id and epoch of its batches. */
+  /** Called when a transaction begins, with the producer id and epoch to use for its batches. */
   readonly onBegin: (identity: ProducerIdentity) => void
   /** Called when partitions have been added, so that their batches can be sent. */
   readonly onAdmitted: () => void
@@ -56,7 +56,9 @@ export class TransactionDriver {
     this.#changed = new Notifier(options.core.env.clock)
   }
 
-  /** The ids and version of the current transaction. */
+  /**
+   * The transactional id, producer id, epoch and transaction version of the current transaction.
+   */
   get session(): Session {
     const identity = present(this.#machine.identity, 'a transaction must have a producer id')
     const { transactionalId } = this.settings
@@ -281,7 +283,7 @@ const fatalReasons: Readonly<Record<string, string>> = {
   INVALID_PRODUCER_ID_MAPPING: 'the transactional id has expired; create a new producer',
 }
 
-/** Rethrows any other error, which is a bug. */
+/** Returns `error` if it is a KafkaError. Any other error is a bug, and is rethrown. */
 function kafkaErrorOf(error: unknown): KafkaError {
   if (KafkaError.is(error)) return error
   throw error

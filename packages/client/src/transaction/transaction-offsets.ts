@@ -16,14 +16,15 @@ import type { TransactionDriver } from './transaction-driver.ts'
 /** The key of the consumer's method that returns its `Committer`; internal to this package. */
 export const committerFor = Symbol('committerFor')
 
-/** The sender of offsets, as the group coordinator sees it. */
+/** The group member on whose behalf a transaction commits offsets. */
 export interface Committer {
   readonly groupId: string
   /** Whether calling `member()` again after a rejection may return a newer generation. */
   readonly isLive: boolean
   /**
-   * Waits during a rebalance. Rejects with KafkaError if a partition is no longer assigned, or is
-   * being revoked after a rejected attempt.
+   * Returns the member id and generation to commit with, waiting if a rebalance is in progress.
+   * Rejects with KafkaError if a partition is no longer assigned, or if a partition is being
+   * revoked and an earlier attempt was rejected.
    */
   member(wasRejected: boolean, signal: AbortSignal): Promise<ConsumerGroupMetadata>
 }

@@ -58,7 +58,7 @@ export interface Transaction<K = RawData, V = RawData>
 /** The parts of the producer that a transaction uses. */
 export interface TransactionHost<K, V> {
   readonly driver: TransactionDriver
-  /** How long a begin or a commit is retried, in ms. */
+  /** How long beginning or committing a transaction is retried, in ms. */
   readonly timeoutMs: number
   send(record: ProducerRecord<K, V>): Promise<RecordMetadata[]>
   sendBatch(batch: ProducerBatch<K, V>): Promise<RecordMetadata[]>
@@ -207,7 +207,8 @@ export class OpenTransaction<K, V> implements Transaction<K, V> {
       const problem = 'cannot write to a transaction after its commit has begun'
       return Promise.reject(invalid(`${problem}; await all work before the transaction ends`))
     }
-    // The coordinator starts its own timer later, so the producer aborts first and is not fenced.
+    // The coordinator starts its own timer later, so the producer aborts before the coordinator
+    // would time out the transaction and fence the producer.
     this.#timer ??= this.#after(this.#driver.settings.timeoutMs, () => this.#fail(this.#timedOut()))
     this.#pending += 1
     const written = start()

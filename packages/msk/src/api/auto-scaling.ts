@@ -1,6 +1,6 @@
-// The Application Auto Scaling operations that set up storage auto-scaling for a cluster: a
-// scalable target has the maximum size, and its one policy has the target utilization. The service
-// uses AWS's JSON protocol, with capitalized names and times in seconds.
+// The Application Auto Scaling operations that set up storage auto-scaling for a cluster. A
+// scalable target specifies the maximum volume size, and its single policy specifies the target
+// utilization. The service uses AWS's JSON protocol, with capitalized names and times in seconds.
 
 import { z } from 'zod'
 import { ApiError, badRequest, quoted } from '../errors.ts'
@@ -60,7 +60,10 @@ const putRequest = policyRequest.extend({
 
 const taggedRequest = z.strictObject({ ResourceARN: text })
 
-/** By operation name. Their BadRequestException is sent as ValidationException. */
+/**
+ * The handlers by operation name. A BadRequestException that they throw is sent as
+ * ValidationException.
+ */
 export const autoScalingHandlers: Readonly<Record<string, Handler>> = {
   RegisterScalableTarget: register,
   PutScalingPolicy: putPolicy,
@@ -114,7 +117,7 @@ async function change(call: Call, clusterArn: string, apply: (draft: State) => o
   return result
 }
 
-/** Creates the target, or updates the fields that the request has. */
+/** Creates the scalable target, or updates the fields that are set in the request. */
 function register(call: Call) {
   const request = parse(registerRequest, call.body)
   return change(call, request.ResourceId, draft => {
@@ -212,7 +215,7 @@ function describePolicies(call: Call) {
   return { ScalingPolicies: items, NextToken: nextToken }
 }
 
-/** The automatic expansions in the clusters' histories, newest first. */
+/** Lists the automatic storage expansions from the clusters' operation histories, newest first. */
 function describeActivities(call: Call) {
   const filters = {
     ResourceId: text.optional(),
@@ -237,7 +240,9 @@ function describeActivities(call: Call) {
   return { ScalingActivities, NextToken: page.nextToken }
 }
 
-/** The clusters of the region; all of them if `arns` is empty. */
+/**
+ * The region's clusters whose ARN is in `arns`, or all of the region's clusters if `arns` is empty.
+ */
 function clustersIn({ store, region }: Call, arns: readonly string[]): ClusterRecord[] {
   return store.state.clusters.filter(({ arn }) => {
     return regionOf(arn) === region && (arns.length === 0 || arns.includes(arn))

@@ -30,7 +30,10 @@ export function checkVersion(cluster: ClusterRecord, given: string): void {
   )
 }
 
-/** Rejects a request that the provisioner would reject later, when no caller is waiting. */
+/**
+ * Rejects a request now if the provisioner would reject it later, when the error could no longer be
+ * returned to the caller.
+ */
 export function checkSpec({ specOf }: Services, state: State, cluster: ClusterRecord): void {
   try {
     checkProvision(specOf(state, cluster))

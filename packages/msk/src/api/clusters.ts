@@ -1,5 +1,5 @@
-// Describing, listing and deleting clusters, and their brokers. A description returns every input
-// of the cluster's creation, because Terraform would otherwise plan a change.
+// Describes, lists and deletes clusters, and lists their brokers. A description includes every
+// parameter that the cluster was created with, because Terraform would otherwise plan a change.
 
 import { badRequest, quoted } from '../errors.ts'
 import { partArn, regionOf } from '../model/arns.ts'
@@ -58,7 +58,7 @@ function list(call: Call, view: View) {
   return { clusterInfoList: items.map(cluster => view(call, cluster)), nextToken }
 }
 
-/** A running operation finishes first. */
+/** If an operation is running on the cluster, the deletion starts after it has finished. */
 async function deleteCluster({ store, clusters, arn, query }: Call) {
   const runner = clusters.runner(arn)
   await store.update(draft => {
@@ -71,7 +71,7 @@ async function deleteCluster({ store, clusters, arn, query }: Call) {
   return { clusterArn: arn, state: 'DELETING' }
 }
 
-/** One broker per zone, as on MSK. The first broker of a zone is never removed. */
+/** Returns one broker per zone, as MSK does: the zone's first broker, which is never removed. */
 function bootstrapBrokers(call: Call) {
   const cluster = clusterOf(call.store.state, call.arn)
   checkState(call, cluster, runningStates)

@@ -69,7 +69,7 @@ function changesOf({ source, target }: OperationRecord) {
   return { sourceClusterInfo: mutableInfoOf(source), targetClusterInfo: mutableInfoOf(target) }
 }
 
-/** MSK's MutableClusterInfo, which has most settings under their own names. */
+/** Converts settings to MSK's MutableClusterInfo, in which most settings keep their names. */
 function mutableInfoOf(settings: OperationRecord['target']) {
   const { volumeSize: volumeSizeGB, provisionedThroughput, clientBroker, ...others } = settings
   const volume = { kafkaBrokerNodeId: 'ALL', volumeSizeGB, provisionedThroughput }

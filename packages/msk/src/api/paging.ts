@@ -31,7 +31,7 @@ export function pageOf<T>(
   }
 }
 
-/** A key that sorts like the non-negative integer. */
+/** Returns a string key that sorts in the same order as the non-negative integer `value`. */
 export function ascending(value: number): string {
   return `${value}`.padStart(16, '0')
 }

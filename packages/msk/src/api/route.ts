@@ -1,4 +1,4 @@
-// What the handler of an operation gets, and the parsing of its input.
+// The input that the handler of an API operation receives, and functions that parse it.
 
 import type { Random } from '@klamm/base'
 import { validationError } from '@klamm/cluster/provision-internal'
@@ -32,7 +32,10 @@ export interface Call extends Services {
 /** Returns the JSON body of the response, or undefined for 204. Throws ApiError. */
 export type Handler = (call: Call) => object | undefined | Promise<object | undefined>
 
-/** By the operation's name in the SDK: the method and the path, with `:arn` and `:item`. */
+/**
+ * The routes, keyed by the operation's name in the AWS SDK. Each has an HTTP method and a path,
+ * which may contain the parameters `:arn` and `:item`.
+ */
 export type Routes = Readonly<Record<string, readonly [route: string, handler: Handler]>>
 
 /** Throws ApiError. Schemas are strict, so that no field is silently ignored. */

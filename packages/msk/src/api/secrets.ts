@@ -11,10 +11,10 @@ import { checkState, runningStates } from './checks.ts'
 import { pageOf } from './paging.ts'
 import { type Call, parse, type Routes } from './route.ts'
 
-/** MSK takes ten secrets per request. */
+/** MSK accepts at most ten secrets per request. */
 const batchRequest = z.strictObject({ secretArnList: z.array(text).min(1).max(10) })
 
-/** Changes the cluster for one secret, or returns why it cannot. */
+/** Associates or disassociates one secret, or returns the reason why that is not possible. */
 type SecretChange = (cluster: ClusterRecord, secretArn: string, call: Call) => string | undefined
 
 export const secretRoutes: Routes = {
@@ -35,13 +35,13 @@ export const secretRoutes: Routes = {
   ],
 }
 
-/** The users of a cluster. A secret that is no longer in the file has no user. */
+/** The SCRAM users of a cluster. Secrets that are no longer in the secrets file are skipped. */
 export function usersOf({ secretArns }: ClusterRecord, file: SecretsFile | undefined) {
   const users = secretArns.flatMap(arn => file?.userOf(arn) ?? [])
   return users.filter(({ name }, i) => users.findIndex(each => each.name === name) === i)
 }
 
-/** On an ACTIVE cluster, responds once the brokers have the change. */
+/** If the cluster is ACTIVE, responds only after the brokers have applied the change. */
 async function batch(call: Call, change: SecretChange) {
   const { store, clusters, arn } = call
   const runner = clusters.runner(arn)

@@ -99,7 +99,10 @@ async function list(call: Call) {
   return { topics, nextToken }
 }
 
-/** As on MSK, one request changes one of the two, so it cannot succeed in part. */
+/**
+ * As on MSK, a request changes either the configs or the partition count, so that it cannot partly
+ * succeed.
+ */
 async function update(call: Call) {
   const { partitionCount: count, configs } = parse(updateRequest, call.body)
   if ((count === undefined) === (configs === undefined)) {

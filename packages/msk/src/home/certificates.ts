@@ -47,7 +47,7 @@ export async function ensureCertificates(home: string, nowMs: number): Promise<C
     certificate.sign(caKey, forge.md.sha256.create())
     return forge.pki.certificateToPem(certificate)
   }
-  // The CA file is removed first and written last, so that two existing files always match.
+  // The CA file is removed first and written last, so that if both files exist, they match.
   await rm(caFile, { force: true })
   await replaceFile(keystore, forge.pki.privateKeyToPem(brokerKey) + signed(broker))
   await replaceFile(caFile, signed(ca), 0o644)

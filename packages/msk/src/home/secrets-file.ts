@@ -30,7 +30,8 @@ const example = 'AmazonMSK_alice: { username: alice, password: ... }'
 
 /** The users by secret name. Throws ConfigError. */
 export function parseSecrets(text: string): ReadonlyMap<string, ScramUser> {
-  // YAML would read such a line as text, and report a syntax error somewhere else.
+  // Reject `//` comments and Markdown code fences here. The YAML parser would read such a line as
+  // text, and report a syntax error somewhere else.
   const foreign = text.split('\n').findIndex(line => /^\s*(?:\/\/|```)/.test(line))
   if (foreign >= 0) {
     throw new ConfigError(`line ${foreign + 1} is not YAML or JSON; remove it, or begin it with #`)

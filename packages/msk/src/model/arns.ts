@@ -13,7 +13,7 @@ export function newArn(
   return `arn:aws:kafka:${region}:${account}:${kind}/${name}/${newUuid(random)}`
 }
 
-/** The ARN of a part of a cluster, which includes the cluster's name and UUID. */
+/** The ARN of a resource that belongs to a cluster. It includes the cluster's name and UUID. */
 export function partArn(
   kind: 'cluster-operation' | 'broker' | 'topic',
   clusterArn: string,

@@ -5,7 +5,10 @@ import type { ProvisionSpec } from '@klamm/cluster/provision'
 
 type BrokerType = NonNullable<ProvisionSpec['brokerType']>
 
-/** Each size gets the broker type whose replica limit is the one that MSK recommends for it. */
+/**
+ * Maps each MSK instance size to the Klamm broker type whose replica limit equals MSK's
+ * recommendation for that size.
+ */
 const sizes: Readonly<Record<string, BrokerType>> = {
   large: 'medium',
   xlarge: 'medium',

@@ -14,7 +14,7 @@ export function activeOperation(cluster: ClusterRecord): OperationRecord | undef
   return last?.state === 'pending' || last?.state === 'running' ? last : undefined
 }
 
-/** The settings with the changes of the active operation. */
+/** The cluster's settings as they will be once the active operation has completed. */
 export function desiredSettings(cluster: ClusterRecord): Settings {
   return { ...cluster.settings, ...activeOperation(cluster)?.target } as Settings
 }

@@ -10,7 +10,7 @@ import { type ClusterRecord, revisionOf, type State } from './state.ts'
 
 type Access = NonNullable<ProvisionSpec['access']>
 
-/** What the brokers need from the server. */
+/** The files that the MSK server provides to the brokers. */
 export interface BrokerInputs {
   /** The PEM file with the brokers' key and certificate. */
   readonly keystore: string
@@ -69,7 +69,7 @@ function configsOf(state: State, { configurationInfo, provisionedThroughput }: S
   }
 }
 
-/** The provisioner's step, cooldown and check interval are those of MSK. */
+/** The provisioner uses the same expansion step, cooldown and check interval as MSK. */
 function autoExpandOf({ scaling }: ClusterRecord, { volumeSize }: Settings) {
   if (scaling?.policy === undefined || scaling.maxCapacity <= volumeSize) return undefined
   if (scaling.suspended.DynamicScalingOutSuspended === true) return undefined

@@ -10,8 +10,8 @@ import { badRequest, quoted } from '../errors.ts'
 type Configs = Readonly<Record<string, string>>
 
 /**
- * The configs that a configuration may set. As on MSK, the service manages listeners, security,
- * directories and the limits of the instance type.
+ * The broker configs that an MSK configuration may set. As on MSK, the service itself manages
+ * listeners, security, directories and the limits of the instance type.
  */
 const allowed = [
   /^(?:allow\.everyone|auto|compression|default|delete|fetch|group|leader|message|min|num)\./,
@@ -23,7 +23,7 @@ const allowed = [
 /** MSK accepts these for Kafka 3. Kafka 4 has removed them, and they have no effect. */
 const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
 
-/** Kafka 4 replaced this config with one for each direction (KIP-937). */
+/** Kafka 4 replaced this config with separate limits for past and future timestamps (KIP-937). */
 const timestampDifference = 'log.message.timestamp.difference.max.ms'
 
 /** MSK's defaults where they differ from Klamm's. Internal topics too get one replica per zone. */
@@ -59,7 +59,7 @@ export function parseServerProperties(base64: string): Configs {
     }
     const used = [...pairs].filter(([key]) => !obsolete.test(key))
     const configs = Object.fromEntries(used.map(([key, value]) => [key, value.trim()]))
-    // First, because its message suggests a correction for a misspelled name.
+    // Validate the configs first, because that error suggests a correction for a misspelled name.
     checkedConfig(configs)
     const [managed] = used.find(([key]) => !allowed.some(pattern => pattern.test(key))) ?? []
     if (managed === undefined) return configs

@@ -136,7 +136,7 @@ export function listenersOf(
   )
 }
 
-/** `parameter` is the request field that has the count. */
+/** `parameter` is the name of the request field that contains the broker count. */
 export function checkBrokerCount(count: number, zones: number, parameter: string): void {
   if (count % zones === 0) return
   const rule = `must be a multiple of the number of client subnets (${zones}), got ${count}`

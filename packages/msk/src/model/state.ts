@@ -63,7 +63,7 @@ const clusterSchema = z.strictObject({
   zoneIds: z.array(z.string()),
   securityGroups: z.array(z.string()).optional(),
   inCluster: z.boolean(),
-  /** Without the changes of an unfinished operation. */
+  /** The current settings, not including the changes of an unfinished operation. */
   settings: settingsSchema,
   brokers: z.array(z.strictObject({ brokerId: z.int(), zone: z.string(), addedMs: z.number() })),
   highestBrokerId: z.int(),

@@ -1,4 +1,4 @@
-// The running side of all clusters: one runner and one block of ports for each stored cluster.
+// Runs all stored clusters. Each cluster has one runner and one block of ports.
 
 import { TaskScope } from '@klamm/base/env'
 import { notFound } from '../errors.ts'
@@ -8,12 +8,15 @@ import { ClusterRunner, type Provisioned, type RunnerContext } from './cluster-r
 import { PortBlocks } from './port-blocks.ts'
 
 export interface ClustersOptions extends RunnerContext {
-  /** The provisioned cluster with this name, whether or not it exists. */
+  /** Returns a handle to the provisioned cluster with this name, which need not exist yet. */
   readonly provisioned: (id: string) => Provisioned
   readonly lowestPort: number
 }
 
-/** How long a start waits for the stored clusters, in ms. After that they show as HEALING. */
+/**
+ * How long the server waits at startup for the stored clusters to run, in ms. After that they are
+ * reported as HEALING.
+ */
 const startWaitMs = 30_000
 
 export class Clusters implements AsyncDisposable {
@@ -40,7 +43,10 @@ export class Clusters implements AsyncDisposable {
     await Promise.race([Promise.all(started), late.promise]).finally(() => timer.cancel())
   }
 
-  /** `add` puts a record with the given ports into the state. Its provisioning then begins. */
+  /**
+   * Creates a cluster and starts provisioning it. `add` must add the cluster's record to the state,
+   * using the ports from `firstPort` on.
+   */
   async create(add: (draft: State, firstPort: number) => ClusterRecord): Promise<ClusterRecord> {
     const firstPort = await this.#ports.allocate()
     try {

@@ -9,7 +9,10 @@ const maxBlocks = 60
 
 export class PortBlocks implements AsyncDisposable {
   readonly #lowestPort: number
-  /** By first port. The value is undefined if another process has the reservation port. */
+  /**
+   * The listening socket that reserves each block of ports, keyed by the block's first port.
+   * Undefined if another process has reserved the block.
+   */
   readonly #blocks = new Map<number, Promise<Server | undefined>>()
 
   constructor(lowestPort: number) {

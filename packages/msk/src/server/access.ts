@@ -1,5 +1,6 @@
-// Decides whether a request may use the API. With access keys its signature must be valid. Without
-// them any local program may, but no web page: a browser can reach loopback addresses too.
+// Decides whether a request may use the API. If the server has access keys, the request's signature
+// must be valid. Otherwise any local program is allowed, but requests from web pages are rejected,
+// because a browser can reach loopback addresses too.
 
 import {
   type AccessKeys,
@@ -10,7 +11,7 @@ import {
 import { isLoopback } from '@klamm/cluster/provision-internal'
 import { ApiError, badRequest, quoted } from '../errors.ts'
 
-/** For unsigned requests. */
+/** The region of unsigned requests. */
 const defaultRegion = 'us-east-1'
 
 export interface AccessOptions {

@@ -25,7 +25,7 @@ export interface AppOptions {
 type Env = { Bindings: HttpBindings }
 
 interface Protocol {
-  /** The signing name. */
+  /** The service name that requests are signed with. */
   readonly service: string
   readonly contentType: string
   readonly errorOf: (error: ApiError) => { readonly type: string; readonly body: object }
@@ -64,7 +64,7 @@ export function newApp(options: AppOptions): Hono<Env> {
     const handler = autoScalingTargets.get(target) ?? unsupported(target)
     return respond(context, autoScaling, handler, options)
   })
-  // Not 404, which callers take for a resource that does not exist.
+  // Do not return 404, which callers would interpret as a resource that does not exist.
   app.notFound(context => {
     const path = context.req.path.replaceAll(/arn%3A[^/]*/gi, '{arn}')
     return respond(context, msk, unsupported(`${context.req.method} ${path}`), options)

@@ -32,7 +32,10 @@ export const batchHeaderBytes = batchField.records
 /** The size of the base offset and length fields, which the batch length excludes. */
 export const batchPrefixBytes = 12
 
-/** The format with headers, sequences and leader epochs; the only one that is stored. */
+/**
+ * Message format v2, which has headers, sequence numbers and leader epochs. No other format is
+ * stored.
+ */
 export const currentMagic = 2
 
 /** Bits of the attributes of a batch. */

@@ -51,7 +51,8 @@ export class CrcFolder {
     // The initial CRC value is equivalent to an XOR into the first four bytes.
     this.#view.setInt32(inputAt, this.#view.getInt32(inputAt, true) ^ ~previous, true)
     this.#divide(inputAt, quotientEnd, inputAt - degreeBytes)
-    // Apply the quotient to the trailing bytes, which form the remainder and do not feed back.
+    // Subtract the quotient's terms from the trailing bytes to get the remainder. These bytes add
+    // nothing to the quotient.
     bytes.copyWithin(remainderAt, quotientEnd, end)
     bytes.fill(0, quotientEnd, end)
     this.#divide(remainderAt, remainderAt + remainderBytes, quotientEnd - degreeBytes)

@@ -15,7 +15,10 @@ export interface CrcSeries {
   end(): boolean
 }
 
-/** Estimated size above which a series saves more time than its final step costs. */
+/**
+ * The estimated input size above which verifying checksums together saves more time than the final
+ * CRC call costs.
+ */
 const worthDividingBytes = 32 * 1024
 
 let opened: { readonly series: DividedSeries | undefined } | undefined
@@ -55,7 +58,7 @@ const crcBytes = 4
  * is the only part of the quotient that is needed to divide later bytes.
  */
 const inputAt = Math.ceil(degreeBytes / stepBytes) * stepBytes
-/** Only a checksum may be written beyond this position. */
+/** The end of the memory for input. Only a checksum may be written beyond this position. */
 const inputEnd = pageBytes - stepBytes
 /** The library's CRC value for a zero remainder. */
 const noRemainder = 0xffff_ffff
@@ -98,7 +101,8 @@ class DividedSeries implements CrcSeries {
 
   end(): boolean {
     this.#makeRoom()
-    // Apply the quotient to trailing zeros, which form the remainder and do not feed back.
+    // Subtract the quotient's terms from trailing zero bytes to get the remainder. These bytes add
+    // nothing to the quotient.
     const [from, to] = [2 * inputAt, 3 * inputAt]
     this.#bytes.fill(0, inputAt, to)
     this.#divide(from, to, inputAt - degreeBytes)

@@ -1,6 +1,6 @@
 // CRC-32C (Castagnoli), the checksum of record batches. A native call costs as much as a few dozen
-// table lookups, so short inputs use the table; long ones are folded first. All paths give the same
-// result.
+// table lookups, so short inputs use a lookup table. Long inputs are first reduced to a short input
+// with the same CRC (crc32c-fold.ts). All paths give the same result.
 
 import { crc32c as crc32cNative } from '@node-rs/crc32'
 import { CrcFolder, maxFoldBytes } from './crc32c-fold.ts'
@@ -10,7 +10,10 @@ export { crc32cNative }
 /** From this size native code beats the table, including call overhead (benchmark `crc`). */
 export const minNativeBytes = 64
 
-/** From this size folding saves more than it costs. */
+/**
+ * From this input size on, shortening the input first (crc32c-fold.ts) saves more time than it
+ * costs.
+ */
 const worthFoldingBytes = 6 * 1024
 
 /** Created lazily: most programs never checksum an input that large. */
@@ -46,8 +49,9 @@ export function crc32cByTable(bytes: Uint8Array, previous = 0): number {
 }
 
 /**
- * Computes each byte's entry as the XOR of its bits' entries. The usual eight steps per byte would
- * be enough work to start V8's optimizing compiler in every program that loads this module.
+ * Computes the table entry of each byte as the XOR of the entries of its bits. The usual eight
+ * steps per byte would be enough work to start V8's optimizing compiler in every program that loads
+ * this module.
  */
 function makeTable(): Int32Array {
   const reversedPolynomial = 0x82f63b78

@@ -6,7 +6,7 @@ import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 
 export class DecompressedOutput {
-  /** Set if this package can read the data but Kafka's Java consumer cannot: the reason why. */
+  /** If this package can read the data but Kafka's Java consumer cannot, the reason why. */
   javaProblem: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []

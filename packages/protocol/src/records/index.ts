@@ -1,4 +1,5 @@
-// The package's record batch exports. `@klamm/protocol/batch-header` is the pure part.
+// The package's record batch exports. The side-effect-free header functions are also available as
+// `@klamm/protocol/batch-header`.
 
 export {
   BatchBuilder,

@@ -15,7 +15,10 @@ export const frameCostBytes = 4 * 1024
  */
 export const zstdWindowBytesPerCostByte = 256
 
-/** How far the cost of the frames may exceed the size limit, so that small limits still work. */
+/**
+ * Each frame counts towards the decompressed size limit. This is how far that overhead may exceed
+ * the limit, so that small limits still work.
+ */
 export const freeFrameCostBytes = 512 * 1024
 
 /** Maximum number of record errors reported for one batch. */

@@ -57,7 +57,7 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [head]
   for (let at = 0; at < view.length; at += maxBytes) {
     const block = view.subarray(at, at + maxBytes)
-    // The result starts with the 4-byte input size, which is overwritten with the block size.
+    // The compressor's output starts with the 4-byte input size. Overwrite it with the block size.
     const compressed = lz4().compressSync(block)
     const size = compressed.length - 4
     if (size < block.length) {
@@ -210,8 +210,8 @@ function blockBytesOf(code: number): number {
 }
 
 /**
- * The decompressed size of a block: the sum of its sequences, each literals followed by a match.
- * The last sequence has only literals.
+ * The decompressed size of an LZ4 block: the sum of the sizes of its sequences. Each sequence
+ * consists of literals followed by a match, except that the last has only literals.
  */
 function blockOutputBytes(view: Buffer, start: number, end: number): number {
   let output = 0

@@ -12,7 +12,7 @@ export interface RecordHeader {
   readonly value: Uint8Array | null
 }
 
-/** The start position that represents null. */
+/** Stored as a field's start position if the field is null. */
 const absent = -1
 
 /**

@@ -90,7 +90,7 @@ function wideVarint(bytes: Uint8Array, at: number, low: number): number {
   return fourth === 0 || fourth >= 0x80 ? unreadable : low | ((third & 0x7f) << 14) | (fourth << 21)
 }
 
-/** The size of a long varint without its first byte. */
+/** The number of bytes after the first in the multi-byte varint that encodes `zigzag`. */
 function moreBytes(zigzag: number): number {
   if (zigzag < 1 << 14) return 1
   return zigzag < 1 << 21 ? 2 : 3

@@ -14,8 +14,9 @@ const xerialMagicBytes = 8
 const xerialBlockBytes = 32 * 1024
 
 /**
- * The cost charged per block. It is low because a block needs only a native call and no decoder
- * setup. The smallest block size of snappy-java is 1 KiB.
+ * The decoding cost of one block, which counts towards the decompressed size limit. It is low
+ * because a block needs only a native call and no decoder setup. The smallest block size of
+ * snappy-java is 1 KiB.
  */
 const blockCostBytes = 1024
 

@@ -4,7 +4,7 @@
 const vectorBytes = 16
 /** Bytes processed per loop iteration. */
 export const stepBytes = 4 * vectorBytes
-/** The memory is one page. */
+/** The size of the WebAssembly memory, which is a single page. */
 export const pageBytes = 64 * 1024
 
 export interface Divider {

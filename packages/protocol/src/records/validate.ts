@@ -27,7 +27,10 @@ export interface RecordError {
 
 export interface ValidRecords {
   readonly kind: 'valid'
-  /** The greatest record timestamp, at least -1, regardless of the header; a bigint beyond 2^53. */
+  /**
+   * The greatest timestamp in the records, but never less than -1. The header's max timestamp is
+   * ignored. The value is a bigint if it exceeds 2^53.
+   */
   readonly maxTimestamp: number | bigint
 }
 

@@ -73,7 +73,7 @@ function call(
   work: (zstd: Exports, ...args: Parameters<Exports['r']>) => number,
 ): Uint8Array | number {
   const zstd = instance()
-  // An instance that throws is discarded too.
+  // Clear the cached instance during the call, so that it is also discarded if it throws.
   kept = undefined
   const source = zstd.s(input.length + capacity)
   if (source === 0) throw new RangeError(`zstd cannot allocate ${input.length + capacity} bytes`)

@@ -11,17 +11,25 @@ import type { LoadedShareState, SharePartitionKey, SharePersister } from './shar
 import type { StateClient } from './state-client.ts'
 import { decodeRanges, encodeRanges } from './state-codec.ts'
 
-/** The partitions collected for a request that is not sent yet, and their results in order. */
+/**
+ * The partitions collected for a request that has not been sent yet, and a promise of their results
+ * in the same order.
+ */
 interface Batch {
   readonly partitions: PartitionState[]
   readonly results: Promise<readonly (PartitionState & { readonly errorCode: number })[]>
   bytes: number
 }
 
-/** Keeps the append of a request below the default max.message.bytes. */
+/**
+ * Size limit of one request, which keeps the resulting append below the default max.message.bytes.
+ */
 const maxBatchBytes = 512 * 1024
 
-/** The size assumed for a load, which also rewrites the state, whose real size is not yet known. */
+/**
+ * The size assumed for a load. A load also rewrites the stored state, but the size of that state is
+ * not known in advance.
+ */
 const assumedLoadBytes = 32 * 1024
 
 export class CoordinatorPersister implements SharePersister {
@@ -98,7 +106,8 @@ export class CoordinatorPersister implements SharePersister {
     const batches = this.#batches[action]
     const partitions: PartitionState[] = []
     const send = async () => {
-      // Lets the caller add its other partitions, without the delay of an event loop iteration.
+      // Wait one microtask, so that the caller can add its other partitions to this request without
+      // the delay of an event loop iteration.
       await Promise.resolve()
       if (batches.get(groupId)?.partitions === partitions) batches.delete(groupId)
       const request = { groupId, action, epoch: 0, partitions }

@@ -73,15 +73,18 @@ export class LogOffsets {
     return queries.map(({ offset }) => offset)
   }
 
-  /** The start offset of each state, looked up by time if it has none yet. */
+  /**
+   * Returns the start offset of each share partition state. If a state has only a start time, the
+   * offset is looked up by that timestamp.
+   */
   async startOffsets(
     states: readonly PartitionState[],
     signal: AbortSignal,
   ): Promise<(number | undefined)[]> {
     const open = states.filter(({ startOffset }) => startOffset < 0)
     const options = { isReadCommitted: false, signal }
-    // Look up the end offset first, so that one of the two lookups finds a record that is appended
-    // between them.
+    // Look up the end offset before the timestamp, so that a record that is appended between the
+    // two lookups is not skipped.
     const ends = await this.at(open, () => latest, options)
     const firsts = await this.at(open, ({ startWallMs }) => startWallMs, options)
     const found = new Map(open.map((state, i) => [state, firsts[i] === -1 ? ends[i] : firsts[i]]))

@@ -1,5 +1,5 @@
-// Share groups as clients see them. Members are on the group coordinator and start offsets on the
-// share coordinator; this class orders the calls to the two (decision 46).
+// Share groups as clients see them. The group coordinator stores the members and the share
+// coordinator stores the start offsets; this class calls the two in the right order (decision 46).
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
@@ -66,7 +66,7 @@ export class ShareGroups {
     return shareGroupConfig(image().configs.of('group', groupId), layers())
   }
 
-  /** A member receives a topic only once the group's start offsets for it are stored. */
+  /** A topic is assigned to a member only after the group's start offsets for it are stored. */
   async heartbeat(
     { isInProcess, ...call }: ShareHeartbeatCall,
     signal: AbortSignal,
@@ -92,7 +92,8 @@ export class ShareGroups {
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       const message = `The start offsets of the share group could not be stored: ${error.message}`
-      // This broker is still the group coordinator, so the client need not look for another.
+      // This broker is still the group coordinator, so return an error that makes the client retry
+      // here instead of looking up the coordinator again.
       const isBusy = error.errorName === 'COORDINATOR_NOT_AVAILABLE'
       return failedHeartbeat({
         error: isBusy ? 'COORDINATOR_LOAD_IN_PROGRESS' : error.errorName,
@@ -131,7 +132,8 @@ export class ShareGroups {
       return { topicId, partitionCount, isCreatedLater: false }
     })
     const states = offsets.map(each => ({ ...initialState, ...each }))
-    // Initialize first, or unlisted partitions would be treated as added after the subscription.
+    // Initialize the topics first. Otherwise the partitions that are not in `offsets` would be
+    // treated as if they had been added after the group subscribed.
     await this.#initialize(groupId, topics, signal, states)
     return this.#change(groupId, 'reset', () => states, signal)
   }
@@ -191,8 +193,8 @@ export class ShareGroups {
 
   /**
    * Stores start offsets for the topics that have none. Offsets in `given` are stored instead of
-   * the defaults: otherwise a queue's leader could delete the records below a default offset before
-   * the reset is applied.
+   * the defaults. If a default were stored first and reset afterwards, the partition leader of a
+   * queue topic could meanwhile delete the records below the default offset.
    */
   async #initialize(
     groupId: string,

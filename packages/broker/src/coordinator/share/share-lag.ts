@@ -21,7 +21,10 @@ export interface LagSources {
   readonly image: MetadataImage
 }
 
-/** By topic and partition, for the wanted topics that the group has start offsets for. */
+/**
+ * Returns the lag by topic and partition, for the topics that pass `isWanted` and for which the
+ * group has start offsets.
+ */
 export async function shareLags(
   { shareGroups, logOffsets, image }: LagSources,
   groupId: string,
@@ -30,7 +33,7 @@ export async function shareLags(
 ): Promise<Map<TopicImage, PartitionLag[]>> {
   const stored = grouped(await shareGroups.storedStates(groupId, signal), ({ topicId }) => topicId)
   const { offsetReset, priorityTopics } = shareGroups.configOf(groupId)
-  // A queue's lag counts from its first record, even before its first worker has joined.
+  // The lag of a queue topic counts from its first record, even before any consumer has joined.
   const queueTopics = (offsetReset === 'earliest' ? [groupId, ...priorityTopics] : [])
     .filter(name => nameOf(image.configs.of('topic', name).get('klamm.queue.group')) === groupId)
     .map(name => image.topics.byName(name))

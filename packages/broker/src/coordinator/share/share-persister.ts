@@ -9,7 +9,10 @@ export interface SharePartitionKey {
   readonly partition: number
 }
 
-/** The right to write the state of one share partition, until the next load or offset reset. */
+/**
+ * A loaded share partition state. Its holder may write the state until the share partition is
+ * loaded again or its offsets are reset.
+ */
 export interface LoadedShareState {
   /** The start offset may be below the log start offset, or above the log end offset. */
   readonly state: ShareState

@@ -24,7 +24,7 @@ const retriable: ReadonlySet<ErrorName> = new Set([
   'COORDINATOR_NOT_AVAILABLE',
 ] as const)
 
-/** The delay before a retry starts at the first value and doubles up to the second. */
+/** The delay before a retry starts at `firstRetryMs` and doubles up to `maxRetryMs`. */
 const firstRetryMs = 2
 const maxRetryMs = 100
 

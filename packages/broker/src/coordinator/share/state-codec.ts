@@ -35,8 +35,9 @@ export const stateCodec: ShardCodec<StateRecord> = {
   },
 }
 
-// A range is: its distance from the end of the previous range, its length minus 1, and a head with
-// the state (2 bits), two flags and the delivery count. The flagged fields follow.
+// Each range is encoded as its distance from the end of the previous range, its length minus 1, and
+// a varint that holds the state (2 bits), two flags and the delivery count. The flags show whether
+// a not-before time and an error text follow.
 const deliveryStates = ['available', 'acknowledged', 'archiving', 'archived'] as const
 const hasNotBefore = 4
 const hasError = 8
@@ -54,7 +55,7 @@ export function encodeRanges({ startOffset, ranges }: ShareState): Uint8Array {
   let nextOffset = startOffset
   let errorsLength = 0
   for (const { firstOffset, lastOffset, state, deliveryCount, notBeforeMs, error } of ranges) {
-    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'ranges must ascend')
+    assert(nextOffset <= firstOffset && firstOffset <= lastOffset, 'ranges must be in order')
     errorsLength += error?.length ?? 0
     const text = errorsLength <= maxErrorsLength ? error?.slice(0, maxErrorLength) : undefined
     const flags = (notBeforeMs > 0 ? hasNotBefore : 0) | (text === undefined ? 0 : hasError)
@@ -75,7 +76,7 @@ export function decodeRanges(startOffset: number, bytes: Uint8Array): StateRange
     const firstOffset = nextOffset + takeLength(reader)
     const lastOffset = firstOffset + takeLength(reader)
     const head = reader.uvarint()
-    const state = present(deliveryStates[head & 3], 'two bits must name a delivery state')
+    const state = present(deliveryStates[head & 3], 'every 2-bit value must be a delivery state')
     const notBeforeMs = head & hasNotBefore ? reader.int64() : 0
     const range = { firstOffset, lastOffset, state, deliveryCount: head >>> headBits, notBeforeMs }
     ranges.push(head & hasError ? { ...range, error: reader.utf8(reader.uvarint() - 1) } : range)

@@ -80,7 +80,9 @@ export class PartitionLeader {
     this.#advanceHighWatermark()
   }
 
-  /** The offset of this leader's first record. Earlier records come from earlier leaders. */
+  /**
+   * The offset of the first record in this leader epoch. Earlier records come from earlier leaders.
+   */
   get leaderEpochStartOffset(): number {
     return this.#leaderEpochStartOffset
   }
@@ -194,7 +196,7 @@ export class PartitionLeader {
     if (error !== undefined) return { kind: 'error', error }
     const end = divergence(this.#leaderLog(), fetch.lastFetchedEpoch, fetch.fetchOffset)
     if (end === 'unknown') return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
-    // This fetch is not progress: the follower's records after that epoch differ from ours.
+    // The follower's log diverges from this log after that epoch, so do not count this as progress.
     if (end !== undefined) return { kind: 'diverging', end }
     if (fetch.fetchOffset > this.#logEndOffset)
       return { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' }
@@ -341,9 +343,9 @@ export class PartitionLeader {
 
   #changed(): void {
     this.#assignFollowers()
-    // Advance before expanding the ISR: a lagging replica that was removed must not rejoin just
-    // because it held the high watermark back. The high watermark still waits for replicas that are
-    // caught up; see `#isAboutToJoin`.
+    // Advance the high watermark before expanding the ISR. Otherwise a lagging replica that was
+    // just removed could rejoin only because it had held the high watermark back. The high
+    // watermark still waits for replicas that are caught up; see `#isAboutToJoin`.
     this.#advanceHighWatermark()
     this.#maybeExpandIsr()
   }
@@ -402,8 +404,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the ISR is too small without this follower and the follower already has all records, so
-   * that it needs no free disk space to join.
+   * Whether the follower may join the ISR without free disk space: the ISR is too small without it,
+   * and it already has all records.
    */
   #isMissed(follower: FollowerProgress): boolean {
     return !this.minIsrSatisfied && follower.logEndOffset >= this.#logEndOffset

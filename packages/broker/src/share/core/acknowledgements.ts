@@ -1,4 +1,5 @@
-// Validates the acknowledgement batches of one partition, and turns them into runs of one type.
+// Validates the acknowledgement batches of one partition, and converts them into offset ranges that
+// each have a single acknowledge type.
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { Span } from './record-ranges.ts'
@@ -36,8 +37,8 @@ export interface AcknowledgementLimits {
 }
 
 /**
- * The limit on runs. It is more than the in-flight records of a share partition can need, even with
- * a gap after every record.
+ * The maximum number of acknowledged ranges per partition in one request. The in-flight records of
+ * a share partition never need this many, even with a gap after every record.
  */
 const maxRuns = 50_000
 

@@ -1,5 +1,5 @@
-// Chooses the records that one fetch acquires from a share partition: first those that are
-// available again, oldest first, and then new ones. It changes no state.
+// Chooses the records that one fetch acquires from a share partition: first the records that are
+// due for redelivery, oldest first, and then new records. It changes no state.
 
 import { appendSpan, type RecordRange, recordRange, type Span, sizeOf } from './record-ranges.ts'
 import { isDeliverable, type LogBatch, noKey, noRecord, type ShareInputs } from './share-inputs.ts'
@@ -26,13 +26,13 @@ export interface PlanStart {
   readonly endOffset: number
   /** How many more records may be acquired before the limit on unfinished records is reached. */
   readonly freeWindow: number
-  /** A cache of `ShareLog.keyHash`, which the plan adds to. */
+  /** Cached results of `ShareLog.keyHash`. Planning adds entries to this map. */
   readonly keyHashes: Map<number, number>
 }
 
 /**
- * The maximum number of batches and holes that one plan skips, so that planning blocks the event
- * loop only briefly.
+ * The maximum number of batches and offset gaps that planning skips for one fetch, so that it
+ * blocks the event loop only briefly.
  */
 const maxSkips = 20_000
 
@@ -42,8 +42,8 @@ export class AcquisitionPlan {
   readonly skipped: Span[] = []
   recordCount = 0
   /**
-   * New offsets below this one were acquired or skipped, or are waiting for an earlier record with
-   * the same key.
+   * The offset up to which the plan has considered undelivered records. Each record below it was
+   * acquired or skipped, or is waiting for an earlier record with the same key.
    */
   endOffset: number
   /** Whether planning stopped early to bound its work, so that a new plan may find more records. */
@@ -52,7 +52,7 @@ export class AcquisitionPlan {
   readonly #inputs: ShareInputs
   readonly #limits: AcquireLimits
   readonly #start: PlanStart
-  /** Key hashes of the unfinished records passed so far; used only for order per key. */
+  /** Key hashes of the unfinished records seen so far. Used only if records are ordered per key. */
   readonly #busyKeys = new Set<number>()
   #freeWindow: number
   #maxRecords: number

@@ -1,5 +1,5 @@
-// Decides what becomes of a record whose delivery failed: another attempt, at once or after a
-// back-off, a dead letter (KIP-1191), or nothing.
+// Decides what happens to a record whose delivery failed: it is redelivered immediately or after a
+// back-off, written to the dead letter topic (KIP-1191), or discarded.
 
 import type { Random } from '@klamm/base'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
@@ -23,7 +23,8 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
   const { log, rules, nowMs, random } = inputs
   const span = { first: offset, end: offset + 1 }
   const storage = 'changed'
-  // Only copies that came through the back-off topic have earlier attempts.
+  // Only a record that came back through the back-off topic can have attempts that `deliveryCount`
+  // does not include.
   const earlier = rules.backoff.topic === undefined ? 0 : log.earlierAttempts(offset)
   const attempts = earlier + deliveryCount
   // A member that disconnected or timed out may never have received the record, so allow at least
@@ -34,9 +35,9 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
     return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error })
   }
   const delayMs = failure === 'disconnected' ? 0 : retryDelayMs(rules.backoff, attempts, random)
-  // Records that back off in place count against `maxRecordLocks`, so move them if the delay is
-  // long or many are backing off. With order per key a record must stay, to block later records of
-  // its key.
+  // Records that back off in this partition count against `maxRecordLocks`, so move them to the
+  // back-off topic if the delay is long or many are backing off. If records are ordered per key,
+  // the record must stay here to block later records with the same key.
   const isInTheWay =
     delayMs > longestBackoffInPlaceMs ||
     (delayMs > 0 && 2 * delivery.backingOff >= rules.maxRecordLocks)

@@ -1,7 +1,11 @@
-// `klamm.priority.topics`: the order in which a fetch considers topics. Higher priorities go first,
-// but a topic that has been skipped for long goes first in one fetch, so that it never starves.
+// Implements `klamm.priority.topics`: the order in which a fetch reads topics. Higher priorities
+// come first, but a topic that has long been skipped comes first in one fetch, so that it never
+// starves.
 
-/** A topic goes first once higher priorities have delivered this many fetches' worth of records. */
+/**
+ * A skipped topic is read first once higher-priority topics have delivered this many full fetches
+ * of records.
+ */
 const patience = 10
 
 export class Priorities {

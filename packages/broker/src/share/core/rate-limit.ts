@@ -6,7 +6,10 @@ export interface Rate {
   readonly windowMs: number
 }
 
-/** Deliveries within this fraction of the window are remembered together, which bounds memory. */
+/**
+ * Deliveries that are within this fraction of the window of each other share one entry, which
+ * bounds memory use.
+ */
 const resolution = 1 / 200
 
 /**
@@ -30,7 +33,7 @@ export class RateLimiter {
     return Math.max(0, max - this.#count)
   }
 
-  /** When the oldest deliveries leave the window, or Infinity. */
+  /** The time at which the oldest deliveries leave the rate window; Infinity if there are none. */
   nextMs(windowMs: number): number {
     return (this.#entries[0]?.lastMs ?? Number.POSITIVE_INFINITY) + windowMs
   }

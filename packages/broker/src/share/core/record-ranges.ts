@@ -2,8 +2,9 @@
 // belong to no range, so the list stays short even if the oldest and newest records are far apart.
 
 /**
- * `deadLettering` and `rescheduling` are both Kafka's Archiving: the records are being copied to
- * the dead letter topic or the back-off topic. A `finished` range exists only until it is stored.
+ * `deadLettering` and `rescheduling` both correspond to Kafka's Archiving state: the records are
+ * being copied to the dead letter topic or the back-off topic, respectively. A `finished` range is
+ * removed as soon as its state has been stored.
  */
 export type RangeState = 'available' | 'acquired' | 'deadLettering' | 'rescheduling' | 'finished'
 
@@ -54,7 +55,7 @@ export function sizeOf({ first, end }: Span): number {
   return end - first
 }
 
-/** Adds a span to an ascending list, and joins it with the last one if they touch. */
+/** Appends a span to an ascending list, merging it with the last span if they are adjacent. */
 export function appendSpan(spans: Span[], first: number, end: number): void {
   if (first >= end) return
   const last = spans.at(-1)
@@ -73,14 +74,14 @@ export class RecordRanges {
     return this.#list
   }
 
-  /** The number of records in the ranges that match. */
+  /** The number of records in the ranges for which `matches` returns true. */
   count(matches: (range: RecordRange) => boolean = () => true): number {
     let count = 0
     for (const range of this.#list) if (matches(range)) count += sizeOf(range)
     return count
   }
 
-  /** The ranges that have an offset in `span`, not clipped to it. */
+  /** The ranges that overlap `span`. They are returned whole, not clipped to `span`. */
   overlapping(span: Span): readonly RecordRange[] {
     return this.#list.slice(...this.#indexes(span))
   }
@@ -112,7 +113,7 @@ export class RecordRanges {
     this.#list.splice(start, old.length, ...result)
   }
 
-  /** Changes the ranges that match. Returns false if there are none. */
+  /** Applies `change` to the ranges that satisfy `matches`. Returns false if there are none. */
   updateWhere(matches: (range: RecordRange) => boolean, change: Change): boolean {
     if (!this.#list.some(matches)) return false
     const result: RecordRange[] = []

@@ -19,8 +19,8 @@ export interface ShareCounts {
 }
 
 /**
- * Beyond this many batches, every offset counts as a waiting record, transaction markers and
- * aborted records included.
+ * The maximum number of batches that are scanned to count waiting records. After that, every
+ * remaining offset counts as a waiting record, including transaction markers and aborted records.
  */
 const maxScannedBatches = 5_000
 

@@ -18,10 +18,10 @@ export interface LogBatch {
   readonly isAborted?: boolean | undefined
 }
 
-/** From `keyHash`: the record has no key, or its batch is unreadable. */
+/** Returned by `keyHash` if the record has no key, or its batch is unreadable. */
 export const noKey = -1
 
-/** From `keyHash`: compaction has removed the record. */
+/** Returned by `keyHash` if compaction has removed the record. */
 export const noRecord = -2
 
 export interface ShareLog {

@@ -78,7 +78,10 @@ export class SharePartitionState {
     return this.#ranges.list[0]?.first ?? this.#endOffset
   }
 
-  /** Records from this offset on are new. A record below it is finished unless it is in a range. */
+  /**
+   * This leader has delivered no record from this offset on. A lower offset is finished unless it
+   * is in one of `ranges`.
+   */
   get endOffset(): number {
     return this.#endOffset
   }
@@ -118,7 +121,7 @@ export class SharePartitionState {
     this.#hasChanges = true
   }
 
-  /** Whether `acquire` would deliver records, or skip offsets that have none. */
+  /** Whether `acquire` would deliver records, or skip offsets that hold no deliverable record. */
   canAcquire(inputs: ShareInputs): boolean {
     const plan = this.#plan(oneRecord, inputs)
     return plan.recordCount > 0 || plan.skipped.length > 0 || plan.isIncomplete
@@ -175,7 +178,8 @@ export class SharePartitionState {
           return [recordRange(range, 'acquired', { deliveryCount, member, dueMs })]
         }
         if (type === 'release' && isNotAttempted) {
-          // The stored state of an acquired record already equals the new state, so skip the write.
+          // An acquired record is stored as available, which is also its new state, so no write is
+          // needed.
           const details = { deliveryCount: deliveryCount - 1, failure: 'released' } as const
           return [recordRange(range, 'available', details)]
         }
@@ -250,8 +254,9 @@ export class SharePartitionState {
     if (type === 'renew' && !rules.allowsRenewal) {
       return { error, message: 'renewal is disabled by share.renew.acknowledge.enable' }
     }
-    // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But if
-    // the record may have moved to a back-off topic, the member must not consider it done (QUE-3).
+    // As in Kafka, acknowledging a record below the start offset succeeds and does nothing. But
+    // with a back-off topic it fails: the record may have moved there and be delivered again
+    // (QUE-3).
     const needsLock = type === 'renew' || (type !== 'gap' && rules.backoff.topic !== undefined)
     let at = needsLock ? first : Math.max(first, this.startOffset)
     for (const range of this.#ranges.overlapping(acknowledgement)) {
@@ -273,7 +278,8 @@ export class SharePartitionState {
   }
 
   /**
-   * Returns a function that applies a failed delivery to a range, and caches the back-off count.
+   * Returns a function that applies a failed delivery to a range. The function caches the number of
+   * records that are backing off.
    */
   #failing(inputs: ShareInputs) {
     const isBackingOff = (range: RecordRange): boolean => {

@@ -11,7 +11,7 @@ export interface TopicPartition {
 export interface SessionRequest {
   readonly groupId: string
   readonly memberId: string
-  /** 0 opens a session, and -1 is its last request. */
+  /** The share session epoch: 0 opens a session, and -1 marks the session's last request. */
   readonly epoch: number
   /** Partitions to fetch from, in addition to those of earlier requests. */
   readonly added: readonly TopicPartition[]
@@ -50,7 +50,7 @@ export class ShareSessions {
     return this.#sessions.get(keyOf(groupId, memberId))
   }
 
-  /** Opens or continues a session. An error leaves it unchanged. Only `remove` ends it. */
+  /** Opens or continues a session. An error leaves the session unchanged; only `remove` ends it. */
   begin(request: SessionRequest, limits: SessionLimits): ShareSession | ShareError {
     const { groupId, memberId, epoch } = request
     const known = this.find(groupId, memberId)

@@ -5,7 +5,10 @@
 import type { ShareState, StateRange } from '../../coordinator/share/core/share-state.ts'
 import { never, type RecordRange, RecordRanges, recordRange } from './record-ranges.ts'
 
-/** Both clocks at one moment: back-offs run on the monotonic clock, and are stored as wall time. */
+/**
+ * The monotonic and the wall clock time of the same moment. Back-offs run on the monotonic clock,
+ * but are stored as wall clock time.
+ */
 export interface Moment {
   readonly nowMs: number
   readonly wallMs: number

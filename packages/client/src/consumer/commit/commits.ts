@@ -1,6 +1,6 @@
 // The queue of offset commits. One request is in flight at a time, so commits are not reordered. A
-// commit is sent in the generation in which the member owns its partitions, and never while the
-// generation is about to change.
+// commit is sent with the group generation in which the member owns the partitions, and is held
+// back while the generation is about to change.
 
 import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -47,7 +47,10 @@ interface CommitsOptions {
   readonly events: EventHub
   readonly groupId: string
   readonly groupInstanceId: string | undefined
-  /** The member id and generation to commit with. If undefined, commits wait for `sendPending`. */
+  /**
+   * The member id and generation to commit with. While this is undefined, commits stay queued until
+   * `sendPending` is called.
+   */
   readonly identity: () => MemberIdentity | undefined
   readonly onFailed: (identity: MemberIdentity, error: GroupError) => void
 }

@@ -59,7 +59,10 @@ export class OffsetCommitter<K, V> {
     if (options.autoCommit) this.startCommits = new StartCommits(this.autoCommit, waiters, clock)
   }
 
-  /** Undefined while commits must wait, and after the membership has failed. */
+  /**
+   * The member id and generation to commit with. Undefined while commits must wait, and after the
+   * membership has failed.
+   */
   get identity(): MemberIdentity | undefined {
     const group = this.#deps.group()
     return group === undefined ? nonMember : group.commitIdentity

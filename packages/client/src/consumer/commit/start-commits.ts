@@ -1,5 +1,6 @@
 // Commits the start offsets of partitions that have no committed offset, as soon as they are known.
-// Otherwise the next owner would look up the end again, and skip the records written in between.
+// Otherwise a partition's next owner would look up the end offset again, and skip the records
+// written in between.
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
@@ -33,9 +34,9 @@ export class StartCommits {
   }
 
   /**
-   * Sends a single commit once all start offsets are known. With separate commits, a topic's first
-   * partitions could have committed offsets before the others, which would then look as if they had
-   * been added later; see `NewPartitions.infer`.
+   * Sends a single commit once all start offsets are known. With separate commits, some partitions
+   * of a topic could have committed offsets while the rest have none, and the rest would then look
+   * like newly added partitions; see `NewPartitions.infer`.
    */
   check(): void {
     if (this.#waiting.size === 0) return

@@ -1,5 +1,5 @@
-// Yields to the event loop periodically while records keep coming. Otherwise heartbeats, responses
-// and timers would be starved until the buffers are empty.
+// Yields to the event loop periodically while records are being delivered. Otherwise heartbeats,
+// responses and timers would be starved until the buffers are empty.
 
 import type { Clock } from '@klamm/base/env'
 
@@ -22,7 +22,10 @@ export class EventLoopYielder {
     this.#clockReadAtMs = this.#startedAtMs
   }
 
-  /** Whether the last step read the clock: true after each slow step, and about once per ms. */
+  /**
+   * Whether the last `isDue` call read the clock. That happens about once per ms, or on every call
+   * if calls are further apart.
+   */
   get hasReadClock(): boolean {
     return this.#steps === 0
   }
@@ -33,7 +36,7 @@ export class EventLoopYielder {
     if (this.#steps < this.#stride) return false
     this.#steps = 0
     const nowMs = this.#clock.monotonicMs()
-    // Steps vary in length: adapt the stride to read the clock about once per millisecond.
+    // Steps vary in length, so adjust the steps per clock read to get about one read per ms.
     const tookMs = nowMs - this.#clockReadAtMs
     if (tookMs > 2) this.#stride = Math.max(1, this.#stride >> 1)
     else if (tookMs < 1) this.#stride = Math.min(maxStride, this.#stride * 2)

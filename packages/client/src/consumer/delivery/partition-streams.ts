@@ -7,7 +7,7 @@ import type { OwnedPartition } from '../owned-partition.ts'
 import type { RecordErrors } from './record-errors.ts'
 import { PartitionStream, type StreamSource } from './streams.ts'
 
-/** The source of `Consumer.partitions`. */
+/** Implements `Consumer.partitions`: yields one stream per assigned partition. */
 export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V>> {
   readonly partition = undefined
   readonly #engine: Engine<K, V>
@@ -60,7 +60,8 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   abandon(): void {
     this.#isOver = true
     this.#engine.assignment.onOwned = undefined
-    // A stopping consumer waits for the messages being processed.
+    // If the consumer is stopping, leave the streams open: it waits for the messages being
+    // processed.
     if (this.#engine.stopping.signal.aborted) return
     for (const stream of [...this.#open.values()]) stream.end()
   }

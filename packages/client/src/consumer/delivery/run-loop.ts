@@ -155,8 +155,8 @@ export class RunLoop<K, V> {
       }
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
-      // Renew the task's async context, so that a timer left by a finished handler is not mistaken
-      // for the next handler. Doing this for each message would cost throughput.
+      // Enter a new async context, so that a timer left behind by a finished handler is not
+      // mistaken for the next handler. Doing this for each message would reduce throughput.
       if (yielder.hasReadClock) task.enter()
     }
   }
@@ -285,7 +285,7 @@ export class RunLoop<K, V> {
     partition.blockedUntilMs = nowMs + waitMs
     core.scope.spawn('handler retry', async signal => {
       await clock.sleep(waitMs, signal)
-      // Timers may fire slightly early, and nothing else would requeue the partition.
+      // Clear the delay: timers may fire slightly early, and nothing else requeues the partition.
       partition.blockedUntilMs = 0
       this.#deps.delivery.ready(partition)
     })

@@ -1,6 +1,6 @@
 // The last positions of partitions that are no longer assigned, with their topic ids. When such a
-// partition is assigned again, the id shows whether the topic was re-created meanwhile. The topic
-// may be unchanged: a broker with stale metadata reports an existing topic as unknown.
+// partition is assigned again, the id shows whether the topic was re-created meanwhile. A topic
+// that was reported as unknown may be unchanged, since brokers with stale metadata report that too.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import { maxLastPositions } from '../../limits.ts'

@@ -25,7 +25,7 @@ export class NewPartitions {
   /** The first new partition by topic id, according to the group's leader or committed offsets. */
   #firstNewInGroup = new Map<Uuid, number>()
 
-  /** `existing`: current metadata of the topics that are `wanted`. */
+  /** Records a new subscription, `wanted`. `existing` is the current metadata of its topics. */
   subscribed(wanted: readonly (string | RegExp)[], existing: readonly Topic[]): void {
     for (const name of this.#initial.keys()) if (!matches(wanted, name)) this.#initial.delete(name)
     for (const topic of existing) {
@@ -42,7 +42,7 @@ export class NewPartitions {
     return partition >= this.#firstNew(topic, topicId)
   }
 
-  /** The topic's new partitions. */
+  /** The topic's partitions that were created after the subscription. */
   of({ name: topic, topicId, partitions }: Topic): (TopicPartition & { topicId: Uuid })[] {
     const first = this.#firstNew(topic, topicId)
     const length = topicId === zeroUuid ? 0 : Math.max(0, partitions.length - first)
@@ -77,14 +77,17 @@ export class NewPartitions {
     return firsts.size === 0 ? null : encodeStickyUserData(firsts, -1)
   }
 
-  /** Applies the user data of this member's assignment. Other clients' data has no topic ids. */
+  /**
+   * Applies the user data of this member's assignment. User data written by other client libraries
+   * has no topic ids, and so matches no topic.
+   */
   adopt(userData: Uint8Array | null): void {
     const firsts = userData === null ? undefined : decodeStickyUserData(userData)?.owned
     if (firsts === undefined) return
     this.#firstNewInGroup = new Map([...firsts].map(([topicId, [first = 0]]) => [topicId, first]))
   }
 
-  /** Infinite when this consumer knows of no new partition. */
+  /** The number of the topic's first new partition; Infinity if this consumer knows of none. */
   #firstNew(name: string, topicId: Uuid): number {
     const inGroup = this.#firstNewInGroup.get(topicId) ?? Number.POSITIVE_INFINITY
     if (!matches(this.#subscribed, name)) return inGroup

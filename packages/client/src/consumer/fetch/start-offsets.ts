@@ -143,7 +143,7 @@ export class StartOffsets {
       const owned = ownedOf(fetch)
       if (owned !== undefined) owned.committed = offset
       if (fetch.version !== version) return
-      // If looked up by topic name, the offset may be a late commit for the deleted topic.
+      // If the offset was fetched by topic name, it may be a late commit for the deleted topic.
       if (offset < 0 || (fetch.isRecreated && !isByTopicId)) this.#startWithoutCommit(fetch)
       else fetcher.positions.committed(fetch, version, offset, leaderEpoch)
     } else if (action === 'fail') {

@@ -11,7 +11,7 @@ import type { GroupError, GroupFailure } from './core/error-actions.ts'
  */
 export const leaveTimeoutMs = 1_000
 
-/** The code of the error with which a member stops. */
+/** Converts a `GroupError` into the code of the KafkaError with which the member fails. */
 export function codeOf(error: GroupError): KafkaErrorCode {
   if (error === 'LOST') return 'ERR_CONNECTION'
   return error === 'UNSUPPORTED_VERSION' ? 'ERR_UNSUPPORTED_VERSION' : error

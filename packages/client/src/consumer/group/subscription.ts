@@ -6,8 +6,9 @@ import type { MetadataChange, Watch } from '../../metadata/watch.ts'
 import { NewPartitions } from '../fetch/new-partitions.ts'
 
 /**
- * How long a deleted topic that matched a pattern is polled for, in ms. If it is re-created later,
- * it is found like any new topic, within `metadataMaxAgeMs`.
+ * How long the consumer keeps requesting metadata for a deleted topic that matched a pattern, in
+ * ms. If the topic is re-created after that, it is found like any new topic, within
+ * `metadataMaxAgeMs`.
  */
 const recreationMs = 60_000
 

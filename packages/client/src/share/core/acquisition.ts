@@ -37,12 +37,15 @@ export class Acquisition<M> {
   loss: Loss | undefined
   /** The acknowledgement failed, but may have taken effect. */
   mayBeStored = false
-  /** Monotonic times. The broker's lock timer started earlier, so it has fired by `expiresAtMs`. */
+  /**
+   * When to renew the lock and when it expires, in monotonic time. The broker started its timer
+   * earlier, so the lock has expired on the broker by `expiresAtMs`.
+   */
   renewAtMs = Number.POSITIVE_INFINITY
   expiresAtMs = Number.POSITIVE_INFINITY
   /**
-   * The maximum number of locks in a request that includes this lock. It is lowered after a
-   * rejection, to find out which lock was lost.
+   * The maximum number of locks that may be acknowledged in the same request as this lock. It is
+   * lowered after the broker rejects a request, to find out which lock was lost.
    */
   maxPerRequest = Number.POSITIVE_INFINITY
 

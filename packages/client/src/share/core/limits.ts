@@ -3,11 +3,11 @@
 /** A lock is renewed after this fraction of its duration, which leaves time for retries. */
 export const renewalFraction = 1 / 3
 
-/** Locks that are due within this fraction of their duration are renewed in the same request. */
+/** Locks whose renewal is due within this fraction of the lock duration are renewed together. */
 export const renewalSlackFraction = 1 / 12
 
 /**
- * How long a fetch without a wait time keeps free handler slots reserved, in ms. After that,
+ * How long handler slots stay reserved for the records of a non-waiting fetch, in ms. After that,
  * fetches from other leaders may fill the slots, so that a hung leader does not stop the consumer.
  */
 export const reservationMs = 200
@@ -21,19 +21,19 @@ export const reservationMs = 200
 export const waitWithLocksMs = 50
 
 /**
- * How long a record may wait for a free slot before it is released to other consumers, in ms.
- * Fetches that wait at several leaders can together return more records than there are slots.
+ * How long a record may wait for a free handler slot before it is released to other consumers, in
+ * ms. Fetches that wait at several leaders can together return more records than there are slots.
  */
 export const maxSurplusWaitMs = 100
 
 /** The interval of metadata requests while an assigned partition has no known leader, in ms. */
 export const leaderLookupMs = 250
 
-/** However long the handlers took, `close` waits this long for the brokers, in ms. */
+/** How long `close` may still wait for the brokers after handlers used up its timeout, in ms. */
 export const minBrokerCloseMs = 1_000
 
 /** The initial heartbeat interval while the member waits for its first partitions, in ms. */
 export const firstAssignmentPollMs = 20
 
-/** However short the heartbeat interval, the coordinator gets this long to respond, in ms. */
+/** The minimum timeout of a heartbeat request, however short the heartbeat interval is, in ms. */
 export const minHeartbeatTimeoutMs = 3_000

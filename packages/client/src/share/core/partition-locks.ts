@@ -18,7 +18,9 @@ export interface AcknowledgedRange {
   readonly acknowledgement: Acknowledgement
 }
 
-/** The conditions for locks, according to the broker's latest response. */
+/**
+ * The lock duration and whether locks can be renewed, according to the broker's latest response.
+ */
 export interface LockTerms {
   readonly nowMs: number
   readonly durationMs: number
@@ -53,7 +55,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     return false
   }
 
-  /** Whether a lock still needs a request. */
+  /** Whether an acknowledgement is queued, or the application has yet to acknowledge a record. */
   get hasUnsent(): boolean {
     return this.hasQueued || this.hasUndecided
   }
@@ -102,7 +104,9 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#checkAtMs = nextMs
   }
 
-  /** Returns the ascending ranges of the next request, which is then in flight. */
+  /**
+   * Returns the offset ranges to acknowledge next, in ascending order, and marks them in flight.
+   */
   take(): AcknowledgedRange[] {
     const queue = this.#queue.filter(({ isFinished }) => !isFinished)
     const count = queue[0]?.maxPerRequest ?? 0
@@ -155,7 +159,7 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     for (const acquisition of this.#inFlight) {
       acquisition.sent = undefined
       if (acquisition.isFinished || acquisition.isQueued) continue
-      // Resending would acknowledge the newer delivery of this offset.
+      // If the offset was acquired again, resending would wrongly acknowledge the newer delivery.
       if (this.#held.get(acquisition.offset) !== acquisition) this.#finish(acquisition, 'EXPIRED')
       else {
         acquisition.maxPerRequest = Math.min(acquisition.maxPerRequest, maxPerRequest)

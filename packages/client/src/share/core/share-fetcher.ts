@@ -1,5 +1,5 @@
-// Decides which requests a share consumer sends to which leader, and divides its free slots among
-// the leaders.
+// Decides which requests a share consumer sends to which partition leader, and divides the
+// consumer's free handler slots among the leaders.
 
 import type { Acquisition, Loss, SharePartitionId } from './acquisition.ts'
 import { type SessionOptions, type SharePlan, ShareSession } from './share-session.ts'
@@ -13,7 +13,9 @@ export type LeaderOf = (id: SharePartitionId) => number
 
 export class ShareFetcher<M> {
   readonly #options: ShareFetcherOptions<M>
-  /** The session that least recently fetched from its backlog comes first. */
+  /**
+   * Ordered so that, among leaders with a backlog, the one least recently fetched from comes first.
+   */
   #sessions: ShareSession<M>[] = []
   #leaderCount = 0
   #finished: Acquisition<M>[] = []
@@ -58,9 +60,9 @@ export class ShareFetcher<M> {
   }
 
   /**
-   * Returns the requests to send now, in order. The free slots are divided exactly among the
-   * leaders that have a backlog. Every other leader gets a waiting fetch for an equal part of the
-   * slots. Such a fetch reserves no slots, because it usually returns nothing.
+   * Returns the requests to send now, in order. The free handler slots are divided exactly among
+   * the leaders that have a backlog. Every other leader gets a long-polling fetch for an equal part
+   * of the slots. A long-polling fetch reserves no slots, because it usually returns nothing.
    */
   takeRequests(freeSlots: number, nowMs: number): SharePlan<M>[] {
     let unreserved = freeSlots
@@ -101,14 +103,17 @@ export class ShareFetcher<M> {
     return finished
   }
 
-  /** Gives up the records that are still being processed; closing the session releases them. */
+  /**
+   * Abandons the locks of records that are still being processed. The broker releases those records
+   * when the session closes.
+   */
   loseUndecided(loss: Loss): void {
     for (const session of this.#sessions) {
       for (const locks of session.allLocks()) locks.loseUndecided(loss)
     }
   }
 
-  /** Ends all sessions without telling the brokers. */
+  /** Ends all sessions without notifying the brokers. */
   abandon(): void {
     for (const session of this.#sessions) session.end('CLOSED')
     this.#sessions = []

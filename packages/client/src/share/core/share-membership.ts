@@ -13,7 +13,10 @@ export interface AssignedTopic {
 
 export interface ShareHeartbeat {
   readonly memberEpoch: number
-  /** Includes the subscription, which makes the coordinator repeat the assignment. */
+  /**
+   * Whether the heartbeat includes the subscription, which makes the coordinator resend the
+   * assignment.
+   */
   readonly isFull: boolean
   readonly timeoutMs: number
 }
@@ -66,7 +69,8 @@ export class ShareMembership {
       result.assignment?.filter(each => each.partitions.length > 0) ?? this.#assignment
     if (this.#assignment.length >= Math.max(1, topicCount))
       return { kind: 'wait', waitMs: this.#intervalMs }
-    // The coordinator assigns a partition only after its state has been initialized.
+    // Poll for the missing partitions: the coordinator assigns a partition only after its share
+    // state has been initialized.
     const waitMs = Math.min(this.#pollMs, this.#intervalMs)
     this.#pollMs = waitMs * 1.5
     return { kind: 'wait', waitMs }

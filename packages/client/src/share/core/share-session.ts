@@ -62,7 +62,10 @@ export function keyOf(topicId: string, partition: number): string {
 
 export class ShareSession<M> {
   readonly brokerId: number
-  /** The last fetch got all that it asked for, so the next will probably find records too. */
+  /**
+   * Whether the last fetch returned as many records as it requested, so that the next fetch will
+   * probably find records too.
+   */
   hasBacklog = false
   readonly #options: SessionOptions<M>
   readonly #partitions = new Map<string, SessionPartition<M>>()
@@ -79,7 +82,9 @@ export class ShareSession<M> {
     this.#backoff = new Backoff(options.retry, options.random)
   }
 
-  /** Nothing is assigned, held or open at this broker. */
+  /**
+   * Whether this broker has no assigned partitions, no locks of this member and no open session.
+   */
   get isUnused(): boolean {
     return this.#epoch === 0 && this.#acknowledge === undefined && this.#partitions.size === 0
   }
@@ -116,7 +121,7 @@ export class ShareSession<M> {
     }
   }
 
-  /** The number of free slots that the fetch in flight is expected to fill. */
+  /** The number of free handler slots that the in-flight fetch is expected to fill. */
   reservedSlots(nowMs: number): number {
     const fetch = this.#fetch
     if (fetch?.maxWaitMs !== 0) return 0
@@ -176,7 +181,9 @@ export class ShareSession<M> {
     return isNeeded ? this.#endWait(nowMs) : this.#planAcknowledge(-1, partitions)
   }
 
-  /** False if the session was lost after the request was sent: its response means nothing. */
+  /**
+   * False if the session was lost after the request was sent; the response must then be ignored.
+   */
   isCurrent(plan: SharePlan<M>): boolean {
     return plan === this.#fetch || plan === this.#acknowledge
   }
@@ -201,7 +208,7 @@ export class ShareSession<M> {
     }
     known.failures += 1
     known.retryAtMs = nowMs + backoffMs(this.#options.retry, known.failures, this.#options.random)
-    // Locks live in the leader's memory, so they end with its leadership.
+    // A leader keeps its locks only in memory, so they are lost when the leader changes.
     if (isInvalidMetadata(error)) known.locks.loseAll(error)
   }
 

@@ -69,8 +69,8 @@ export class TransactionMachine<P extends Problem> {
   #outcome: Outcome<P> | undefined
   #inFlight: CoordinatorRequest | undefined
   /**
-   * Under version 1: the partitions and groups already added to the transaction, and those that
-   * still have to be added.
+   * Under transaction version 1: the partitions and groups already added to the transaction, and
+   * those that still have to be added.
    */
   readonly #partitions = new Set<string>()
   readonly #newPartitions = new Map<string, Partition>()
@@ -79,19 +79,25 @@ export class TransactionMachine<P extends Problem> {
   /** A request of this transaction may have been sent, so the coordinator must end it. */
   #hasStarted = false
   /**
-   * A request may still arrive late. Under version 1 it would become part of the next transaction.
+   * Whether an unanswered request may still reach a broker. Under transaction version 1, such a
+   * request would become part of the next transaction.
    */
   #hasLostRequest = false
   /** An earlier attempt to commit may have succeeded. */
   #isInDoubt = false
-  /** The error that rejected the commit while an earlier attempt may have succeeded. */
+  /**
+   * The error with which a retried commit was rejected, if an earlier attempt may have succeeded.
+   */
   #rejection: P | undefined
 
   get phase(): Phase {
     return this.#phase
   }
 
-  /** A new object for each epoch. While `uninitialized`, it is the epoch to bump, if any. */
+  /**
+   * The producer id and epoch; a new object for each epoch. In the phase `uninitialized`, this is
+   * the epoch to bump, if any.
+   */
   get identity(): ProducerIdentity | undefined {
     return this.#identity
   }
@@ -168,7 +174,10 @@ export class TransactionMachine<P extends Problem> {
     this.#end({ kind: 'aborted', cause }, this.#hasStarted ? 'aborting' : 'ready')
   }
 
-  /** Stops waiting for a commit: aborts if it cannot have succeeded, else fails the producer. */
+  /**
+   * Stops waiting for a commit. If the commit cannot have succeeded, aborts the transaction;
+   * otherwise the producer fails.
+   */
   abandonCommit(cause: P): void {
     if (this.#mayBeCommitted) this.fail(cause)
     else if (this.#phase === 'committing') this.#end({ kind: 'aborted', cause }, 'aborting')
@@ -197,7 +206,7 @@ export class TransactionMachine<P extends Problem> {
     return request
   }
 
-  /** `next` is the id and epoch that EndTxn returns under version 2. */
+  /** `next` is the producer id and epoch that EndTxn returns under transaction version 2. */
   succeeded(next?: ProducerIdentity): void {
     const request = this.#completed()
     if (request?.kind === 'addPartitions') {
@@ -216,7 +225,7 @@ export class TransactionMachine<P extends Problem> {
     const request = this.#completed()
     if (request === undefined) return
     if (request.kind === 'commit' && !withoutEffect.has(problem.code)) this.#isInDoubt = true
-    // Under version 1 there is nothing to abort if no partition was added.
+    // Under transaction version 1 there is nothing to abort if no partition was added.
     const isEmpty = this.#version === 1 && problem.code === 'INVALID_TXN_STATE' && !this.#isInDoubt
     if (request.kind === 'abort' && isEmpty) this.#ended('abort', undefined)
     else if (!problem.retriable) this.#gaveUp(request, problem)

@@ -12,7 +12,10 @@ export interface StateRange {
   readonly deliveryCount: number
   /** Wall clock time in whole ms before which the records must not be delivered; 0 for none. */
   readonly notBeforeMs: number
-  /** The worker's error text, for the dead letter. Dropped beyond 64 KiB per share partition. */
+  /**
+   * The error text that the consumer sent, kept for the dead letter. Texts beyond a total of 64 KiB
+   * per share partition are dropped.
+   */
   readonly error?: string | undefined
 }
 

@@ -34,8 +34,8 @@ const nothing: StateOutcome = {
 }
 
 /**
- * The maximum size of one group's partition states, not counting their ranges, so that a single
- * batch can delete them all.
+ * The maximum total size of one group's share partition states, not counting their offset ranges.
+ * The limit ensures that a single record batch can delete all of them.
  */
 const maxGroupBytes = 16 * 1024 * 1024
 
@@ -50,8 +50,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   readonly table = new StateTable()
   readonly #partitionCountOf: (topicId: string) => number
   /**
-   * The last epoch at the time the shard was loaded. Compaction keeps only one epoch record, so any
-   * group may have used any epoch up to this value.
+   * The last state epoch that had been issued when the shard was loaded. Compaction keeps only one
+   * epoch record, so any group may have used any epoch up to this value.
    */
   #loadedEpoch = 0
 
@@ -69,7 +69,8 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     }
     const { records, results } = decision
     const { groupId, action } = request
-    // An initialization is recorded even if it adds nothing: it must fence a concurrent deletion.
+    // An initialization writes an epoch record even if it adds no partition, so that a concurrent
+    // deletion is fenced.
     const usesEpoch = action === 'initialize' || (action !== 'write' && records.length > 0)
     const epoch = this.table.epoch + (usesEpoch ? 1 : 0)
     if (usesEpoch) records.push({ kind: 'epoch', groupId, epoch })
@@ -86,7 +87,7 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   apply(): void {
-    // All state is in records.
+    // Nothing to do: all state is derived from the records.
   }
 
   loaded(at: Instant): StateOutcome {
@@ -121,14 +122,16 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
 
   #initialize({ groupId, partitions }: StateRequest, availableBytes: number): Decision {
     const added = partitions.filter(({ topicId }) => !this.table.hasTopic(groupId, topicId))
-    // This broker's metadata may lag. The next purge would delete the state of an unknown topic.
+    // This broker's metadata may lag. Do not store state for a topic that it does not know yet,
+    // because the next purge would delete that state.
     if (!added.every(id => this.#exists(id))) return 'COORDINATOR_LOAD_IN_PROGRESS'
     if (!this.#fits(groupId, added.length)) return 'GROUP_MAX_SIZE_REACHED'
     if (
       added.length * bytesOf(groupId, initialState) >
       Math.max(0, availableBytes - reservedBytes)
     ) {
-      // A new group gets a final error. The members of another one keep their topics, and retry.
+      // A new group gets a non-retriable error. An existing group gets a retriable error, so that
+      // its members keep their current topics and retry.
       const isNew = this.table.partitionCountOf(groupId) === 0
       return isNew ? 'GROUP_MAX_SIZE_REACHED' : 'COORDINATOR_NOT_AVAILABLE'
     }
@@ -139,7 +142,10 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
     return { records, results: this.#summaries(groupId) }
   }
 
-  /** Decides each partition separately: `next` returns its new state, or only a result. */
+  /**
+   * Decides each partition separately. `next` returns the partition's new state, or only a result
+   * if nothing is to be stored.
+   */
   #forEach(
     { groupId, action, partitions }: StateRequest,
     availableBytes: number,
@@ -215,9 +221,9 @@ export class ShareStates implements Machine<StateOperation, StateRecord, never> 
   }
 
   /**
-   * Deletes the state of topics that are missing from the metadata. Such a topic cannot be merely
-   * too new: every stored topic was created before this broker's election, or checked by this
-   * broker.
+   * Deletes the state of topics that are missing from the metadata. A missing topic really was
+   * deleted, even if the metadata lags: every stored topic was either created before this broker
+   * became the coordinator, or found in this broker's metadata when it was stored.
    */
   #purge(at: Instant): StateOutcome {
     const records: StateRecord[] = []

@@ -8,7 +8,7 @@ const partitionOverheadBytes = 384
 interface GroupState {
   readonly topics: Map<string, Map<number, StoredState>>
   partitionCount: number
-  /** The last state epoch that was issued for this group, if its record was replayed. */
+  /** The last state epoch that was issued for this group, if that epoch record was replayed. */
   lastEpoch: number
 }
 

@@ -27,7 +27,7 @@ export interface StoredState {
 
 export interface PartitionState extends PartitionId, StoredState {}
 
-/** A share partition that starts at offset 0 and was never loaded. */
+/** The initial state of a share partition: it starts at offset 0 and no leader has loaded it. */
 export const initialState: StoredState = {
   stateEpoch: 0,
   leaderEpoch: -1,

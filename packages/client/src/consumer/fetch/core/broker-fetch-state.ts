@@ -6,9 +6,14 @@ import { FetchSession } from './fetch-session.ts'
 
 export class BrokerFetchState {
   readonly session = new FetchSession()
-  /** The session fetch, which waits at the broker until there are new records. */
+  /**
+   * The in-flight fetch of the fetch session. It waits at the broker until there are new records.
+   */
   inFlight: FetchPlan | undefined
-  /** The express fetch: an extra, non-waiting fetch for partitions not in the session fetch. */
+  /**
+   * The in-flight express fetch: an extra request that does not wait for data, for partitions that
+   * the long-polling session fetch does not include.
+   */
   express: FetchPlan | undefined
   /** The id of the last request to this broker; 0 before the first. */
   lastPlanId = 0

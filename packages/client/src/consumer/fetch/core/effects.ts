@@ -23,7 +23,10 @@ export interface FetcherOptions {
   readonly retry: { readonly initialMs: number; readonly maxMs: number }
 }
 
-/** A partition in a Fetch request, with its version and fetch offset at the time of sending. */
+/**
+ * A partition in a Fetch request, with its `version` counter and fetch offset at the time the
+ * request was sent.
+ */
 export interface PlannedPartition {
   readonly partition: FetchPartition
   readonly version: number
@@ -61,7 +64,7 @@ export interface FetchedPartition {
 
 /** An offset request to one leader. Each entry gets its own result. */
 export interface OffsetRequest {
-  /** `validate` is OffsetForLeaderEpoch. The results go to `Positions`. */
+  /** `validate` is sent as an OffsetForLeaderEpoch request. The results go to `Positions`. */
   readonly kind: 'listOffsets' | 'validate'
   readonly brokerId: number
   readonly entries: readonly OffsetRequestEntry[]

@@ -29,7 +29,7 @@ const leadership: readonly (readonly [ErrorName, FetchAction])[] = [
   ['KAFKA_STORAGE_ERROR', 'refresh'],
   ['FENCED_LEADER_EPOCH', 'refresh'],
   ['UNKNOWN_TOPIC_OR_PARTITION', 'refresh'],
-  // Either a new leader has no offsets available yet, or an isolated leader has been replaced.
+  // Either a new leader cannot report offsets yet, or the broker is an isolated former leader.
   ['OFFSET_NOT_AVAILABLE', 'refresh'],
   // The broker's metadata is behind and will catch up.
   ['UNKNOWN_LEADER_EPOCH', 'retry'],

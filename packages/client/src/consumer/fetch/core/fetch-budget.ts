@@ -4,7 +4,9 @@
 import type { FetcherOptions } from './effects.ts'
 import type { FetchPartition } from './fetch-partition.ts'
 
-/** The minimum share of a partition, however many partitions there are. */
+/**
+ * The minimum part of the memory budget that a partition gets, however many partitions there are.
+ */
 const minShareBytes = 16_384
 
 type Limits = Pick<FetcherOptions, 'maxBufferedBytes' | 'maxBytesPerPartition'>
@@ -32,7 +34,7 @@ export class FetchBudget {
     return sum
   }
 
-  /** Recomputes the share after partitions are added, removed, paused or resumed. */
+  /** Recomputes the budget per partition after partitions are added, removed, paused or resumed. */
   recomputeShares(): void {
     let active = 0
     for (const { isPaused } of this.#partitions()) if (!isPaused) active += 1

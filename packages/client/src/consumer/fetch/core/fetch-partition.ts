@@ -31,7 +31,7 @@ export class FetchPartition {
   position = -1
   /** Leader epoch of the record before `position`, sent with commits; -1 if unknown. */
   positionEpoch = -1
-  /** The offset after the last batch that was taken. */
+  /** The offset after the last batch that was taken from the buffer for processing. */
   takenOffset = -1
   /** The next offset to fetch. */
   fetchOffset = -1
@@ -62,7 +62,10 @@ export class FetchPartition {
   isLookupInFlight = false
   /** The id of the in-flight fetch that includes this partition, if any. */
   inFlightFetchId: number | undefined
-  /** The id of the session fetch that was in flight when an express fetch found no new records. */
+  /**
+   * Set when an extra, non-waiting fetch found no new records: the id of the long-polling session
+   * fetch that was in flight at the time.
+   */
   caughtUpDuring: number | undefined
   /** The size of the next batch, if it did not fit in the last fetch. */
   nextBatchBytes = 0
@@ -91,8 +94,8 @@ export class FetchPartition {
   }
 
   /**
-   * Incremented by every seek and reset, but not by a rewind. An offset counts as progress only if
-   * it was read during the current seek epoch.
+   * Incremented by every seek and offset reset, but not by `rewind`. A processed message advances
+   * the position only if this counter has not changed since the message was read.
    */
   get seekEpoch(): number {
     return this.#seekEpoch
@@ -147,7 +150,10 @@ export class FetchPartition {
     this.position = -1
   }
 
-  /** Drops the batches not yet taken, which will be fetched again. Returns the bytes freed. */
+  /**
+   * Drops the buffered batches that are not being processed yet; they will be fetched again.
+   * Returns the bytes freed.
+   */
   evict(): number {
     const droppedBytes = this.bufferedBytes - this.#workBytes
     this.#batches = []
@@ -191,7 +197,7 @@ export class FetchPartition {
   /** Marks all offsets before `offset` as processed. */
   done(offset: number, leaderEpoch: number): void {
     if (!this.hasPosition || offset < this.position) return
-    // The offset belongs to records that were due for redelivery: skip them.
+    // The offset is among records that were going to be redelivered, so skip ahead to it.
     if (offset > this.takenOffset) this.#goTo(offset, leaderEpoch)
     this.position = offset
     this.positionEpoch = leaderEpoch
@@ -209,7 +215,8 @@ export class FetchPartition {
     this.fetchOffset = offset
     this.fetchEpoch = leaderEpoch
     if (leaderEpoch >= 0 || this.phase !== 'validating') return
-    // Without an epoch there is nothing to validate: the leader's "unknown" would reset the offset.
+    // Without a leader epoch, skip validation: the leader would report the epoch as unknown, and
+    // that would reset the offset.
     this.phase = 'fetching'
     this.isLookupInFlight = false
   }

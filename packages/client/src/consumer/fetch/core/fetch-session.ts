@@ -53,8 +53,9 @@ export class FetchSession {
   request(partitionRequests: readonly PartitionRequest[], usesTopicIds: boolean): SessionRequest {
     // A session cannot mix ids and names: the broker would return FETCH_SESSION_TOPIC_ID_ERROR.
     if (usesTopicIds !== this.#usesTopicIds) this.restart()
-    // A cached partition that needs a response was assigned again. Restart the session, because the
-    // broker has already reported the partition in this one and would omit it from the response.
+    // If a partition that the broker has cached needs a response, it was assigned again. Restart
+    // the session, because the broker has already reported the partition in this session and would
+    // omit it.
     if (partitionRequests.some(({ key, needsResponse }) => needsResponse && this.#cached.has(key)))
       this.restart()
     this.#usesTopicIds = usesTopicIds

@@ -79,7 +79,10 @@ export function fetchedRecords(
 /** A batch may stay buffered for a long time, and must not pin a much larger response in memory. */
 const maxRetained = 4
 
-/** Returns contiguous bytes that retain at most `maxRetained` times their size in memory. */
+/**
+ * Returns the bytes in one contiguous array, whose underlying buffer is at most `maxRetained` times
+ * as large as the bytes.
+ */
 function ownBytes(chunks: readonly Uint8Array[]): Uint8Array {
   const only = chunks[0]
   if (only === undefined || chunks.length > 1) return concatBytes(chunks)

@@ -66,7 +66,7 @@ export class Fetcher {
     return effects
   }
 
-  /** `earlier`: the state of the partition when it was last assigned. */
+  /** `earlier` is the partition's state from its previous assignment to this consumer, if any. */
   add(
     topic: string,
     partition: number,
@@ -274,7 +274,7 @@ export class Fetcher {
       topicId: this.#topics.get(topic)?.topicId ?? zeroUuid,
       partition: partition.partition,
       fetchOffset,
-      // Fetches from a follower carry no leader epoch.
+      // A fetch that is sent to a follower carries no leader epoch.
       leaderEpoch: partition.readReplicaId >= 0 ? -1 : leaderEpoch,
       maxBytes,
       needsResponse: partition.highWatermark < 0,
@@ -290,7 +290,8 @@ export class Fetcher {
       const { partition } = planned
       if (partition.inFlightFetchId !== plan.id) continue
       partition.inFlightFetchId = undefined
-      // No new records: the partition needs no other express fetch before the next session fetch.
+      // If an extra, non-waiting fetch found no records, send no other before the next session
+      // fetch.
       const isCaughtUp = plan.isExpress && partition.fetchOffset === planned.fetchOffset
       partition.caughtUpDuring = isCaughtUp ? sessionFetchId : undefined
     }
@@ -374,8 +375,9 @@ export class Fetcher {
   }
 
   /**
-   * Falls back to the leader, and returns whether the request had gone to a read replica. If so, no
-   * read replica is used for a while, since the leader would probably name the same one.
+   * Switches the partition back to fetching from the leader, and returns whether the request had
+   * gone to a read replica. If so, no read replica is used for a while, since the leader would
+   * probably name the same replica again.
    */
   #leaveReplica({ brokerId }: FetchPlan, partition: FetchPartition, nowMs: number): boolean {
     const isFromReplica = partition.readReplicaId === brokerId

@@ -187,15 +187,18 @@ export class Positions {
     this.#reset(partition, 'OFFSET_OUT_OF_RANGE', text)
   }
 
-  /** Handles log truncation: the last epoch read ends before the fetch offset. */
+  /**
+   * Handles log truncation: on the leader, the epoch of the last fetched record ends before the
+   * fetch offset.
+   */
   #truncated(
     partition: FetchPartition,
     end: { readonly endOffset: number; readonly leaderEpoch: number } | undefined,
   ): void {
     const { key, fetchOffset, position } = partition
     if (end !== undefined && end.endOffset >= position && partition.positionEpoch >= 0) {
-      // The buffered records may have been removed or replaced. The same may be true of processed
-      // records of an earlier epoch, so that epoch is validated next.
+      // The buffered records may have been removed or replaced. Processed records of an earlier
+      // leader epoch may have been too, so that epoch is validated next.
       partition.rewind()
       this.#validate(partition)
       return
@@ -250,7 +253,10 @@ export class Positions {
   }
 }
 
-/** Whether the known leader is older than the records read, so it cannot validate the position. */
+/**
+ * Whether the cached leader epoch is lower than the epoch of the records already read. Such a
+ * leader cannot validate the position.
+ */
 function hasStaleLeader({ fetchEpoch, leaderEpoch, failures }: FetchPartition): boolean {
   return fetchEpoch > leaderEpoch && failures < maxStaleLeaderRetries
 }

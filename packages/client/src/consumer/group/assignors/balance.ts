@@ -23,9 +23,9 @@ interface MemberLoad {
 }
 
 /**
- * In the result, if a member could take over a partition from another member, that other member has
- * at most one partition more. Owners keep their partitions unless balance or rack locality requires
- * a move.
+ * Guarantees that if member A could take over a partition from member B, then B has at most one
+ * partition more than A. Owners keep their partitions unless balance or rack locality requires a
+ * move.
  */
 export function balance(input: AssignorInput): GroupAssignment {
   const loads = sortedMembers(input.members).map((member, index): MemberLoad => {
@@ -48,7 +48,7 @@ export function balance(input: AssignorInput): GroupAssignment {
       else give(owner, topic, partition)
     }
   }
-  // Assign the partitions with the fewest candidates first; the others can fill the gaps.
+  // Assign the partitions with the fewest eligible members first; the rest then even out the load.
   const choices = ({ topic }: TopicPartition) => subscribers.get(topic)?.length ?? 0
   unassigned.sort((a, b) => choices(a) - choices(b))
   for (const { topic, partition } of unassigned) {

@@ -28,8 +28,9 @@ export interface MemberShare {
 }
 
 /**
- * Swaps partitions between members to improve rack locality. Counts per member are unchanged, and
- * each swap increases the number of rack-local partitions and lowers it for neither member.
+ * Swaps partitions between members to improve rack locality. Each member keeps its number of
+ * partitions. Each swap increases the total number of rack-local partitions, and neither of the two
+ * members ends up with fewer of them.
  */
 export function swapForRacks(shares: readonly MemberShare[], isSameRack: IsSameRack): void {
   const isFor = ({ member }: MemberShare, { topic, partition }: TopicPartition): boolean =>

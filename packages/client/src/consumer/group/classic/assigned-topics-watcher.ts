@@ -8,7 +8,10 @@ export class AssignedTopicsWatcher implements Disposable {
   readonly #metadata: ClientCore['metadata']
   readonly #watch: Watch
   readonly #onChanged: (topic: string) => void
-  /** Counts at assignment time, 0 for a nonexistent topic. Undefined while not watching. */
+  /**
+   * The partition count of each topic when it was assigned; 0 for a nonexistent topic. Undefined
+   * while not watching.
+   */
   #partitionCounts: ReadonlyMap<string, number> | undefined
 
   /** `onChanged` is called with a topic that must be reassigned. */

@@ -155,7 +155,10 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
     }
   }
 
-  /** Monitors an existing assignment, made by this member or its previous static instance. */
+  /**
+   * Watches the topics of an assignment that this member computed earlier, or that its predecessor
+   * with the same group instance id computed.
+   */
   async #watchTopics({ members }: Effect<'watchTopics'>, signal: AbortSignal): Promise<void> {
     const counts = await countTopics(this.core, members, signal)
     this.#topicsWatcher.watch(counts)

@@ -47,7 +47,7 @@ export class ClassicRequests {
     this.#coordinator = new CoordinatorClient(core, groupId)
   }
 
-  /** The last underlying error that no `GroupError` describes. */
+  /** The last client-side error that has no matching `GroupError`, kept to report as the cause. */
   get cause(): unknown {
     return this.#coordinator.cause
   }

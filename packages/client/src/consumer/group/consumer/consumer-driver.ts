@@ -13,7 +13,10 @@ import { type Failure, GroupDriver, type GroupListener } from '../group-driver.t
 import { ConsumerMembership, instanceIdWaitMs } from './core/consumer-membership.ts'
 import type { ConsumerEffect, Heartbeat, HeartbeatResult } from './core/effects.ts'
 
-/** However short the heartbeat interval, the coordinator gets this long to replicate a change. */
+/**
+ * The minimum request timeout. Even with a short heartbeat interval, the coordinator needs time to
+ * replicate a change.
+ */
 const minRequestTimeoutMs = 2_000
 
 export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
@@ -23,7 +26,10 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   readonly #history: PartitionHistory
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
-  /** The topics that may be sent to the coordinator; see `#compareWithOffsets`. */
+  /**
+   * The topics that have been checked for added partitions, and so may be included in the
+   * subscription; see `#compareWithOffsets`.
+   */
   #compared: ReadonlySet<string> = new Set()
   #isComparing = false
   #hasJoined = false
@@ -72,9 +78,9 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   /**
-   * A heartbeat response does not show whether more partitions will follow: the coordinator may not
-   * have computed the assignment yet, or other members may still be revoking. ConsumerGroupDescribe
-   * does show it.
+   * Uses ConsumerGroupDescribe to find out whether this member will get more partitions. A
+   * heartbeat response does not show that: the coordinator may not have computed the assignment
+   * yet, or other members may still be revoking.
    */
   override async hasTargetAssignment(attempt: number, signal: AbortSignal): Promise<boolean> {
     const { brokers, env, options } = this.core

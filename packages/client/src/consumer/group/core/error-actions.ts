@@ -65,7 +65,7 @@ const sync: Table = new Map([
 
 const heartbeat: Table = new Map([...common, ['REBALANCE_IN_PROGRESS', 'rejoin']])
 
-/** ConsumerGroupHeartbeat with epoch 0. The member keeps its id, whatever happens (KIP-1082). */
+/** Errors of a joining ConsumerGroupHeartbeat (epoch 0). The member keeps its id (KIP-1082). */
 const consumerJoin: Table = new Map([
   ...common,
   ['UNKNOWN_MEMBER_ID', 'resetGeneration'],
@@ -100,7 +100,7 @@ const fetchOffsets: Table = new Map([
   ['TOPIC_AUTHORIZATION_FAILED', 'fail'],
 ])
 
-/** A final LeaveGroup error does not matter: the member has left either way. */
+/** A non-retriable LeaveGroup error is ignored: the member has left either way. */
 const leave: Table = new Map([
   ['LOST', 'findCoordinator'],
   ['NONE', 'succeed'],

@@ -10,8 +10,9 @@ interface HeartbeatTimings {
 const stallIntervals = 3
 
 /**
- * Measures the session from when an acknowledged request was *sent*. The coordinator's timer cannot
- * have started earlier, so the session never expires later here than on the coordinator.
+ * Measures the session timeout from when an acknowledged request was *sent*. The coordinator's
+ * timer cannot have started earlier, so the session never expires later here than on the
+ * coordinator.
  */
 export class HeartbeatState {
   readonly #options: HeartbeatTimings

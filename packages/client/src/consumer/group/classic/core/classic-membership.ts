@@ -67,9 +67,9 @@ export class ClassicMembership {
   }
 
   /**
-   * The identity to commit with. Undefined without a generation, and while the generation is about
-   * to change (the caller must wait). The member always owns its partitions in the generation that
-   * is returned.
+   * The member id and generation to commit with. Undefined if the member has no generation, and
+   * while the generation is about to change (the caller must wait). The member always owns its
+   * partitions in the generation that is returned.
    */
   get commitIdentity(): MemberIdentity | undefined {
     if (!isSettled(this.#state) || this.#generationId === noGeneration) return undefined
@@ -138,7 +138,7 @@ export class ClassicMembership {
   }
 
   /**
-   * `sentAtMs` is when the request was sent, the earliest start of the coordinator's session timer.
+   * `sentAtMs` is when the request was sent. The coordinator's session timer started no earlier.
    */
   joined(token: number, result: JoinResult, sentAtMs: number, nowMs: number): void {
     if (token !== this.#token || this.#state !== 'joining') return
@@ -223,7 +223,8 @@ export class ClassicMembership {
     if (this.#state !== 'joining') {
       this.#onSessionError(action, error, 'heartbeat', nowMs)
     } else if (action !== 'rejoin') {
-      // Defer to the JoinGroup response, which may be on its way with the next generation.
+      // Leave the error to the JoinGroup response, which may be on its way with the next
+      // generation.
       this.#heartbeats.scheduleHeartbeat(nowMs + this.#options.heartbeatIntervalMs)
     }
   }
@@ -282,7 +283,7 @@ export class ClassicMembership {
 
   /**
    * The coordinator needs no heartbeats during a JoinGroup, but a member that keeps consuming its
-   * partitions sends them to confirm that its session is alive.
+   * partitions still sends heartbeats, to confirm that its session is alive.
    */
   get #sendsHeartbeats(): boolean {
     if (this.#generationId === noGeneration || !isInGroup(this.#state)) return false

@@ -42,11 +42,11 @@ export interface MemberAssignment {
 }
 
 /**
- * The driver must start effects in order. It passes an effect's `token` back with the result, so
- * that stale results can be ignored.
+ * The driver must start effects in order. The driver passes an effect's `token` back with the
+ * result, so that stale results can be ignored.
  */
 export type ClassicEffect =
-  /** JoinGroup → `joined`. */
+  /** Send JoinGroup, and pass the result to `joined`. */
   | {
       readonly kind: 'join'
       readonly token: number
@@ -56,7 +56,7 @@ export type ClassicEffect =
       readonly generationId: number
       readonly reason: string
     }
-  /** This member is the leader: run the assignor → `assigned`. */
+  /** This member is the leader: run the assignor, and pass the result to `assigned`. */
   | {
       readonly kind: 'assign'
       readonly token: number
@@ -65,7 +65,7 @@ export type ClassicEffect =
     }
   /** This member is the leader and the assignment is unchanged: watch the topics for changes. */
   | { readonly kind: 'watchTopics'; readonly members: readonly JoinedMember[] }
-  /** SyncGroup → `synced`. */
+  /** Send SyncGroup, and pass the result to `synced`. */
   | {
       readonly kind: 'sync'
       readonly token: number
@@ -73,8 +73,8 @@ export type ClassicEffect =
       readonly protocolName: string
       readonly assignments: readonly MemberAssignment[]
     }
-  /** Heartbeat → `onHeartbeatResponse`. */
+  /** Send Heartbeat, and pass the result to `onHeartbeatResponse`. */
   | { readonly kind: 'heartbeat'; readonly token: number; readonly identity: MemberIdentity }
-  /** LeaveGroup → `onLeaveResponse`. */
+  /** Send LeaveGroup, and pass the result to `onLeaveResponse`. */
   | { readonly kind: 'leave'; readonly token: number; readonly memberId: string }
   | GroupEffect

@@ -31,7 +31,8 @@ export class MemberPartitions {
   }
 
   /**
-   * The generation that assigned `owned`; older than the member's if a SyncGroup failed (KIP-792).
+   * The generation in which `owned` was assigned. It is older than the member's current generation
+   * if a SyncGroup failed (KIP-792).
    */
   get generationId(): number {
     return this.#generationId
@@ -61,9 +62,9 @@ export class MemberPartitions {
   }
 
   /**
-   * Records the leader's assignment. Unsubscribed topics are ignored without a rejoin, since a
-   * leader may assign them repeatedly. If the subscription changed since the join, the member
-   * rejoins anyway.
+   * Records the leader's assignment. Topics that this member does not subscribe to are ignored
+   * without a rejoin, since the leader might assign them again each time. If the subscription
+   * changed since the join, the member rejoins anyway.
    */
   assign(partitions: Partitions): void {
     this.#unsubscribed = [...partitions.keys()].filter(topic => !this.#topics.has(topic))

@@ -37,8 +37,8 @@ const defaults = { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5_000 }
 const minHeartbeatIntervalMs = 10
 
 /**
- * How long a static member waits for its instance id, in ms. A crashed predecessor holds the id
- * until its session expires, by default after at most 60 s.
+ * How long a static member waits for its instance id to become free, in ms. A crashed predecessor
+ * holds the id until its session expires, by default after at most 60 s.
  */
 export const instanceIdWaitMs = 65_000
 
@@ -151,8 +151,8 @@ export class ConsumerMembership {
       return
     }
     const intervalMs = Math.max(minHeartbeatIntervalMs, result.heartbeatIntervalMs)
-    // Keep the longest interval: a coordinator may shorten it while the member waits for
-    // partitions.
+    // Remember the longest heartbeat interval: the coordinator may send a shorter one while the
+    // member waits for partitions.
     this.#setTimings(Math.max(intervalMs, this.#isMember ? this.#timings.heartbeatIntervalMs : 0))
     this.#backoff.succeeded()
     this.#hasJoined = true
@@ -184,7 +184,10 @@ export class ConsumerMembership {
     this.#reconcile(nowMs)
   }
 
-  /** A heartbeat shows whether the member was fenced or has only missed a new epoch. */
+  /**
+   * Handles a failed commit. If the error concerns the membership, sends a heartbeat to find out
+   * whether the member was fenced or has only missed a new epoch.
+   */
   onCommitFailed({ generationId }: MemberIdentity, error: GroupError, nowMs: number): void {
     const action = actionFor('commit', error)
     const isAboutMember =
@@ -248,7 +251,7 @@ export class ConsumerMembership {
     return this.#state === 'joining' || this.#isMember
   }
 
-  /** Sends the next heartbeat early, unless one is in flight or being retried. */
+  /** Sends the next heartbeat early, unless a heartbeat is in flight or being retried. */
   #heartbeatNow(nowMs: number): void {
     if (this.#isInSync && this.#isMember) this.#sendHeartbeat(nowMs)
   }
@@ -267,7 +270,9 @@ export class ConsumerMembership {
     this.#effects.push({ kind: 'heartbeat', token: this.#heartbeats.heartbeatSent(nowMs), request })
   }
 
-  /** Takes the next step from the owned partitions towards the assignment. */
+  /**
+   * Revokes or adds partitions, as the next step towards owning exactly the assigned partitions.
+   */
   #reconcile(nowMs: number): void {
     if (!this.#isMember) return
     this.#state = 'reconciling'
@@ -324,7 +329,7 @@ export class ConsumerMembership {
       this.#sendHeartbeat(nowMs)
     } else {
       if (action === 'findCoordinator') this.#effects.push({ kind: 'forgetCoordinator' })
-      // A member that backed off for longer could let its session expire.
+      // Limit the backoff, because a longer one could let the member's session expire.
       const waitMs = Math.min(this.#backoff.failed(), this.#timings.heartbeatIntervalMs)
       this.#heartbeats.scheduleHeartbeat(nowMs + waitMs)
     }

@@ -56,9 +56,9 @@ export interface DescribedGroup {
 }
 
 export type ConsumerEffect =
-  /** ConsumerGroupHeartbeat → `onHeartbeatResponse`. */
+  /** Send ConsumerGroupHeartbeat, and pass the result to `onHeartbeatResponse`. */
   | { readonly kind: 'heartbeat'; readonly token: number; readonly request: Heartbeat }
-  /** ConsumerGroupHeartbeat → `onLeaveResponse`. */
+  /** Send ConsumerGroupHeartbeat, and pass the result to `onLeaveResponse`. */
   | { readonly kind: 'leave'; readonly request: Heartbeat }
   /** The assignment contains a topic id that matches none of the subscribed topics' known ids. */
   | { readonly kind: 'refreshMetadata' }

@@ -1,5 +1,5 @@
-// Compares the partitions that a member owns, which have topic names, with its assignment, which
-// has topic ids (KIP-848).
+// Compares the partitions that a member owns with the partitions that it is assigned (KIP-848).
+// Owned partitions are identified by topic name, and assigned partitions by topic id.
 
 import type { Uuid } from '@klamm/base'
 import {
