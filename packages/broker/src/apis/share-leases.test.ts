@@ -7,6 +7,8 @@ import { ack, ShareBroker, topicIds } from './testing/share-broker.ts'
 
 const jobs = (count: number) => batchOf({ values: Array.from({ length: count }, () => 'job') })
 
+const priorities = { 'klamm.priority.topics': 'jobs.high,jobs' }
+
 async function started(replicas = [1, 2], configs = {}) {
   const broker = await ShareBroker.open(configs)
   broker.newLeaderEpoch(replicas)
@@ -61,10 +63,49 @@ test('a partition with one replica needs no lease', async () => {
 })
 
 test('a higher priority goes first, although only the lower one has a lease', async () => {
-  const { broker, member } = await started([1, 2], { 'klamm.priority.topics': 'jobs.high,jobs' })
+  const { broker, member } = await started([1, 2], priorities)
   await member.take(1)
   await broker.append([jobs(1)], 'jobs.high')
   expect((await member.take(1)).topicId).toBe(topicIds['jobs.high'])
+})
+
+test('a higher priority goes first, although its lease expires while the other is renewed', async () => {
+  const { broker, persister, member } = await started([1, 2], priorities)
+  await member.take(5)
+  await broker.pass(100)
+  await broker.append([jobs(2)], 'jobs.high')
+  await member.take(1)
+  await broker.pass(248)
+  await broker.append([jobs(1)])
+  const gate = Promise.withResolvers<ErrorName>()
+  persister.gate = gate.promise
+  const taken = member.take(1, { maxWaitMs: 500 })
+  await broker.pass(5)
+  gate.resolve('NONE')
+  expect((await taken).topicId).toBe(topicIds['jobs.high'])
+})
+
+test('an acknowledgement does not cancel a fetch that waits for a renewal', async () => {
+  const { broker, persister, member } = await started()
+  await member.take(1)
+  await broker.pass(1_000)
+  const gate = Promise.withResolvers<ErrorName>()
+  persister.gate = gate.promise
+  const acquired = member.acquired(1)
+  await broker.pass(0)
+  const acknowledged = member.acknowledge(ack('accept', 0))
+  await broker.pass(0)
+  gate.resolve('NONE')
+  expect([await acquired, await acknowledged]).toEqual([['1-1 x1'], 'NONE'])
+})
+
+test('records that wait for the rate limit do not renew the lease', async () => {
+  const rate = { 'klamm.rate.max': 2, 'klamm.rate.window.ms': 60_000 }
+  const { broker, persister, member } = await started([1, 2], rate)
+  await member.take(5)
+  await broker.pass(1_000)
+  const { writeCount } = persister
+  expect([await member.acquired(1), persister.writeCount]).toEqual([[], writeCount])
 })
 
 test('a fetch waits at most a second for a renewal, and slow writes get a longer lease', async () => {

@@ -80,10 +80,10 @@ export class ShareFetch {
   readonly #result = Promise.withResolvers<readonly FetchedPartition[]>()
   /** The share partitions on which this fetch is waiting for records. */
   readonly #parkedAt = new Set<SharePartition>()
-  readonly #deadlineMs: number
+  #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
-  /** Set while this fetch waits for the renewal of delivery leases. */
+  /** Until when the fetch waits for the renewal of delivery leases. The first attempt sets it. */
   #renewalDeadlineMs: number | undefined
   #isDone = false
 
@@ -108,6 +108,13 @@ export class ShareFetch {
   /** Ends the wait with an empty result. */
   readonly cancel = (): void => this.#finish([])
 
+  /** Like `cancel`, but a fetch that waits only for a lease renewal still gets its records. */
+  stopWaitingForRecords(): void {
+    const nowMs = this.#options.partitions.context.clock.monotonicMs()
+    if (nowMs < (this.#renewalDeadlineMs ?? nowMs)) this.#deadlineMs = nowMs
+    else this.cancel()
+  }
+
   readonly #attempt = (): void => {
     if (this.#isDone) return
     const { member, memory, partitions } = this.#options
@@ -118,7 +125,11 @@ export class ShareFetch {
     }
     const fetched: FetchedPartition[] = []
     const ready = this.#readyPartitions(fetched)
-    if (fetched.length === 0 && this.#waitsForLeases(ready, nowMs)) return
+    this.#renewalDeadlineMs ??= this.#renewLeases(ready, nowMs)
+    if (fetched.length === 0 && nowMs < this.#renewalDeadlineMs) {
+      this.#retryAt(this.#renewalDeadlineMs, nowMs)
+      return
+    }
     const { availableBytes } = memory
     const retryMs =
       availableBytes === undefined
@@ -136,27 +147,19 @@ export class ShareFetch {
   }
 
   /**
-   * Waits until the leader holds a `DeliveryLease` for every partition that has records. Otherwise
-   * a partition whose lease happens to be valid would be read first, regardless of topic priorities
-   * and of the round-robin order.
+   * Renews the expired `DeliveryLease` of every partition that has records, and returns the time
+   * until which to wait for that. Otherwise a partition whose lease happens to be valid would be
+   * read first, regardless of the round-robin order.
    */
-  #waitsForLeases(ready: readonly ReadyPartition[], nowMs: number): boolean {
-    if (this.#renewalDeadlineMs === undefined) {
-      const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
-      if (renewals.length === 0) return false
-      this.#renewalDeadlineMs = nowMs + maxLeaseRenewalWaitMs
-      const resume = guarded(this.#options.partitions.context, () => {
-        // Do not wait for leases a second time: with many partitions, one lease after another could
-        // expire, and the fetch would keep waiting.
-        this.#renewalDeadlineMs = nowMs
-        this.#attempt()
-        this.#renewalDeadlineMs = undefined
-      })
-      void Promise.all(renewals).then(resume)
-    }
-    if (nowMs >= this.#renewalDeadlineMs) return false
-    this.#retryAt(this.#renewalDeadlineMs, nowMs)
-    return true
+  #renewLeases(ready: readonly ReadyPartition[], nowMs: number): number {
+    const renewals = ready.flatMap(({ share }) => share.renewLeaseIfNeeded(nowMs) ?? [])
+    if (renewals.length === 0) return nowMs
+    const resume = guarded(this.#options.partitions.context, () => {
+      this.#renewalDeadlineMs = nowMs
+      this.#attempt()
+    })
+    void Promise.all(renewals).then(resume)
+    return nowMs + maxLeaseRenewalWaitMs
   }
 
   /**
@@ -222,6 +225,8 @@ export class ShareFetch {
         retryMs = Math.min(retryMs, limit.limiter.nextMs(limit.rate.windowMs))
         continue
       }
+      // A lower priority must wait until this partition's records can be delivered.
+      if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined) break
       const result = share.acquire(member.session.memberId, {
         maxRecords: Math.min(limits.maxRecords - records, allowed),
         isExact: limits.isExact || limit !== undefined,

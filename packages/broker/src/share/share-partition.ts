@@ -121,6 +121,8 @@ export class SharePartition {
   renewLeaseIfNeeded(nowMs: number): Promise<void> | undefined {
     const { store } = this
     if (store.state === undefined || store.isFailing || store.mayDeliver(nowMs)) return undefined
+    const limit = this.group.rateLimit(this.partition.topicName)
+    if (limit?.limiter.allowed(limit.rate, nowMs) === 0) return undefined
     return store.state.canAcquire(this.#inputs()) ? store.renewLease() : undefined
   }
 

@@ -85,14 +85,16 @@ export class ShareService {
 
   /**
    * Updates the session and applies the acknowledgements before the first await. A request with
-   * acknowledgements never waits for records, so that their result is not delayed.
+   * acknowledgements never waits for records, so that their result is not delayed. It does wait
+   * for the renewal of a delivery lease, which takes one write.
    */
   async handle(request: ShareRequest): Promise<ShareResult | ShareError> {
     const { groupId, epoch, partitions, fetch, signal } = request
     const member = this.#begin(request)
     if ('error' in member) return member
     // Responses are sent in order, so a parked fetch would delay the response to this request.
-    if (fetch !== undefined || member.parked?.signal === signal) member.parked?.cancel()
+    if (fetch !== undefined) member.parked?.cancel()
+    else if (member.parked?.signal === signal) member.parked.stopWaitingForRecords()
     const results = partitions.map(partition => this.#acknowledge(partition, request))
     if (epoch === -1) this.#end(member)
     const acknowledged: PartitionError[] = []
