@@ -63,7 +63,7 @@ async function measure(): Promise<void> {
     warmUps: [],
   }
   // An interrupt must not leave brokers running.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
   const save = (): void => saveRun(values.out, run)
   const chosen = rows.filter(({ name }) => names.includes(name))
   await runRounds({ systems: [other, klamm], rows: chosen, run, save, ...settings })

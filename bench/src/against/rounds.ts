@@ -70,12 +70,18 @@ async function runRows(
   await untilQuiet(timing)
   await using cluster = await RunningCluster.start(system, shape, minPort)
   const session = new Session(cluster, timing, await firstRecord(cluster))
+  let isMeasuring = false
   for (const { name, measure } of rows) {
+    if (isMeasuring) throw new Error(`the load of an earlier row still runs, so ${name} is skipped`)
     await attempt(`${name} on ${system.name}`, async () => {
       const key = { system: system.name, row: name, round }
       const wasCold = session.warmUp === undefined
       const limitMs = timing.maxWarmUpSteps * timing.stepMs + hangMs
-      const measurement = await Promise.race([measure(session), failAfter(limitMs)])
+      isMeasuring = true
+      const measured = measure(session).finally(() => {
+        isMeasuring = false
+      })
+      const measurement = await Promise.race([measured, failAfter(limitMs)])
       run.results.push({ ...key, measurement })
       report(`${system.name} ${name}`, measurement)
       if (wasCold && session.warmUp !== undefined) {

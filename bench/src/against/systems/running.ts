@@ -49,9 +49,13 @@ export class RunningCluster implements AsyncDisposable {
 
   /** Resolves when the processes are spawned, before they serve requests. */
   static async start(system: System, shape: Shape, minPort = 21_000): Promise<RunningCluster> {
-    const directory = await mkdtemp(join(tmpdir(), `klamm-bench-${system.name}-`))
     const ports = await freePorts(minPort, shape.brokers * portsPerBroker)
+    const directory = await mkdtemp(join(tmpdir(), `klamm-bench-${system.name}-`))
+    // Stays registered if `plan` fails.
+    const remove = (): void => rmSync(directory, { recursive: true, force: true })
+    process.once('exit', remove)
     const plan = await system.plan(shape, directory, ports)
+    process.off('exit', remove)
     return new RunningCluster(plan, shape, system.tool, directory)
   }
 
