@@ -86,7 +86,10 @@ async function fetchGroup(
   }
 }
 
-/** Clients do not expect a timeout here; NOT_COORDINATOR makes them rediscover and retry. */
+/**
+ * The coordinator reports a timeout as COORDINATOR_NOT_AVAILABLE, which clients do not expect from
+ * OffsetFetch. NOT_COORDINATOR makes them find the coordinator again and retry.
+ */
 function groupError(error: ErrorName): ErrorName {
   return error === 'COORDINATOR_NOT_AVAILABLE' ? 'NOT_COORDINATOR' : error
 }

@@ -1,6 +1,5 @@
 // The metadata of the cluster: records, images, and the decisions of the active controller. No I/O.
 
-export { type AclPolicy, isAllowed, isAnyAllowed, type Requester } from './acls/authorizer.ts'
 export { isHostMatching } from './acls/hosts.ts'
 export { superUsersIn } from './acls/super-users.ts'
 export { isAclMatching } from './controller/acls.ts'
@@ -46,6 +45,7 @@ export {
   aclPatternTypes,
   aclPermissions,
   aclResourceTypes,
+  anyName,
   clusterResource,
 } from './records/acl.ts'
 export {

@@ -3,10 +3,11 @@
 
 import { type BrokerLayers, brokerValue } from '../../config/effective.ts'
 import { isTrue } from '../../config/topic-config.ts'
-import { type AclPolicy, type MetadataImage, superUsersIn } from '../../metadata/index.ts'
+import { type MetadataImage, superUsersIn } from '../../metadata/index.ts'
 import type { Sender } from '../principal.ts'
 import { owner } from '../principal.ts'
 import { hostOf } from '../remote-host.ts'
+import type { AclPolicy } from './authorizer.ts'
 import { Access, type AccessRules, type AccessSource } from './access.ts'
 
 export interface AccessControlOptions {

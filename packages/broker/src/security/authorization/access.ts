@@ -1,15 +1,8 @@
 // One client's permissions under the current metadata, including ACL changes made after the
 // client's request arrived. Decisions are cached per version of the ACLs.
 
-import {
-  type AclOperation,
-  type AclPolicy,
-  type AclResourceType,
-  type AclsImage,
-  isAllowed,
-  isAnyAllowed,
-  type Requester,
-} from '../../metadata/index.ts'
+import type { AclOperation, AclResourceType, AclsImage } from '../../metadata/index.ts'
+import { type AclPolicy, isAllowed, isAnyAllowed, type Requester } from './authorizer.ts'
 
 /** The inputs to authorization. Any change produces a new object. */
 export interface AccessRules {
@@ -37,8 +30,8 @@ export class Access {
   readonly #decisions = new Map<string, boolean>()
   #decidedBy: AccessRules | undefined
 
-  constructor(asker: Requester, source: AccessSource) {
-    this.requester = asker
+  constructor(requester: Requester, source: AccessSource) {
+    this.requester = requester
     this.#source = source
   }
 

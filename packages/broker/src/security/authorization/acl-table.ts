@@ -259,5 +259,5 @@ export const accessTable = {
   ShareState: brokers,
 } as const satisfies { readonly [N in ApiName]?: AccessRow }
 
-/** APIs that can have a handler. */
+/** The APIs in `accessTable`. Only these may have a handler, so that none skips authorization. */
 export type GuardedApi = keyof typeof accessTable

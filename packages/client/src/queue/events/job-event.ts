@@ -24,7 +24,7 @@ export interface NewEvent {
    * of the cancellation.
    */
   readonly addedAt: number | undefined
-  /** The result, the progress or, for `redriven`, the offset of the dead letter. */
+  /** The job's result for `completed`, its progress for `progress`, an offset for `redriven`. */
   readonly value?: Uint8Array | undefined
   /** For a dead-lettered job, why it failed. For a completed job, why its result is missing. */
   readonly error?: string | undefined

@@ -74,8 +74,8 @@ export type ProducerCall =
   | { readonly kind: 'end'; readonly request: EndRequest }
 
 /**
- * A producer's request as a shard operation. The reply `needsProducerId` means that nothing was
- * changed, and that the caller must run the operation again with `unusedProducerId` set.
+ * A producer's request to the transaction coordinator. The reply `needsProducerId` means that
+ * nothing was changed, and that the caller must repeat the request with `unusedProducerId` set.
  */
 export type ProducerOperation = ProducerCall & {
   readonly replyTo: ReplyTo<ProducerReply | 'needsProducerId'>

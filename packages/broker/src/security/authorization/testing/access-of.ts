@@ -1,7 +1,8 @@
 // What somebody may do by a list of ACLs, for tests of whatever asks.
 
-import { type Acl, type AclPolicy, imageFromSnapshot } from '../../../metadata/index.ts'
+import { type Acl, imageFromSnapshot } from '../../../metadata/index.ts'
 import { Access } from '../access.ts'
+import type { AclPolicy } from '../authorizer.ts'
 
 /** An ACL of Alice, which lets her do everything unless said otherwise. */
 export function aliceMay(acl: Partial<Acl> & Pick<Acl, 'resourceType' | 'resourceName'>): Acl {

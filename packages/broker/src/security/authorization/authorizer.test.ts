@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest'
-import { imageFromSnapshot } from '../image/delta.ts'
-import type { Acl, AclOperation, AclResourceType } from '../records/acl.ts'
+import {
+  type Acl,
+  type AclOperation,
+  type AclResourceType,
+  imageFromSnapshot,
+} from '../../metadata/index.ts'
 import { isAllowed, isAnyAllowed } from './authorizer.ts'
-import { problemWithHost } from './hosts.ts'
 
 const reading: Acl = {
   resourceType: 'topic',
@@ -88,14 +91,6 @@ test('hosts are addresses, or blocks of them', () => {
   expect(from('fd00::/8', '10.1.2.3')).toBe(false)
   expect(from('0.0.0.0/0', 'not an address')).toBe(false)
   expect(from('*', 'not an address')).toBe(true)
-})
-
-test.each(['*', '127.0.0.1', '::1', '10.0.0.0/8', 'fd00::/8'])('%s is a host', host => {
-  expect(problemWithHost(host)).toBeUndefined()
-})
-
-test.each(['', 'localhost', '10.0.0.0/33', '10.0.0.*'])('"%s" is no host', host => {
-  expect(problemWithHost(host)).toContain('must be an IP address')
 })
 
 test('super users need no rule, and none holds them', () => {

@@ -1,9 +1,14 @@
 // Authorizes operations by the rules of Kafka's StandardAuthorizer: DENY takes precedence over
 // ALLOW, and an operation that no ACL allows is denied.
 
-import type { AclsImage } from '../image/acls.ts'
-import { type Acl, type AclOperation, type AclResourceType, anyName } from '../records/acl.ts'
-import { isHostMatching } from './hosts.ts'
+import {
+  type Acl,
+  type AclOperation,
+  type AclResourceType,
+  type AclsImage,
+  anyName,
+  isHostMatching,
+} from '../../metadata/index.ts'
 
 /** The principal and host of a request. */
 export interface Requester {
@@ -36,18 +41,18 @@ const wildcardPrincipal = `User:${anyName}`
 export function isAllowed(
   acls: AclsImage,
   policy: AclPolicy,
-  asker: Requester,
+  requester: Requester,
   operation: AclOperation,
   resourceType: AclResourceType,
   name: string,
 ): boolean {
-  if (policy.superUsers.has(asker.principal)) return true
-  if (asker.alias !== undefined && policy.superUsers.has(asker.alias)) return true
+  if (policy.superUsers.has(requester.principal)) return true
+  if (requester.alias !== undefined && policy.superUsers.has(requester.alias)) return true
   let isAnyFound = false
   let isAnyAllowing = false
   for (const acl of acls.matching(resourceType, name)) {
     isAnyFound = true
-    if (!isFor(acl, asker)) continue
+    if (!isFor(acl, requester)) continue
     const isSame = acl.operation === 'all' || acl.operation === operation
     if (acl.permission === 'deny') {
       if (isSame) return false
@@ -62,12 +67,12 @@ export function isAllowed(
 export function isAnyAllowed(
   acls: AclsImage,
   policy: AclPolicy,
-  asker: Requester,
+  requester: Requester,
   operation: AclOperation,
   resourceType: AclResourceType,
 ): boolean {
   const isOpen = (name: string): boolean =>
-    isAllowed(acls, policy, asker, operation, resourceType, name)
+    isAllowed(acls, policy, requester, operation, resourceType, name)
   // Appending this suffix to a prefix gives a name that matches the prefix but has no ACL of its
   // own.
   const unnamed = '\0'
@@ -79,7 +84,7 @@ export function isAnyAllowed(
   })
 }
 
-function isFor({ principal, host }: Acl, asker: Requester): boolean {
-  const isNamed = principal === asker.principal || principal === asker.alias
-  return (isNamed || principal === wildcardPrincipal) && isHostMatching(host, asker.host)
+function isFor({ principal, host }: Acl, requester: Requester): boolean {
+  const isNamed = principal === requester.principal || principal === requester.alias
+  return (isNamed || principal === wildcardPrincipal) && isHostMatching(host, requester.host)
 }
