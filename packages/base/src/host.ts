@@ -13,12 +13,12 @@ const number = /^(?:\d+|0x[\da-f]*)$/i
  */
 export function hostProblem(host: string, port?: number): string | undefined {
   const example = `127.0.0.1:${port ?? 'PORT'}`
-  if (host === '') return `the host is missing; for this machine write ${example}`
+  if (host === '') return `the host is missing; to use this machine, write ${example}`
   // The resolver stops reading at a NUL, and on some systems at a space.
   if (/[\s\p{Cc}]/u.test(host)) return 'a host must not contain spaces or control characters'
   if (dottedQuad.test(host) || !isNumeric(host)) return undefined
   if (/^[1-9]\d*$/.test(host) && Number(host) <= 65_535) {
-    return `${host} is a number, not a host; for that port on this machine write 127.0.0.1:${host}`
+    return `${host} is a number, not a host name; to use that local port, write 127.0.0.1:${host}`
   }
   return (
     `${host} is not a host name, and an IPv4 address must be four decimal numbers from 0 to 255 ` +

@@ -151,7 +151,7 @@ function decodeUtf16(bytes: Uint8Array, encoding: string, { name }: DecodeOption
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch (error) {
-    const message = `${name} begins as UTF-16 but is not valid UTF-16; save it as UTF-8`
+    const message = `${name} appears to be UTF-16 but is not valid UTF-16; save it as UTF-8`
     throw new ConfigError(message, { cause: error })
   }
 }

@@ -21,7 +21,7 @@ type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp' | 'rando
 
 export const consumerGroupsDisabled =
   'group.protocol=consumer needs the feature group.version 1. Run `klamm cluster upgrade` once ' +
-  'all brokers have this release, or use group.protocol=classic.'
+  'all brokers run this release, or use group.protocol=classic.'
 
 export const consumerGroupHeartbeat = handler({
   schema: ConsumerGroupHeartbeat,

@@ -68,12 +68,12 @@ function problemWith(components: readonly Component[]): readonly [ErrorName, str
       return ['INVALID_REQUEST', `Unknown match type ${matchType}`]
     }
     if ((matchType === exactly) !== (match !== null)) {
-      return ['INVALID_REQUEST', 'A name must be given if, and only if, the match type is exact.']
+      return ['INVALID_REQUEST', 'The name must be set for an exact match, and null otherwise.']
     }
   }
   const isMixed = types.has('ip') && types.size > 1
   return isMixed
-    ? ['INVALID_REQUEST', 'An ip filter must not be combined with user or client-id.']
+    ? ['INVALID_REQUEST', 'A filter on ip must not be combined with a filter on user or client-id.']
     : undefined
 }
 

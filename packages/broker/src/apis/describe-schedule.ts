@@ -51,7 +51,8 @@ export const describeSchedule = handler({
     const describe = async (query: Query): Promise<Described> => {
       const { partition, error } = partitions.find(undefined, topic, query.partitionIndex)
       if (list === undefined) {
-        return refused(query, 'INVALID_REQUEST', `list must be 0, 1 or 2, got ${request.list}`)
+        const message = `list must be 0 (waiting), 1 (cron) or 2 (blocked), got ${request.list}`
+        return refused(query, 'INVALID_REQUEST', message)
       }
       if (partition === undefined) return refused(query, error)
       for (;;) {
@@ -102,7 +103,8 @@ function describeIndex(
   const read = readEntries(partition, found.slice(0, count), budget).filter(each => !each.isAhead)
   const next = found[read.length]
   if (ids.length > 0 && next !== undefined) {
-    return refused(query, 'MESSAGE_TOO_LARGE', 'the jobs exceed the size limit; request fewer ids')
+    const message = 'the requested jobs exceed the response size limit; request fewer job ids'
+    return refused(query, 'MESSAGE_TOO_LARGE', message)
   }
   const { jobs, cron, blocked } = index.counts
   return {

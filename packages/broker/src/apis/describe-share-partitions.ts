@@ -23,7 +23,8 @@ export const describeSharePartitions: Handler<ShareNeeds, typeof DescribeSharePa
       if (!queuesEnabled(metadata.image) || !shareGroupsEnabled(metadata.image)) {
         // A starting broker may not know the features yet.
         const error = hasCaughtUp() ? 'UNSUPPORTED_VERSION' : 'NOT_LEADER_OR_FOLLOWER'
-        throw new KafkaError(error, 'queues need klamm.version 3 and share.version 1')
+        const message = 'queues require the features klamm.version 3 and share.version 1'
+        throw new KafkaError(error, message)
       }
       if (groupId === '' || groupId.length > maxShareIdLength.group) {
         throw new KafkaError(

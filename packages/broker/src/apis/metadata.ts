@@ -117,7 +117,8 @@ function uniqueTopics(topics: readonly RequestedTopic[], apiVersion: number): Re
   for (const asked of topics) {
     const isById = asked.name === null || asked.topicId !== zeroUuid
     if (isById && apiVersion < 12) {
-      throw new KafkaError('INVALID_REQUEST', `topic ids require version 12, got ${apiVersion}`)
+      const message = `topic ids require Metadata API version 12 or later, got ${apiVersion}`
+      throw new KafkaError('INVALID_REQUEST', message)
     }
     once.set(isById ? `id ${asked.topicId}` : `name ${asked.name}`, asked)
   }

@@ -67,7 +67,10 @@ function problemOf(request: ShareFetchRequest): string | undefined {
   if (mode !== 0 && mode !== 1) return `shareAcquireMode must be 0 or 1, got ${mode}`
   const limits = [maxBytes, minBytes, maxRecords, maxWaitMs]
   if (!isRenewAck || limits.every(limit => limit === 0)) return undefined
-  return `with isRenewAck, maxBytes, minBytes, maxRecords and maxWaitMs must be 0, got ${limits}`
+  return (
+    'maxBytes, minBytes, maxRecords and maxWaitMs must all be 0 when isRenewAck is true, ' +
+    `got ${limits}`
+  )
 }
 
 interface PartitionResults {

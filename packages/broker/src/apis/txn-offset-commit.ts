@@ -32,7 +32,9 @@ export const txnOffsetCommit = handler({
     // With stale metadata, clients would conclude that existing topics do not exist.
     if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
     if (!transactionsEnabled(metadata.image)) {
-      throw new KafkaError('UNSUPPORTED_VERSION', 'transactions need transaction.version 1')
+      const message =
+        'transactions require the feature transaction.version 1; run "klamm cluster upgrade"'
+      throw new KafkaError('UNSUPPORTED_VERSION', message)
     }
     const { transactionalId, groupId, producerId, producerEpoch } = request
     if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group id must not be empty')

@@ -42,7 +42,9 @@ function forListener(
 ): ConfigDefinition {
   if (!isInEffect(definition)) return { ...definition, update: 'storedOnly' }
   if (mechanism !== undefined) {
-    const instead = `it cannot be set for one mechanism. Use listener.name.${listener}.${base}`
+    const instead =
+      'it cannot be set for an individual SASL mechanism. ' +
+      `Use listener.name.${listener}.${base}`
     return { ...definition, update: 'storedOnly', rejected: { instead } }
   }
   // All listeners share one idle limit.

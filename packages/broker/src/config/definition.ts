@@ -189,13 +189,13 @@ function problemWithList(
   if (oneOf === undefined) return undefined
   if (new Set(elements).size < elements.length) return 'must not have duplicate elements'
   const isKnown = elements.every(element => oneOf.includes(element))
-  return isKnown ? undefined : `its elements must be among ${oneOf.join(', ')}`
+  return isKnown ? undefined : `each element must be one of ${oneOf.join(', ')}`
 }
 
 function problemWithThrottled(elements: readonly string[]): string | undefined {
   if (elements.length === 1 && elements[0] === '*') return undefined
   const isValid = elements.every(element => /^\d+:\d+$/.test(element))
-  return isValid ? undefined : 'must be * or a list of partition:broker'
+  return isValid ? undefined : 'must be * or a list of partition:broker pairs, such as 0:1,1:2'
 }
 
 function problemWithText(definition: ConfigDefinition, text: string): string | undefined {

@@ -232,7 +232,9 @@ function documentationOf(definition: ConfigDefinition, source: ConfigSource): st
   if (!isInEffect(definition)) return `${noEffectNote}.${doc === undefined ? '' : ` ${doc}`}`
   const isDynamic = source === 'dynamicBroker' || source === 'dynamicDefaultBroker'
   const isOnlyStored = isDynamic && (update === 'storedOnly' || update === 'unchangedOnly')
-  return isOnlyStored ? `${noEffectNote} when set at run time: listeners read it at start.` : doc
+  return isOnlyStored
+    ? `${noEffectNote} when set at run time: listeners read it only at startup.`
+    : doc
 }
 
 /** -1 stands for no limit in every unit. */

@@ -11,24 +11,26 @@ export const groupConfigs = {
     type: 'int',
     default: '1000',
     min: 0,
-    doc: 'Shortest time between two assignments of this KIP-848 group.',
+    doc:
+      'Minimum time between computations of the target assignment for this consumer group ' +
+      '(KIP-848).',
   },
   'consumer.heartbeat.interval.ms': {
     type: 'int',
     default: '5000',
     min: 1,
-    doc: 'Heartbeat interval of the members of this KIP-848 group.',
+    doc: 'Heartbeat interval of the members of this consumer group (KIP-848).',
   },
   'consumer.session.timeout.ms': {
     type: 'int',
     default: '45000',
     min: 1,
-    doc: 'Session timeout of the members of this KIP-848 group.',
+    doc: 'Session timeout of the members of this consumer group (KIP-848).',
   },
   'errors.deadletterqueue.copy.record.enable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Whether a dead letter has the key, value and headers of the original record.',
+    doc: 'Whether a dead letter record includes the key, value and headers of the original record.',
   },
   'errors.deadletterqueue.topic.name': {
     type: 'string',
@@ -41,28 +43,28 @@ export const groupConfigs = {
     default: '0',
     min: 0,
     max: 1000,
-    doc: 'How often a record is attempted; 0 uses share.delivery.count.limit.',
+    doc: 'Maximum number of attempts to process a record; 0 uses share.delivery.count.limit.',
   },
   'klamm.backoff.jitter': {
     type: 'double',
     default: '0.2',
     min: 0,
     max: 1,
-    doc: 'The fraction of a back-off that is random.',
+    doc: 'The fraction of each retry back-off that is randomized, from 0 to 1.',
   },
   'klamm.backoff.max.ms': {
     type: 'long',
     default: '3600000',
     min: 0,
     max: maxDelayMs,
-    doc: 'The longest exponential back-off.',
+    doc: 'Maximum delay between attempts when the back-off is exponential.',
   },
   'klamm.backoff.ms': {
     type: 'long',
     default: '1000',
     min: 0,
     max: maxDelayMs,
-    doc: 'The back-off after the first failed attempt.',
+    doc: 'Delay before a record is retried after its first failed attempt.',
   },
   'klamm.backoff.topic': {
     type: 'string',
@@ -74,7 +76,7 @@ export const groupConfigs = {
     type: 'string',
     default: 'none',
     oneOf: ['none', 'fixed', 'exponential'],
-    doc: 'How long a released record waits before its next delivery.',
+    doc: 'The back-off strategy that delays the redelivery of a released record.',
   },
   'klamm.ordered': {
     type: 'boolean',
@@ -90,7 +92,9 @@ export const groupConfigs = {
     type: 'int',
     default: '0',
     min: 0,
-    doc: 'Maximum deliveries of this share group per klamm.rate.window.ms; 0 is no limit.',
+    doc:
+      'Maximum number of records that this share group delivers per klamm.rate.window.ms; ' +
+      '0 means no limit.',
   },
   'klamm.rate.window.ms': {
     type: 'int',
@@ -109,7 +113,7 @@ export const groupConfigs = {
     type: 'int',
     default: '5',
     min: 1,
-    doc: 'How often this share group delivers a record before it archives it.',
+    doc: 'Maximum number of times that this share group delivers a record before archiving it.',
   },
   'share.heartbeat.interval.ms': {
     type: 'int',
@@ -127,7 +131,7 @@ export const groupConfigs = {
     type: 'int',
     default: '2000',
     min: 1,
-    doc: 'Maximum number of unfinished records that this share group tracks per partition.',
+    doc: 'Maximum number of in-flight records in each partition of this share group.',
   },
   'share.record.lock.duration.ms': {
     type: 'int',

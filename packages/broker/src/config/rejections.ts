@@ -7,7 +7,8 @@ const common = 'org.apache.kafka.common.security'
 const noJava = 'Klamm does not load Java classes'
 
 const interBroker =
-  'brokers use a private network, not a client listener. Between hosts, set peers and peers.tls in the broker file'
+  'brokers communicate over a private network, not through a client listener. ' +
+  'For a cluster on several hosts, set peers and peers.tls in the broker file'
 
 const authentication = `${noJava}. Create users with "klamm user create", or verify tokens with sasl.oauthbearer.jwks.endpoint.url`
 
@@ -27,7 +28,9 @@ export const rejections = {
       'the rack of a broker is its zone. Set zones (startCluster), --zones (klamm up), zone (broker file) or network.subnets (klamm provision)',
   },
   quorum: {
-    instead: 'Klamm chooses the voters. Between hosts, set voters and peers in the broker file',
+    instead:
+      'Klamm chooses the voters automatically. ' +
+      'For a cluster on several hosts, set voters and peers in the broker file',
   },
   controllerListener: { instead: interBroker },
   interBroker: { instead: interBroker, allowed: ['PLAINTEXT'] },

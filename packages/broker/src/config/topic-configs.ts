@@ -11,7 +11,9 @@ export const topicConfigs = {
     default: 'delete',
     oneOf: ['compact', 'delete'],
     synonyms: ['log.cleanup.policy'],
-    doc: 'Old records: delete drops them by age and size, compact keeps the last of each key.',
+    doc:
+      'How old records are cleaned up: "delete" removes them when they exceed the retention ' +
+      'time or size, and "compact" retains the latest record for each key.',
   },
   'compression.gzip.level': {
     type: 'int',
@@ -20,7 +22,7 @@ export const topicConfigs = {
     max: 9,
     alsoAllowed: -1,
     synonyms: ['compression.gzip.level'],
-    doc: 'Level used where the broker compresses with gzip.',
+    doc: 'The compression level to use when the broker compresses with gzip.',
   },
   'compression.lz4.level': {
     type: 'int',
@@ -28,7 +30,7 @@ export const topicConfigs = {
     min: 1,
     max: 17,
     synonyms: ['compression.lz4.level'],
-    doc: 'The lz4 encoder has one level.',
+    doc: 'The lz4 encoder supports only one compression level.',
     ignored: true,
   },
   'compression.type': {
@@ -36,7 +38,9 @@ export const topicConfigs = {
     default: 'producer',
     oneOf: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
     synonyms: ['compression.type'],
-    doc: 'How batches are stored. With producer they keep the codec of the producer.',
+    doc:
+      'The compression codec with which batches are stored. The value "producer" retains the ' +
+      'codec that the producer used.',
   },
   'compression.zstd.level': {
     type: 'int',
@@ -44,7 +48,7 @@ export const topicConfigs = {
     min: -131072,
     max: 22,
     synonyms: ['compression.zstd.level'],
-    doc: 'Level used where the broker compresses with zstd.',
+    doc: 'The compression level to use when the broker compresses with zstd.',
   },
   'delete.retention.ms': {
     type: 'long',
@@ -86,20 +90,24 @@ export const topicConfigs = {
     type: 'list',
     default: '',
     throttledReplicas: true,
-    doc: 'Replicas whose fetching is throttled, as partition:broker, or * for all.',
+    doc:
+      'The replicas whose replication is throttled on the follower side, as a list of ' +
+      'partition:broker pairs, or * for all replicas.',
   },
   'index.interval.bytes': {
     type: 'int',
     default: '4096',
     min: 0,
     synonyms: ['log.index.interval.bytes'],
-    doc: 'The index has an entry per commit.',
+    doc: 'The index always has one entry for each write to storage.',
     ignored: true,
   },
   'klamm.queue.group': {
     type: 'string',
     default: '',
-    doc: 'A share group. The leader deletes the records that this group has finished.',
+    doc:
+      'The share group that consumes this topic as a queue. The partition leader deletes ' +
+      'records once this group has finished processing them.',
   },
   'klamm.schedule.target': {
     type: 'string',
@@ -111,14 +119,16 @@ export const topicConfigs = {
     type: 'list',
     default: '',
     throttledReplicas: true,
-    doc: 'Replicas whose serving of followers is throttled, as partition:broker, or * for all.',
+    doc:
+      'The replicas whose replication is throttled on the leader side, as a list of ' +
+      'partition:broker pairs, or * for all replicas.',
   },
   'local.retention.bytes': {
     type: 'long',
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.bytes'],
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'local.retention.ms': {
@@ -126,7 +136,7 @@ export const topicConfigs = {
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.ms'],
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'max.compaction.lag.ms': {
@@ -170,7 +180,9 @@ export const topicConfigs = {
     default: 'CreateTime',
     oneOf: ['CreateTime', 'LogAppendTime'],
     synonyms: ['log.message.timestamp.type'],
-    doc: "Whether the timestamp of a record is the producer's or the time of the append.",
+    doc:
+      "Whether a record's timestamp is set by the producer (CreateTime) or by the broker " +
+      '(LogAppendTime).',
   },
   'min.cleanable.dirty.ratio': {
     type: 'double',
@@ -178,7 +190,7 @@ export const topicConfigs = {
     min: 0,
     max: 1,
     synonyms: ['log.cleaner.min.cleanable.ratio'],
-    doc: 'Share of the log that must be uncompacted before it is compacted again.',
+    doc: 'Minimum fraction of the log that must be uncompacted before it is compacted again.',
   },
   'min.compaction.lag.ms': {
     type: 'long',
@@ -198,7 +210,7 @@ export const topicConfigs = {
     type: 'boolean',
     default: 'false',
     synonyms: ['log.preallocate'],
-    doc: "Kafka's preallocation of segment files.",
+    doc: 'In Kafka, this controls whether segment files are preallocated.',
     ignored: true,
   },
   'record.validation.enable': {
@@ -212,7 +224,7 @@ export const topicConfigs = {
     default: '-1',
     min: -1,
     synonyms: ['log.remote.copy.lag.bytes'],
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'remote.copy.lag.ms': {
@@ -220,53 +232,55 @@ export const topicConfigs = {
     default: '0',
     min: -1,
     synonyms: ['log.remote.copy.lag.ms'],
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'remote.log.copy.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'remote.log.delete.on.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     ignored: true,
   },
   'remote.storage.enable': {
     type: 'boolean',
     default: 'false',
-    doc: 'For tiered storage, which is not supported.',
+    doc: 'Applies to tiered storage, which Klamm does not support.',
     rejected: rejections.tieredStorage,
   },
   'retention.bytes': {
     type: 'long',
     default: '-1',
     synonyms: ['log.retention.bytes'],
-    doc: 'Size of a partition above which its oldest records are deleted; -1 is no limit.',
+    doc: 'Size of a partition above which its oldest records are deleted; -1 means no limit.',
   },
   'retention.ms': {
     type: 'long',
     default: '604800000',
     min: -1,
     synonyms: ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-    doc: 'Age after which records are deleted; -1 is no limit.',
+    doc: 'Age after which records are deleted; -1 means no limit.',
   },
   'segment.bytes': {
     type: 'int',
     default: '1073741824',
     min: 1048576,
     synonyms: ['log.segment.bytes'],
-    doc: 'Compaction leaves this many of the newest bytes alone, until segment.ms has passed.',
+    doc:
+      'Size of the newest part of the log, which is excluded from compaction until its records ' +
+      'are older than segment.ms.',
   },
   'segment.index.bytes': {
     type: 'int',
     default: '10485760',
     min: 4,
     synonyms: ['log.index.size.max.bytes'],
-    doc: "Kafka's size of an index file.",
+    doc: 'In Kafka, this sets the size of the index file of a segment.',
     ignored: true,
   },
   'segment.jitter.ms': {
@@ -274,7 +288,7 @@ export const topicConfigs = {
     default: '0',
     min: 0,
     synonyms: ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
-    doc: 'Partitions share segments, which roll by size.',
+    doc: 'Segments are shared by partitions and are rolled by size, not by time.',
     ignored: true,
   },
   'segment.ms': {
@@ -282,12 +296,16 @@ export const topicConfigs = {
     default: '604800000',
     min: 1,
     synonyms: ['log.roll.ms', 'log.roll.hours'],
-    doc: 'Compaction leaves records younger than this alone, up to segment.bytes of them.',
+    doc:
+      'Records younger than this are excluded from compaction, as long as they are within the ' +
+      'newest segment.bytes of the log.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',
     default: 'false',
     synonyms: ['unclean.leader.election.enable'],
-    doc: 'Whether a replica that may lack records can become leader when no other is left.',
+    doc:
+      'Whether an out-of-sync replica may be elected leader as a last resort, even though this ' +
+      'can lose data.',
   },
 } as const satisfies ConfigTable

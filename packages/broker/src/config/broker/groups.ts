@@ -9,7 +9,9 @@ export const groupsConfigs = {
     default: '1000',
     min: 0,
     update: 'clusterWide',
-    doc: 'Shortest time between two assignments of a KIP-848 group.',
+    doc:
+      'Minimum time between computations of the target assignment for a consumer group ' +
+      '(KIP-848).',
   },
   'group.consumer.assignor.offload.enable': {
     type: 'boolean',
@@ -21,14 +23,16 @@ export const groupsConfigs = {
     type: 'list',
     default: 'uniform,range',
     update: 'clusterWide',
-    doc: 'Assignors of KIP-848 groups; the first is the default. Only uniform and range exist.',
+    doc:
+      'The server-side assignors that consumer groups (KIP-848) may use; the first is the ' +
+      'default. The supported assignors are uniform and range.',
   },
   'group.consumer.heartbeat.interval.ms': {
     type: 'int',
     default: '5000',
     min: 1,
     update: 'clusterWide',
-    doc: 'Heartbeat interval of the members of KIP-848 groups.',
+    doc: 'Heartbeat interval of the members of consumer groups (KIP-848).',
   },
   'group.consumer.max.assignment.interval.ms': {
     type: 'int',
@@ -56,7 +60,7 @@ export const groupsConfigs = {
     default: '2147483647',
     min: 1,
     update: 'clusterWide',
-    doc: 'Maximum number of members in a KIP-848 group.',
+    doc: 'Maximum number of members in a consumer group (KIP-848).',
   },
   'group.consumer.migration.policy': {
     type: 'string',
@@ -64,7 +68,9 @@ export const groupsConfigs = {
     oneOf: ['DISABLED', 'DOWNGRADE', 'UPGRADE', 'BIDIRECTIONAL'],
     ignoreCase: true,
     update: 'clusterWide',
-    doc: 'In which directions a group with members may change between the group protocols.',
+    doc:
+      'Whether a non-empty group may be converted from the classic protocol to the consumer ' +
+      'protocol (upgrade), the other way (downgrade), both ways or not at all.',
   },
   'group.consumer.min.assignment.interval.ms': {
     type: 'int',
@@ -92,7 +98,7 @@ export const groupsConfigs = {
     default: '45000',
     min: 1,
     update: 'clusterWide',
-    doc: 'Session timeout of the members of KIP-848 groups.',
+    doc: 'Session timeout of the members of consumer groups (KIP-848).',
   },
   'group.coordinator.append.linger.ms': { type: 'int', default: '-1', min: -1, ignored: true },
   'group.coordinator.background.threads': { type: 'int', default: '2', min: 1, ignored: true },
@@ -215,13 +221,13 @@ export const groupsConfigs = {
     type: 'int',
     default: '50',
     min: 1,
-    doc: 'Partitions of the topic that holds committed offsets.',
+    doc: 'Number of partitions of the topic that holds committed offsets.',
   },
   'offsets.topic.replication.factor': {
     type: 'short',
     default: '3',
     min: 1,
-    doc: 'Replicas of the topic that holds committed offsets.',
+    doc: 'Replication factor of the topic that holds committed offsets.',
   },
   'offsets.topic.segment.bytes': {
     type: 'int',

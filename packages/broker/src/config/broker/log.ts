@@ -52,7 +52,7 @@ export const logConfigs = {
     type: 'long',
     default: '134217728',
     update: 'clusterWide',
-    doc: 'Memory for the keys of one compaction pass, in bytes.',
+    doc: 'Memory used to deduplicate keys during one compaction pass, in bytes.',
   },
   'log.cleaner.delete.retention.ms': {
     type: 'long',
@@ -64,7 +64,7 @@ export const logConfigs = {
     type: 'boolean',
     default: 'true',
     update: 'clusterWide',
-    doc: 'Whether compaction runs.',
+    doc: 'Whether log compaction is enabled.',
   },
   'log.cleaner.io.buffer.load.factor': {
     type: 'double',
@@ -134,7 +134,9 @@ export const logConfigs = {
     default: '536870912',
     min: 0,
     update: 'clusterWide',
-    doc: "The broker rejects produce requests while the data directory's disk has less free space.",
+    doc:
+      'Minimum free space on the disk of the data directory, in bytes. Below it, the broker ' +
+      'rejects produce requests.',
   },
   'log.dirs': { type: 'list', rejected: rejections.dataLocation, derived: true },
   'log.flush.interval.messages': {
@@ -230,7 +232,7 @@ export const logConfigs = {
     default: '300000',
     min: 1,
     update: 'clusterWide',
-    doc: 'How often retention looks for records to delete.',
+    doc: 'How often the broker checks for records that have exceeded their retention limits.',
   },
   'log.retention.hours': { type: 'int', default: '168' },
   'log.retention.minutes': { type: 'int' },

@@ -39,7 +39,7 @@ export const replicationConfigs = {
     type: 'long',
     default: '300',
     min: 1,
-    doc: 'How often leadership is given back to preferred leaders.',
+    doc: 'How often the controller moves partition leadership back to the preferred leaders.',
   },
   'num.partitions': {
     type: 'int',
@@ -88,12 +88,12 @@ export const replicationConfigs = {
     type: 'int',
     default: '11',
     min: 1,
-    doc: 'Number of windows of the replication throttle.',
+    doc: 'Number of sample windows over which throttled replication traffic is measured.',
   },
   'replication.quota.window.size.seconds': {
     type: 'int',
     default: '1',
     min: 1,
-    doc: 'Length of one window of the replication throttle.',
+    doc: 'Length of each sample window used to measure throttled replication traffic.',
   },
 } as const satisfies ConfigTable

@@ -9,7 +9,9 @@ const storeType = {
   oneOf: ['PEM', 'PKCS12', 'JKS'],
   ignoreCase: true,
   update: 'storedOnly',
-  doc: 'The expected format. The format is detected from the file; a contradiction is logged.',
+  doc:
+    'The expected format of the store file. The broker detects the actual format from the ' +
+    'content, and logs a warning if it does not match.',
 } as const
 
 export const securityConfigs = {
@@ -24,7 +26,7 @@ export const securityConfigs = {
     default: '',
     oneOf: ['', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'],
     update: 'clusterOnly',
-    doc: 'With the authorizer clients may do only what ACLs allow.',
+    doc: 'Set to the StandardAuthorizer class to enforce ACLs. If empty, ACLs are not enforced.',
   },
   'delegation.token.expiry.check.interval.ms': {
     type: 'long',
@@ -53,7 +55,9 @@ export const securityConfigs = {
   'sasl.iam.allow.any.key': {
     type: 'boolean',
     default: 'false',
-    doc: 'For tests on loopback: accepts any IAM access key, with its id as the user name.',
+    doc:
+      'Whether to accept any IAM access key, using its id as the user name. Intended for tests, ' +
+      'and allowed only on loopback listeners.',
   },
   'sasl.iam.allow.plaintext': {
     type: 'boolean',
@@ -140,12 +144,12 @@ export const securityConfigs = {
   'sasl.oauthbearer.allow.unverified.audience': {
     type: 'boolean',
     default: 'false',
-    doc: 'Whether the broker may start without an expected audience.',
+    doc: 'Whether the broker may start without sasl.oauthbearer.expected.audience being set.',
   },
   'sasl.oauthbearer.allow.unverified.issuer': {
     type: 'boolean',
     default: 'false',
-    doc: 'Whether the broker may start without an expected issuer.',
+    doc: 'Whether the broker may start without sasl.oauthbearer.expected.issuer being set.',
   },
   'sasl.oauthbearer.assertion.algorithm': {
     type: 'string',
@@ -185,32 +189,35 @@ export const securityConfigs = {
   'sasl.oauthbearer.clock.skew.seconds': {
     type: 'int',
     default: '30',
-    doc: 'Clock difference that is tolerated when the times in a token are checked.',
+    doc: 'Clock skew that is tolerated when the timestamps in a token are validated.',
   },
   'sasl.oauthbearer.expected.audience': {
     type: 'list',
     default: '',
-    doc: 'A token must name one of these audiences.',
+    doc: 'The accepted audiences. The aud claim of a token must contain one of them.',
   },
-  'sasl.oauthbearer.expected.issuer': { type: 'string', doc: 'A token must name this issuer.' },
+  'sasl.oauthbearer.expected.issuer': {
+    type: 'string',
+    doc: 'The expected issuer. The iss claim of a token must match it.',
+  },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': {
     type: 'long',
     default: '3600000',
-    doc: 'How often the signing keys are fetched again.',
+    doc: 'How often the broker refreshes the token signing keys from the JWKS endpoint.',
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': {
     type: 'long',
     default: '10000',
-    doc: 'Longest wait after a failed fetch of the signing keys.',
+    doc: 'Maximum delay before retrying a failed request to the JWKS endpoint.',
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': {
     type: 'long',
     default: '100',
-    doc: 'First wait after a failed fetch of the signing keys.',
+    doc: 'Initial delay before retrying a failed request to the JWKS endpoint.',
   },
   'sasl.oauthbearer.jwks.endpoint.url': {
     type: 'string',
-    doc: 'URL of the keys that sign tokens (JWKS).',
+    doc: 'URL of the JSON Web Key Set (JWKS) that is used to verify token signatures.',
   },
   'sasl.oauthbearer.jwt.retriever.class': {
     type: 'class',
@@ -341,6 +348,8 @@ export const securityConfigs = {
     type: 'string',
     default: '',
     update: 'clusterOnly',
-    doc: 'Users with all permissions, as User:alice;User:bob. Those set at start cannot be removed.',
+    doc:
+      'Users who have all permissions, in the form User:alice;User:bob. Users that were ' +
+      'configured at startup cannot be removed at run time.',
   },
 } as const satisfies ConfigTable

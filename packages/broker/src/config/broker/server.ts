@@ -10,13 +10,13 @@ import { rejections } from '../rejections.ts'
 export const serverConfigs = {
   'advertised.listeners': {
     type: 'list',
-    doc: 'The addresses that clients are given, if they differ from listeners.',
+    doc: 'The addresses that the broker advertises to clients, if they differ from listeners.',
   },
   'alter.config.policy.class.name': { type: 'class', rejected: rejections.policy },
   'auto.create.topics.enable': {
     type: 'boolean',
     default: 'true',
-    doc: 'Whether a topic is created when a client first asks for it.',
+    doc: 'Whether a missing topic is created automatically when a client requests its metadata.',
     update: 'clusterWide',
   },
   'allowed.connections': {
@@ -24,12 +24,14 @@ export const serverConfigs = {
     default: '',
     problemWithElement: problemWithSource,
     update: 'clusterWide',
-    doc: 'Allowed client addresses, as 10.0.0.0/8:9092 for one port or 10.0.0.7:* for all. Empty allows any address.',
+    doc:
+      'The client addresses that may connect, such as 10.0.0.0/8:9092 for one broker port or ' +
+      '10.0.0.7:* for all ports. If the list is empty, any address may connect.',
   },
   'background.threads': { type: 'int', default: '10', min: 1, ignored: true, update: 'storedOnly' },
   'broker.rack': {
     type: 'string',
-    doc: 'The zone of the broker; replicas are spread over zones.',
+    doc: 'The rack (availability zone) of the broker. Replicas are spread across racks.',
     rejected: rejections.rack,
     derived: true,
   },
@@ -112,7 +114,7 @@ export const serverConfigs = {
     type: 'string',
     default: '',
     update: 'clusterWide',
-    doc: 'Connection limits of single addresses, as address:count.',
+    doc: 'Overrides of max.connections.per.ip for specific addresses, as a list of address:count.',
   },
   'max.egress.bytes.per.second': {
     type: 'long',
@@ -170,13 +172,13 @@ export const serverConfigs = {
     type: 'int',
     default: '11',
     min: 1,
-    doc: 'Number of windows of client quotas.',
+    doc: 'Number of sample windows over which client quotas are measured.',
   },
   'quota.window.size.seconds': {
     type: 'int',
     default: '1',
     min: 1,
-    doc: 'Length of one window of client quotas.',
+    doc: 'Length of each sample window used to measure client quotas.',
   },
   'request.timeout.ms': { type: 'int', default: '30000', ignored: true },
   'socket.connection.setup.timeout.max.ms': { type: 'long', default: '30000', ignored: true },

@@ -37,7 +37,7 @@ export const shareConfigs = {
     min: 1,
     max: 1000,
     update: 'clusterWide',
-    doc: 'How often a share group delivers a record before it archives it.',
+    doc: 'Maximum number of times that a share group delivers a record before archiving it.',
   },
   'group.share.heartbeat.interval.ms': {
     type: 'int',
@@ -150,7 +150,7 @@ export const shareConfigs = {
     min: 1,
     max: 10000,
     update: 'clusterWide',
-    doc: 'Maximum number of unfinished records that a share partition tracks.',
+    doc: 'Maximum number of in-flight records in each partition of a share group.',
   },
   'group.share.record.lock.duration.ms': {
     type: 'int',
@@ -194,13 +194,13 @@ export const shareConfigs = {
     type: 'int',
     default: '50',
     min: 1,
-    doc: 'Partitions of the topic that holds share group state.',
+    doc: 'Number of partitions of the topic that holds share group state.',
   },
   'share.coordinator.state.topic.replication.factor': {
     type: 'short',
     default: '3',
     min: 1,
-    doc: 'Replicas of the topic that holds share group state.',
+    doc: 'Replication factor of the topic that holds share group state.',
   },
   'share.coordinator.state.topic.segment.bytes': {
     type: 'int',

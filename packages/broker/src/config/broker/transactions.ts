@@ -21,13 +21,15 @@ export const transactionsConfigs = {
     type: 'short',
     default: '32767',
     min: 2,
-    doc: 'A transactional producer gets a new producer id instead of this epoch. For tests.',
+    doc:
+      'When the epoch of a transactional producer reaches this value, the producer is given a ' +
+      'new producer id. Intended for tests.',
   },
   'transaction.max.timeout.ms': {
     type: 'int',
     default: '900000',
     min: 1,
-    doc: 'Longest timeout a transactional producer may ask for.',
+    doc: 'Maximum transaction timeout that a producer may request.',
   },
   'transaction.partition.verification.enable': {
     type: 'boolean',
@@ -57,13 +59,13 @@ export const transactionsConfigs = {
     type: 'int',
     default: '50',
     min: 1,
-    doc: 'Partitions of the topic that holds transaction state.',
+    doc: 'Number of partitions of the topic that holds transaction state.',
   },
   'transaction.state.log.replication.factor': {
     type: 'short',
     default: '3',
     min: 1,
-    doc: 'Replicas of the topic that holds transaction state.',
+    doc: 'Replication factor of the topic that holds transaction state.',
   },
   'transaction.state.log.segment.bytes': {
     type: 'int',

@@ -17,7 +17,7 @@ export function compilePattern(pattern: string): TopicPattern | string {
   const invalid = (why: string) => `SubscribedTopicRegex '${excerpt(pattern)}' is invalid: ${why}.`
   // Reject non-ASCII patterns: case folding a wide range of code points takes milliseconds.
   if (/[^ -~]|\\x\{/.test(pattern)) {
-    return invalid('it must consist of printable ASCII without \\x{...}, as topic names do')
+    return invalid('it must contain only printable ASCII characters and no \\x{...} escapes')
   }
   const size = expandedSize(pattern)
   if (size > maxPatternSize) {

@@ -38,7 +38,7 @@ export function markerError(error: ErrorName): ErrorName {
 }
 
 export function notCoordinator(): KafkaError {
-  return new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator of this id')
+  return new KafkaError('NOT_COORDINATOR', 'this broker is not the coordinator for the given id')
 }
 
 export function loadInProgress(): KafkaError {

@@ -78,7 +78,7 @@ export class PartitionShardLog implements ShardLog {
       this.#partition.whenCommitted(offset, error => {
         // The records are committed, so it does not matter that the ISR shrank after the append.
         if (error === 'NONE' || error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') resolve()
-        else reject(new KafkaError(error, 'the records of a coordinator were not committed'))
+        else reject(new KafkaError(error, "the coordinator's records could not be committed"))
       })
     })
   }

@@ -99,7 +99,7 @@ export class CoordinatorPersister implements SharePersister {
     const result = present((await batch.results)[index], 'every partition must have a result')
     const error = errorNameOf(result.errorCode)
     if (error === 'NONE') return result
-    throw new KafkaError(error, `the share coordinator rejected the ${action} of the state`)
+    throw new KafkaError(error, `the share coordinator failed to ${action} the partition's state`)
   }
 
   #newBatch(action: 'load' | 'write', groupId: string): Batch {

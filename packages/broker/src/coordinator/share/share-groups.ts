@@ -187,7 +187,7 @@ export class ShareGroups {
     }
     return {
       error: 'COORDINATOR_LOAD_IN_PROGRESS',
-      message: 'The state of the share group is in use. Try again.',
+      message: 'The state of the share group was changed concurrently. Try again.',
     }
   }
 

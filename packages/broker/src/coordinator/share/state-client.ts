@@ -73,7 +73,7 @@ export class StateClient {
       if (retriable.has(error)) return undefined
       const problem =
         error === 'GROUP_MAX_SIZE_REACHED'
-          ? 'has no memory for these partitions; subscribe to fewer, or delete unused share groups'
+          ? 'has reached its memory limit; subscribe to fewer topics or delete unused share groups'
           : `rejected the ${request.action} request`
       throw new KafkaError(error, `the share coordinator ${problem}`)
     } catch (error) {

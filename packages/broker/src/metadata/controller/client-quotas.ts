@@ -73,7 +73,7 @@ function problemWithEntity({ entity }: NamedQuotaEntity): string | undefined {
   const types = new Set<string>()
   for (const { type, name } of entity) {
     if (!isEntityType(type)) return `Unhandled client quota entity type: ${type}`
-    if (types.has(type)) return `The entity has more than one ${type}.`
+    if (types.has(type)) return `A quota entity must not contain more than one ${type}.`
     if (name === '') return `Empty ${type} not supported`
     if (type === 'client-id' && (name?.length ?? 0) > maxClientIdLength) {
       return `The client-id must be at most ${maxClientIdLength} characters, got ${name?.length}.`
@@ -81,7 +81,7 @@ function problemWithEntity({ entity }: NamedQuotaEntity): string | undefined {
     types.add(type)
   }
   if (!types.has('ip')) return undefined
-  if (types.size > 1) return 'An ip cannot be combined with a user or a client-id.'
+  if (types.size > 1) return 'An IP address cannot be combined with a user or a client-id.'
   const [address] = entity
   // Kafka also accepts host names, but those may resolve differently on each broker.
   const isAddress = address?.name === undefined || addressOf(address.name) !== undefined

@@ -107,7 +107,9 @@ function problemWithCounts(state: ControllerState, topic: NewTopic): ItemResult 
   const { partitionCount, replicationFactor, assignments } = topic
   if (assignments.length > 0) {
     if (replicationFactor !== -1 || partitionCount !== -1) {
-      const message = 'With assignments, both partition count and replication factor must be -1.'
+      const message =
+        'The partition count and the replication factor must both be -1 when replicas are ' +
+        'assigned manually.'
       return refused('INVALID_REQUEST', message)
     }
   } else if (replicationFactor < -1 || replicationFactor === 0) {

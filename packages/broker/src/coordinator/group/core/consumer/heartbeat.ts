@@ -154,8 +154,8 @@ function validateEpoch(
   return {
     error: 'FENCED_MEMBER_EPOCH',
     message:
-      `The member epoch is ${epoch}, got ${memberEpoch}. The member must give up its partitions ` +
-      'and join again.',
+      `The member epoch must be ${epoch}, got ${memberEpoch}. The member must abandon its ` +
+      'partitions and rejoin the group.',
   }
 }
 

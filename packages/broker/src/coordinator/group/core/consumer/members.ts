@@ -68,8 +68,8 @@ export function validateGrowth(
   if (growthBytes <= 0) return undefined
   if (group.bytes + growthBytes > maxBytes) {
     const message =
-      `The members and subscriptions of a group may use ${maxBytes} bytes, ` +
-      `but would use ${group.bytes + growthBytes}. Split the group.`
+      `The members and subscriptions of a group may use at most ${maxBytes} bytes, ` +
+      `but would use ${group.bytes + growthBytes}. Split the group into smaller groups.`
     return { error: 'GROUP_MAX_SIZE_REACHED', message }
   }
   return growthBytes <= availableBytes ? undefined : noMemory
@@ -77,7 +77,7 @@ export function validateGrowth(
 
 export const noMemory = {
   error: 'COORDINATOR_NOT_AVAILABLE',
-  message: 'The groups of this coordinator have used up their memory. Try again later.',
+  message: 'The group coordinator has reached its memory limit for groups. Try again later.',
 } as const satisfies Failure
 
 /**
@@ -102,7 +102,7 @@ export function validateCombinations(
   }
   if (count <= maxCombinedTopics) return undefined
   const message =
-    `The subscriptions of a group that combine a pattern with topic names may match ` +
+    `In one group, subscriptions that combine a pattern with topic names may match at most ` +
     `${maxCombinedTopics} topics in total, but would match ${count}. Give the members the same ` +
     'subscription, or split the group.'
   return { error: 'GROUP_MAX_SIZE_REACHED', message }

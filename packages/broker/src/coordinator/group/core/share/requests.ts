@@ -17,7 +17,9 @@ type Found = ShareGroup | 'other' | undefined
 /** Not a retriable error: share groups do not expire, so waiting may never help. */
 const tooManyGroups: Failure = {
   error: 'GROUP_MAX_SIZE_REACHED',
-  message: 'The coordinator has no memory for another group. Delete unused groups.',
+  message:
+    'The coordinator cannot create another group because it has reached its memory limit. ' +
+    'Delete unused groups.',
 }
 
 export function decideShareRequest(
