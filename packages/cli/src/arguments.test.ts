@@ -30,7 +30,7 @@ test('pairs are gathered; a value may have an equals sign, or be nothing', () =>
 
 test.each([
   ['1769860800', 'if you meant seconds, write 1769860800000'],
-  ['1769860800000000', 'for microseconds'],
+  ['1769860800000000', 'if it is in microseconds'],
   ['42', 'not as an offset'],
   ['1769860800000', undefined],
   ['0', undefined],

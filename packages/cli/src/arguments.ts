@@ -64,7 +64,8 @@ export function properties(switches: readonly string[], texts: readonly string[]
 export type Place = 'earliest' | 'latest' | number
 
 /** Describes the accepted values in help texts. */
-export const places = 'start (earliest), end (latest), or a time: 2026-01-31T12:00, 15m (ago)'
+export const places =
+  'start (or earliest), end (or latest), a time such as 2026-01-31T12:00, or an age such as 15m'
 
 export function place(text: string, nowMs: number): Place {
   return namedPlace(text) ?? time(text, nowMs)
@@ -85,15 +86,16 @@ export function time(text: string, nowMs: number): number {
   // Negative timestamps have special meanings in ListOffsets.
   if (Number.isFinite(value)) return Math.max(0, value)
   throw new InvalidArgumentError(
-    `the value must be a time such as 2026-01-31T12:00, 15m (ago) or ms since 1970; got '${text}'`,
+    'the value must be a time such as 2026-01-31T12:00, an age such as 15m, ' +
+      `or milliseconds since 1970, got '${text}'`,
   )
 }
 
 /** Warns about a number that is probably in another unit: before 1973, or after the year 5000. */
 function epochMs(value: number): number {
-  const read = `${value} is read as milliseconds since 1970`
+  const read = `${value} is interpreted as milliseconds since 1970`
   if (value >= 1e14)
-    printStatus(`${read}, which is in the far future; for microseconds drop three digits`)
+    printStatus(`${read}, which is far in the future; if it is in microseconds, divide it by 1000`)
   else if (value >= 1e8 && value < 1e11)
     printStatus(`${read}; if you meant seconds, write ${value}000`)
   else if (value > 0 && value < 1e8) printStatus(`${read}, not as an offset or a date`)

@@ -55,7 +55,8 @@ test('the number of replicas stays when the client wants that', async () => {
   const fixed = await ask(alterPartitionReassignments, services, { apiVersion: 1 }, request)
   expect(fixed.responses[0]?.partitions[0]).toMatchObject({
     errorCode: errorCodes.INVALID_REPLICATION_FACTOR,
-    errorMessage: 'The replication factor would change from 2 to 3.',
+    errorMessage:
+      'The replication factor would change from 2 to 3, which the request does not allow.',
   })
   const free = await ask(alterPartitionReassignments, services, { apiVersion: 0 }, request)
   expect(free.responses[0]?.partitions[0]?.errorCode).toBe(errorCodes.NONE)

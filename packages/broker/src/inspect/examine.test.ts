@@ -109,7 +109,9 @@ test('a file that was cut off and an identity that is damaged are told', async (
   flip('meta', 'MkU3OEVB')
   const { problems, brokerId } = await checkDataDirectory(directory)
   expect(brokerId).toBeUndefined()
-  expect(problems[0]?.message).toBe('the identity of the data directory is corrupt')
+  expect(problems[0]?.message).toBe(
+    'the metadata of the data directory (cluster id, broker id, directory id) is corrupt',
+  )
   expect(problems[1]?.message).toMatch(/^segment-0000000000 is truncated to 16384 bytes/)
   expect(problems.slice(2)).toMatchObject([
     { topic: 'letters', firstOffset: 0, message: 'missing' },

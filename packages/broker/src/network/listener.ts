@@ -106,7 +106,7 @@ export class BrokerListener implements AsyncDisposable {
     }
     const identity = this.#options.identify(stream)
     if (identity === undefined) {
-      this.#refuse(stream, 'client certificate maps to no user', 0)
+      this.#refuse(stream, 'the client certificate cannot be mapped to a user name', 0)
       return
     }
     const { kind, name, clock, log, answer, meter } = this.#options

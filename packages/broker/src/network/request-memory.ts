@@ -258,12 +258,12 @@ export class RequestMemory {
     for (const claim of this.#large) {
       if (this.#line.has(claim) || this.#turn?.claim === claim) continue
       if (nowMs - claim.lastBytesMs < stalledMs) continue
-      claim.holder.evict('large request stalled while request memory is exhausted')
+      claim.holder.evict('large request stalled while the broker is out of request memory')
     }
   }
 
   #takeBack({ claim: slow, isComplete }: Turn): void {
-    slow.holder.evict('large request too slow while request memory is exhausted')
+    slow.holder.evict('large request arrived too slowly while the broker is out of request memory')
     if (isComplete) return
     for (const claim of this.#large) {
       if (this.#largeBytes <= this.#limitBytes / 2) return

@@ -31,10 +31,10 @@ interface Held extends ReplicaId {
 }
 
 const offlineMessage =
-  'a partition is offline: its log on this broker is damaged, and no complete replica is ' +
-  'available. Start a broker that has one. If there is none, stop this broker and save the ' +
-  'readable records with "klamm log dump --records"; after the next start "klamm leader elect ' +
-  '--unclean" brings the partition online and deletes the damaged log'
+  'a partition is offline: its log on this broker is corrupt, and no complete replica is ' +
+  'available. Start a broker that has a complete replica. If there is none, stop this broker, ' +
+  'save the readable records with "klamm log dump --records", restart the broker, and run ' +
+  '"klamm leader elect --unclean", which brings the partition online and deletes the corrupt log'
 
 export class QuarantinedReplicas {
   readonly #options: HeldReplicasOptions

@@ -17,7 +17,7 @@ export function appendMarker(
   if (error !== 'NONE') {
     const { producerId, producerEpoch, coordinatorEpoch } = marker
     const epochs = `epoch ${producerEpoch}, coordinator epoch ${coordinatorEpoch}`
-    return refused(error, `rejected the marker of producer ${producerId}, ${epochs}`)
+    return refused(error, `rejected the transaction marker of producer ${producerId}, ${epochs}`)
   }
   return appendProduced(partition, markerBatch({ ...marker, timestamp: wallMs }), {
     acks: -1,

@@ -131,7 +131,9 @@ export function admitBatch(
     const message = 'a request with a transactional batch must have a transactional id'
     return refused('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message)
   }
-  if (!verifyCrcs(batch, headers)) return refused('CORRUPT_MESSAGE', 'the checksum does not match')
+  if (!verifyCrcs(batch, headers)) {
+    return refused('CORRUPT_MESSAGE', 'the CRC checksum of the record batch does not match')
+  }
   const rules = verdict.validation
   const task: ValidateTask | undefined = rules && {
     kind: 'validate',

@@ -263,6 +263,6 @@ function notController(): KafkaError {
 function outcomeUnknown(): KafkaError {
   return new KafkaError(
     'REQUEST_TIMED_OUT',
-    'controller changed before the commit; outcome unknown',
+    'the controller changed before the metadata change was committed; the outcome is unknown',
   )
 }

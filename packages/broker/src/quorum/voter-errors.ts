@@ -14,7 +14,7 @@ const errors: Readonly<Record<ConfigRefusal | ProposeRefusal, readonly [ErrorNam
   alreadyVoter: ['DUPLICATE_VOTER', 'the replica is already a voter'],
   nodeHasVoter: [
     'DUPLICATE_VOTER',
-    'the broker is a voter with another directory id: remove that voter first',
+    'the broker is already a voter with a different directory id; remove that voter first',
   ],
   notVoter: ['VOTER_NOT_FOUND', 'the replica is not a voter'],
   notCaughtUp: ['INVALID_REQUEST', 'the replica must catch up with the leader to become a voter'],

@@ -136,10 +136,10 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
   if (!meter.spend(records.length * (isCopy ? 1 : compressionCostBytes))) return undefined
   const recompressed = recompressBatch(batch, records, recompressTo, compressionLevel)
   if (recompressed.length > maxMessageBytes) {
-    const size = `recompressed with compression.type, the batch has ${recompressed.length} bytes`
+    const size = `the batch is ${recompressed.length} bytes after recompression (compression.type)`
     throw new RecordsError(
       'MESSAGE_TOO_LARGE',
-      `${size}, more than max.message.bytes=${maxMessageBytes}`,
+      `${size}, which exceeds max.message.bytes=${maxMessageBytes}`,
     )
   }
   return { error: 'NONE', maxTimestamp, recompressed }

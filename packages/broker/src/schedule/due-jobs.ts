@@ -148,7 +148,7 @@ export class DueJobs implements AsyncDisposable {
     const [first] = index.list('waiting', 1)
     const hasNoTransaction = partition.log.transactions.firstOpenOffset === undefined
     if (first === undefined && index.counts.jobs > index.counts.blocked && hasNoTransaction) {
-      throw new IndexMismatchError('the list of waiting jobs is incomplete')
+      throw new IndexMismatchError('the list of waiting jobs in the schedule index is incomplete')
     }
     const [firstWindow] = index.list('dedup', 1)
     const nextMs = Math.min(first?.dueMs ?? Infinity, firstWindow?.dueMs ?? Infinity)
@@ -194,7 +194,7 @@ export class DueJobs implements AsyncDisposable {
     this.#rules = rulesOf(targets())
     for (const { entry } of blocked) indexer.index.setBlocked(entry, true)
     const { reason } = blocked[0]
-    this.#warn('due jobs stay in their schedule topic until the target accepts them', { reason })
+    this.#warn('due jobs are blocked until their target topic can accept them', { reason })
   }
 
   #appendMoves(records: NewRecord[], { moves }: MovePlan): boolean {
@@ -265,7 +265,7 @@ export class DueJobs implements AsyncDisposable {
       return this.#append([end, again], -1)
     }
     open.isRefused = true
-    this.#warn('the target rejected due jobs; retrying', { target: name, error })
+    this.#warn('the target topic rejected due jobs; retrying', { target: name, error })
     return false
   }
 

@@ -117,7 +117,9 @@ class BatchCheck {
     const schedule = parseJobSchedule(headers)
     if (typeof schedule === 'string') return invalid(schedule)
     if (schedule.dedupMs !== undefined && isTransactional) {
-      return invalid('header klamm.dedup is not allowed in a transaction, because it might abort')
+      return invalid(
+        'header klamm.dedup is not allowed in a transaction, because the transaction might abort',
+      )
     }
     if (!this.#admission.admitsJob(id, schedule.dedupMs)) this.#dropped.add(batchIndex)
     const tickMs = schedule.cron && this.#firstTick(id, schedule, schedule.cron)
@@ -179,7 +181,7 @@ function invalid(message: string): Problem {
 }
 
 function invalidId(length: number): Problem {
-  const expected = `the key of a scheduled job must be its id of 1 to ${maxJobIdBytes} bytes`
+  const expected = `the key of a scheduled job must be a job id of 1 to ${maxJobIdBytes} bytes`
   return invalid(`${expected}, got ${length} bytes`)
 }
 

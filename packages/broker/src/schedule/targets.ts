@@ -46,7 +46,7 @@ export function refusalOf(target: Target, job: NewRecord): string | undefined {
   if (target.partitions.length === 0) return `the target topic ${name} does not exist`
   if (target.isScheduleTopic) return `the target topic ${name} is a schedule topic itself`
   if (target.needsKeys && job.key === null) {
-    return `the target topic ${name} is compacted, and the job has no header klamm.key`
+    return `the target topic ${name} is compacted, so the job must have a klamm.key header`
   }
   return sizeRefusalOf(target, job)
 }
@@ -55,5 +55,5 @@ export function sizeRefusalOf({ name, maxMessageBytes }: Target, job: NewRecord)
   const bytes = batchBytesOf(job)
   if (bytes <= maxMessageBytes) return undefined
   const limit = `max.message.bytes=${maxMessageBytes} of the target topic ${name}`
-  return `the job has ${bytes} bytes uncompressed, which exceeds ${limit}`
+  return `the job is ${bytes} bytes uncompressed, which exceeds ${limit}`
 }

@@ -15,6 +15,8 @@ const environmentName = 'meta'
 /** Space preallocated for writes on a full disk; far more than the store ever holds. */
 const spareBytes = 64 * 1024
 const metaKey = new TextEncoder().encode('meta')
+/** The name of the stored value in error messages. */
+const metadataName = 'the metadata of the data directory (cluster id, broker id, directory id)'
 
 export interface MetaStoreOptions {
   readonly clusterId: Uuid
@@ -52,7 +54,7 @@ export async function openMetaStore(
     if (stored === undefined && others.length > 0) {
       throw new StorageError(
         'corrupt',
-        `the data directory has no identity, but contains ${others.join(', ')}`,
+        `${metadataName} is missing, but the directory contains ${others.join(', ')}`,
       )
     }
     const meta = stored === undefined ? format(options) : readMeta(stored)
@@ -72,8 +74,7 @@ export async function readMetaStore(engine: StorageEngine): Promise<Meta> {
   const environment = engine.open(environmentName)
   try {
     const stored = environment.get(metaKey)
-    if (stored === undefined)
-      throw new StorageError('corrupt', 'the identity of the data directory is missing')
+    if (stored === undefined) throw new StorageError('corrupt', `${metadataName} is missing`)
     return readMeta(stored)
   } finally {
     await environment.close()
@@ -171,8 +172,8 @@ function toPlain(meta: Meta): unknown {
 }
 
 function readMeta(stored: Uint8Array): Meta {
-  const plain = unseal(metaKey, stored, 'the identity of the data directory')
-  if (!Array.isArray(plain)) throw damaged('the identity of the data directory')
+  const plain = unseal(metaKey, stored, metadataName)
+  if (!Array.isArray(plain)) throw damaged(metadataName)
   const [version, clusterId, brokerId, directoryId, isCleanlyClosed, facts]: unknown[] = plain
   if (version !== formatVersion) {
     throw new StorageError(
@@ -187,7 +188,7 @@ function readMeta(stored: Uint8Array): Meta {
     typeof isCleanlyClosed !== 'boolean' ||
     !Array.isArray(facts)
   ) {
-    throw damaged('the identity of the data directory')
+    throw damaged(metadataName)
   }
   const entries: readonly [string, unknown][] = facts
   return {

@@ -55,7 +55,7 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
 function checkWritable(path: string): void {
   try {
     const existing = statSync(path, { throwIfNoEntry: false })
-    if (path === '' || existing?.isDirectory()) throw new Error('it is not the name of a file')
+    if (path === '' || existing?.isDirectory()) throw new Error('the path must name a file')
     accessSync(existing === undefined ? dirname(path) : path, constants.W_OK)
   } catch (error) {
     throw new InvalidArgumentError(`--chart: cannot write '${path}': ${(error as Error).message}`)

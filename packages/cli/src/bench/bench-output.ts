@@ -52,13 +52,14 @@ export function printResult(
 ): void {
   if (isHumanReadable(globals)) printFields(globals, summaryOf(run, result))
   else printJson({ settings: run, isInterrupted, ...result })
-  if (result.seconds === 0) printStatus('the run was stopped before its warm-up had ended')
+  if (result.seconds === 0) printStatus('the run was stopped before the end of the warm-up')
   else if (isInterrupted) printStatus('the run was stopped early; this is the result so far')
   else if (result.records === 0)
-    printStatus(`klamm: no ${unitOf(run)} completed in the measured time`)
+    printStatus(`klamm: no ${unitOf(run)} were completed during the measurement`)
   if (result.unsent > 0) {
-    const effect = 'the time that they had waited is included in the latencies'
-    printStatus(`--rate ${run.rate} was not reached: ${result.unsent} were never sent; ${effect}`)
+    const unsent = `${result.unsent} ${unitOf(run)}`
+    const effect = 'the time they spent waiting is included in the latencies'
+    printStatus(`--rate ${run.rate} was not reached: ${unsent} were never sent; ${effect}`)
   }
   for (const { code, count, message } of result.errors) {
     printStatus(`klamm: ${counted(count, 'error')} ${code}, first: ${message}`)

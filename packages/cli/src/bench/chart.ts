@@ -60,7 +60,7 @@ function chartsOf(run: RunSettings, totals: Totals): Chart[] {
   const unit = `${unitOf(run)}/s`
   const speeds = timeline.map(({ recordsPerSecond }) => recordsPerSecond)
   const throughput = {
-    title: `Throughput in ${unit}, with the warm-up`,
+    title: `Throughput in ${unit}, including the warm-up`,
     x,
     lines: { [unit]: speeds },
   }
@@ -70,7 +70,7 @@ function chartsOf(run: RunSettings, totals: Totals): Chart[] {
   return [
     throughput,
     {
-      title: 'Latency in ms, with the warm-up',
+      title: 'Latency in ms, including the warm-up',
       x,
       lines: { p50: overTime('p50'), p99: overTime('p99'), max: overTime('max') },
     },

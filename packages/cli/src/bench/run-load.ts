@@ -64,7 +64,7 @@ async function measure(
   load.stop()
   const limitMs = (): number => takenMs + (signal.aborted ? interruptedDrainMs : timeoutMs)
   while (load.inFlight > 0 && elapsedMs() < limitMs()) await clock.sleep(drainPollMs)
-  const late = `not complete ${timeoutMs / 1_000} s after the end of the run (--timeout)`
+  const late = `still incomplete ${timeoutMs / 1_000} s after the end of the run (see --timeout)`
   load.abandon(signal.aborted ? undefined : late)
   take('drain')
 }

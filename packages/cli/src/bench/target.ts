@@ -58,8 +58,8 @@ export class Targets {
     } catch (error) {
       if (!KafkaError.is(error)) throw error
       await Promise.all(this.#queues.map(queue => queue.close()))
-      printStatus(`klamm: cannot clean up: ${error.message}`)
-      printStatus(`klamm: delete the topics and groups with ${this.#name} in their name`)
+      printStatus(`klamm: cannot clean up after the benchmark: ${error.message}`)
+      printStatus(`klamm: manually delete the topics and groups whose names contain ${this.#name}`)
       return false
     }
   }

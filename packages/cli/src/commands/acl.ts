@@ -35,9 +35,9 @@ export function aclCommand(): Command {
 
 function onResources(command: Command): Command {
   return command
-    .option('--topic <name>', "a topic; 'orders-*' for a prefix, '*' for all topics")
-    .option('--group <id>', 'a consumer group; wildcards as for --topic')
-    .option('--transactional-id <id>', 'a transactional id; wildcards as for --topic')
+    .option('--topic <name>', "a topic name, a prefix such as 'orders-*', or '*' for all topics")
+    .option('--group <id>', 'a consumer group id; accepts the same wildcards as --topic')
+    .option('--transactional-id <id>', 'a transactional id; accepts the same wildcards as --topic')
     .option('--cluster', 'the cluster resource')
 }
 
@@ -87,7 +87,8 @@ export function aclsOf(options: CreateOptions): Acl[] {
   ]
   if (resources.length === 0 || permissions.length === 0) {
     throw new InvalidArgumentError(
-      '--allow or --deny must be given, and one of --topic, --group, --transactional-id or --cluster',
+      '--allow or --deny must be given, together with at least one of --topic, --group, ' +
+        '--transactional-id or --cluster',
     )
   }
   return permissions.flatMap(each => {
@@ -98,7 +99,7 @@ export function aclsOf(options: CreateOptions): Acl[] {
     const [first] = resources
     if (fitting.length === 0) {
       throw new InvalidArgumentError(
-        `operation ${operation} does not apply to a ${first?.resourceType}`,
+        `operation ${operation} does not apply to a ${first?.resourceType} resource`,
       )
     }
     return fitting.map(resource => ({ ...resource, ...each, principal: principalOf(user), host }))
@@ -110,8 +111,8 @@ function create(): Command {
     .description('create ACLs that allow or deny operations for a user')
     .requiredOption('--user <name>', "the user or principal; '*' for all users")
     .option('--allow <operations>', 'operations to allow, such as read,write', operationsIn)
-    .option('--deny <operations>', 'operations to deny; overrides any allow', operationsIn)
-    .option('--host <address>', 'only for this client IP address or CIDR block, such as 10.0.0.0/8')
+    .option('--deny <operations>', 'operations to deny; takes precedence over allow', operationsIn)
+    .option('--host <address>', 'limit the ACLs to a client IP or CIDR block, such as 10.0.0.0/8')
     .action((options: CreateOptions, command: Command) => {
       const acls = aclsOf(options)
       return withAdmin(command, async admin => {
@@ -132,7 +133,7 @@ function filtersOf(options: FilterOptions): AclFilter[] {
 function list(): Command {
   return onResources(new Command('ls'))
     .description('list ACLs, optionally filtered by user or resource')
-    .option('--user <name>', 'only the ACLs of this user or principal')
+    .option('--user <name>', 'list only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const found = await Promise.all(
@@ -160,7 +161,7 @@ function nameOf({ resourceName, patternType }: AclDescription): string {
 function remove(): Command {
   return onResources(new Command('delete'))
     .description('delete the ACLs that match a user, a resource, or both')
-    .option('--user <name>', 'only the ACLs of this user or principal')
+    .option('--user <name>', 'delete only the ACLs of this user or principal')
     .action((options: FilterOptions, command: Command) => {
       if (options.user === undefined && resourcesOf(options).length === 0) {
         throw new InvalidArgumentError(

@@ -26,13 +26,13 @@ export function benchCommand(stopped: () => AbortSignal): Command {
     })
   }
   const commands = [
-    subcommand('produce', 'send records; measure throughput and the time to the acknowledgement', [
+    subcommand('produce', 'produce records and measure throughput and acknowledgement latency', [
       ...paceOptions(),
       ...producerOptions(),
       ...topicOptions('write to this existing topic'),
     ]),
-    subcommand('consume', 'read a topic from its beginning, repeatedly; measure throughput', [
-      new Option('--fill <bytes>', 'how much to write to the new topic first')
+    subcommand('consume', 'read a topic repeatedly from the start and measure throughput', [
+      new Option('--fill <bytes>', 'amount of data to write to the new topic before reading it')
         .argParser(byteSize(2 ** 40))
         .default(100e6, '100MB')
         .conflicts('topic'),
@@ -40,15 +40,15 @@ export function benchCommand(stopped: () => AbortSignal): Command {
       compressionOption().conflicts('topic'),
       ...topicOptions('read this existing topic'),
     ]),
-    subcommand('latency', "measure the time from send to a consumer's handler", [
+    subcommand('latency', 'measure the end-to-end latency from producer to consumer', [
       ...paceOptions(1_000),
       ...producerOptions(),
       ...topicOptions('write to and read this existing topic'),
     ]),
-    subcommand('queue', 'add jobs and run them; measure throughput and the time to the handler', [
+    subcommand('queue', 'add and run jobs, and measure throughput and end-to-end latency', [
       ...paceOptions(),
       sizeOption(maxJobBytes),
-      new Option('--concurrency <jobs>', 'jobs at a time in the worker of each thread')
+      new Option('--concurrency <jobs>', 'maximum number of concurrent jobs per thread')
         .argParser(upTo(100_000))
         .default(100),
       ...placementOptions("each thread's queue", 1),
@@ -64,10 +64,10 @@ function runOptions(): Option[] {
     new Option('-d, --duration <duration>', 'how long to measure, such as 30s or 5m')
       .argParser(time(1))
       .default(30_000, '30s'),
-    new Option('--warm-up <duration>', 'how long to run the load before measuring; may be 0')
+    new Option('--warm-up <duration>', 'how long to run the load before measuring; 0 to skip')
       .argParser(time(0))
       .default(5_000, '5s'),
-    new Option('--threads <count>', 'threads that share the load, each with its own connections')
+    new Option('--threads <count>', 'number of load threads, each with its own connections')
       .argParser(upTo(64))
       .default(1),
     new Option('--chart <file>', 'also write the result and its charts to this HTML file'),
@@ -75,14 +75,14 @@ function runOptions(): Option[] {
 }
 
 function paceOptions(defaultRate?: number): Option[] {
-  const without = defaultRate === undefined ? '; by default as fast as possible' : ''
+  const without = defaultRate === undefined ? '; unlimited by default' : ''
   return [
-    new Option('--rate <count>', `records per second, for all threads together${without}`)
+    new Option('--rate <count>', `target records per second across all threads${without}`)
       .argParser(upTo(100_000_000))
       .default(defaultRate),
     new Option(
       '--in-flight <count>',
-      'the limit on incomplete records; by default enough for full speed',
+      'maximum number of records in flight; the default is high enough for full throughput',
     ).argParser(upTo(1_000_000)),
   ]
 }
@@ -90,7 +90,7 @@ function paceOptions(defaultRate?: number): Option[] {
 function producerOptions(): Option[] {
   return [
     sizeOption(maxRecordBytes),
-    new Option('--acks <acks>', 'wait for all in-sync replicas, for the leader, or not at all')
+    new Option('--acks <acks>', 'wait for all in-sync replicas (all), the leader (1) or none (0)')
       .choices(['all', '-1', '1', '0'])
       .default('all'),
     compressionOption(),
@@ -98,13 +98,13 @@ function producerOptions(): Option[] {
 }
 
 function sizeOption(maxBytes: number): Option {
-  return new Option('-s, --size <bytes>', 'the size of a value, such as 100 or 10KiB')
+  return new Option('-s, --size <bytes>', 'the size of each record value, such as 100 or 10KiB')
     .argParser(byteSize(maxBytes))
     .default(1_024)
 }
 
 function compressionOption(): Option {
-  return new Option('-z, --compression <codec>', "the producer's codec")
+  return new Option('-z, --compression <codec>', 'the compression codec of the producer')
     .choices(['none', 'gzip', 'snappy', 'lz4', 'zstd'])
     .default('none')
 }
@@ -113,7 +113,7 @@ function topicOptions(use: string): Option[] {
   return [
     new Option(
       '-t, --topic <topic>',
-      `${use}; by default a new one is created and then deleted`,
+      `${use}; by default a temporary topic is created and deleted afterwards`,
     ).conflicts(['partitions', 'replicas', 'config']),
     ...placementOptions('the new topic', 12),
     new Option('-c, --config <name=value>', 'a config of the new topic; may be repeated').argParser(
@@ -124,7 +124,7 @@ function topicOptions(use: string): Option[] {
 
 function placementOptions(of: string, partitions: number): Option[] {
   return [
-    new Option('-p, --partitions <count>', `partitions of ${of}`)
+    new Option('-p, --partitions <count>', `number of partitions of ${of}`)
       .argParser(upTo(10_000))
       .default(partitions),
     new Option(

@@ -24,7 +24,8 @@ export function brokerCommand(): Command {
     .description('run one broker of a multi-host cluster; list, drain and remove brokers')
     .option(
       '--config <file>',
-      'run a broker with this config file, which KLAMM_BROKER_* variables override or replace; see docs/hosts.md',
+      'run a broker with this config file; KLAMM_BROKER_* environment variables override its ' +
+        'settings and can be used instead of it (see docs/hosts.md)',
     )
     .addCommand(list())
     .addCommand(drain())
@@ -81,7 +82,7 @@ function drain(): Command {
       withAdmin(command, async admin => {
         const { brokers } = await admin.describeCluster({ includeFenced: true })
         if (!brokers.some(broker => broker.brokerId === brokerId)) {
-          printStatus(`there is no broker ${brokerId}`)
+          printStatus(`broker ${brokerId} does not exist`)
           throw new Exit('notFound')
         }
         await emptied(admin, brokerId, options)

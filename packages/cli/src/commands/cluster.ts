@@ -61,12 +61,12 @@ interface HealthOptions {
 function health(): Command {
   return new Command('health')
     .description(
-      'check that all brokers and partitions are online and in sync; exit code 10 if not',
+      'check that all brokers and partitions are online and in sync; exit with code 10 otherwise',
     )
     .option('--wait', 'wait up to --timeout for the cluster to start and become healthy')
     .option(
       '--page <url>',
-      'the health endpoint of klamm up, which reports why a broker crashed',
+      'URL of the health endpoint of "klamm up", used to report why a broker crashed',
       'http://127.0.0.1:9404/healthz',
     )
     .action(({ wait, page }: HealthOptions, command: Command) => {
@@ -183,7 +183,7 @@ function quorum(): Command {
           { title: 'DIRECTORY', cell: row => row.replicaDirectoryId },
         ])
         if (isHumanReadable(globals))
-          printStatus(`epoch ${leaderEpoch}, committed up to ${highWatermark}`)
+          printStatus(`leader epoch ${leaderEpoch}, high watermark ${highWatermark}`)
       }),
     )
 }

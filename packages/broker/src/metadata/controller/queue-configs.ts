@@ -43,7 +43,7 @@ function problemWithChange(
 ): string | undefined {
   if (name.startsWith('klamm.') && !queuesEnabled(state.image)) {
     return (
-      `${name} needs the feature ${klammVersion} ${queuesLevel}. ` +
+      `${name} requires the feature ${klammVersion} at level ${queuesLevel} or higher. ` +
       'Run `klamm cluster upgrade` once all brokers run this release.'
     )
   }
@@ -69,7 +69,10 @@ function topicConflict(state: ControllerState, topic: string, values: Values): s
   const text = (name: string) => topicValue(name, values, layersOf(state))?.trim()
   const [policy, timestampType] = [text('cleanup.policy'), text('message.timestamp.type')]
   if (policy !== 'compact') {
-    return `klamm.schedule.target needs cleanup.policy=compact, so that retention deletes no scheduled record, got ${policy}`
+    return (
+      'klamm.schedule.target needs cleanup.policy=compact, because retention would otherwise ' +
+      `delete scheduled records; got ${policy}`
+    )
   }
   if (timestampType === 'LogAppendTime') return undefined
   return `klamm.schedule.target needs message.timestamp.type=LogAppendTime, got ${timestampType}`
@@ -79,10 +82,16 @@ function groupConflict(values: Values): string | undefined {
   const topics = listOf(values.get('klamm.priority.topics') ?? '')
   if (topics.length === 0) return undefined
   if (isTrue(values.get('klamm.ordered'))) {
-    return 'klamm.ordered cannot be combined with klamm.priority.topics: order holds within one topic'
+    return (
+      'klamm.ordered cannot be combined with klamm.priority.topics, because order is guaranteed ' +
+      'only within a single topic'
+    )
   }
   const valid = new Set(topics.filter(topic => problemWithTopicName(topic) === undefined))
   if (valid.size === topics.length && valid.size <= maxPriorityTopics) return undefined
   const got = excerpt(topics.join(','))
-  return `klamm.priority.topics must be at most ${maxPriorityTopics} different topic names, got ${got}`
+  return (
+    `klamm.priority.topics must be a list of at most ${maxPriorityTopics} valid, ` +
+    `different topic names, got ${got}`
+  )
 }

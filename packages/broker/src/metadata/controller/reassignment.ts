@@ -42,7 +42,9 @@ function problemWithCount(
   if (mayChange || partition === undefined || replicas === undefined) return undefined
   const count = partition.replicas.length - partition.removingReplicas.length
   if (count === replicas.length) return undefined
-  const message = `The replication factor would change from ${count} to ${replicas.length}.`
+  const message =
+    `The replication factor would change from ${count} to ${replicas.length}, ` +
+    'which the request does not allow.'
   return refused('INVALID_REPLICATION_FACTOR', message)
 }
 

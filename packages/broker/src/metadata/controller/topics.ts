@@ -101,7 +101,9 @@ function addPartitions(
   const problem = problemWithCount(state, topic, more.partitionCount)
   if (problem !== undefined) return problem
   if (more.assignments !== undefined && more.assignments.length !== added) {
-    const message = `Adding ${added} partition(s) requires as many assignments, got ${more.assignments.length}.`
+    const message =
+      `The number of replica assignments must equal the number of added partitions (${added}), ` +
+      `got ${more.assignments.length}.`
     return refused('INVALID_REPLICA_ASSIGNMENT', message)
   }
   const assignment = assign(state, topic, more, added, random)

@@ -248,7 +248,7 @@ export class PartitionFollower {
     if (logStartOffset >= this.#highWatermark || this.#lossIsAccepted) {
       return this.#restart(logStartOffset)
     }
-    return this.#fail('the leader lacks committed records')
+    return this.#fail('the leader is missing committed records that this replica has')
   }
 
   /**
@@ -264,7 +264,7 @@ export class PartitionFollower {
       return { kind: 'retry', error: 'UNKNOWN_SERVER_ERROR' }
     }
     if (toOffset < this.#highWatermark && !this.#lossIsAccepted) {
-      return this.#fail(`the leader lacks committed records from ${toOffset} on`)
+      return this.#fail(`the leader is missing committed records, starting at offset ${toOffset}`)
     }
     if (toOffset < this.#logStartOffset) return this.#restart(toOffset)
     this.#state = 'truncating'

@@ -87,7 +87,7 @@ export function validateAppend(
   if (header === undefined || headers.length > 1) {
     return rejected(
       'INVALID_RECORD',
-      `a partition must have exactly one batch, got ${headers.length}`,
+      `a produce request must contain exactly one batch per partition, got ${headers.length}`,
     )
   }
   const problem =
@@ -104,7 +104,7 @@ function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
   const { magic, recordCount, lastOffsetDelta } = header
   if (magic !== 2) return rejected('INVALID_RECORD', `batch format ${magic} is not supported`)
   if (recordCount <= 0)
-    return rejected('INVALID_RECORD', `a batch must have records, got a count of ${recordCount}`)
+    return rejected('INVALID_RECORD', `a batch must have at least one record, got ${recordCount}`)
   if (lastOffsetDelta !== recordCount - 1) {
     const message = `the last offset delta must be ${recordCount - 1}, got ${lastOffsetDelta}`
     return rejected('INVALID_RECORD', message)
@@ -116,7 +116,8 @@ function problemWithShape(header: BatchHeader): RejectedAppend | undefined {
 function problemWithCount(header: BatchHeader): RejectedAppend | undefined {
   const { recordCount, sizeInBytes } = header
   if (recordCount <= maxRecordCountOf(header)) return undefined
-  return rejected('INVALID_RECORD', `${recordCount} records do not fit in ${sizeInBytes} bytes`)
+  const message = `a batch of ${sizeInBytes} bytes is too small to hold ${recordCount} records`
+  return rejected('INVALID_RECORD', message)
 }
 
 function problemWithOrigin(
@@ -126,7 +127,9 @@ function problemWithOrigin(
   const { producerId, producerEpoch, baseSequence, attributes, sizeInBytes } = header
   if (origin === 'coordinator') return undefined
   if (sizeInBytes > rules.maxMessageBytes) {
-    const message = `${sizeInBytes} bytes exceed max.message.bytes=${rules.maxMessageBytes}`
+    const message =
+      `the batch is ${sizeInBytes} bytes, ` +
+      `which exceeds max.message.bytes=${rules.maxMessageBytes}`
     return rejected('MESSAGE_TOO_LARGE', message)
   }
   if (isControlBatch(header)) {

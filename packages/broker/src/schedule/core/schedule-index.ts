@@ -134,7 +134,9 @@ export class ScheduleIndex {
     for (const [key, value] of rows) {
       const [record, id] = [decode(value), value.slice(entryLength)]
       const before = this.get(id)
-      if (before.undecided === 0) throw new IndexMismatchError('an undecided record has no entry')
+      if (before.undecided === 0) {
+        throw new IndexMismatchError('a record of an open transaction has no index entry')
+      }
       const winner = isCommit && record.offset >= before.offset ? record : before
       this.#table.delete(key)
       this.#replace(id, before, entryOf(winner, before.undecided - 1, winner.isBlocked))
@@ -155,7 +157,7 @@ export class ScheduleIndex {
     return this.#table.range(start, end, limit).map(([key, id]) => {
       const entry = this.get(id)
       if (key === list + pack(entry.dueMs, entry.offset)) return { id, ...entry }
-      throw new IndexMismatchError(`the list ${name} has an outdated entry`)
+      throw new IndexMismatchError(`the '${name}' list of the schedule index has a stale entry`)
     })
   }
 

@@ -84,7 +84,8 @@ export class AuditLog implements AsyncDisposable {
     this.#refused.set(user, count)
     if (count === maxRefusedPerMinute + 1) {
       this.#options.log.warn(
-        'audit rate limit reached: failed requests of this user are not audited this minute',
+        'audit rate limit reached: further failed requests of this user are not audited ' +
+          'until the next minute',
         { user },
       )
     }

@@ -103,7 +103,7 @@ test('clients are held back while the disk is slower than they are, others are n
   const { watch, disk } = watching()
   watch.start()
   disk.queuedBytes = maxBytesWaitingForDisk
-  expect(watch.rejection('client')).toBe('the disk is slower than the producers')
+  expect(watch.rejection('client')).toBe('the disk of the broker cannot keep up with the producers')
   expect(watch.rejection('coordinator')).toBeUndefined()
 })
 

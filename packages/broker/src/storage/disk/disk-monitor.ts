@@ -80,7 +80,7 @@ export class DiskMonitor implements AsyncDisposable {
   rejection(appender: Appender): string | undefined {
     const { store } = this.#options
     if (appender === 'client' && this.isBehind) {
-      return 'the disk is slower than the producers'
+      return 'the disk of the broker cannot keep up with the producers'
     }
     if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.check()
     if (!this.#space.isRefused(appender)) return undefined

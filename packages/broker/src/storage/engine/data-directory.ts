@@ -92,9 +92,10 @@ export class DataDirectory {
     } catch (error) {
       throw new StorageError(
         'io',
-        `recovering ${this.path} after the machine stopped failed (${String(error)}); it needs ` +
-          `space for a copy of one segment and has ${freeBytes(this.path)} bytes free. Start ` +
-          'again when the cause is fixed: the recovery continues',
+        `recovery of ${this.path} after an unclean machine shutdown failed (${String(error)}). ` +
+          'It needs enough disk space to copy one segment; ' +
+          `${freeBytes(this.path)} bytes are free. Fix the cause and restart the broker; ` +
+          'the recovery continues where it stopped',
         { cause: error },
       )
     }

@@ -178,7 +178,7 @@ class Engine implements StorageEngine {
    */
   #skipFlushPoint(error: unknown): void {
     if (!['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
-    this.#log.warn('recording the last flushed position failed; the next flush tries again', {
+    this.#log.warn('failed to record the last flushed position; retrying at the next flush', {
       error,
     })
   }

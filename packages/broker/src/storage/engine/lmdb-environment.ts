@@ -385,14 +385,14 @@ export class LmdbEnvironment implements Environment {
     // end the process before the broker could log the cause.
     if (error instanceof Error && 'commitError' in error) {
       Promise.resolve(error.commitError).catch((cause: unknown) =>
-        log.error('a commit failed', { environment: name, cause: String(cause) }),
+        log.error('an LMDB commit failed', { environment: name, cause: String(cause) }),
       )
     }
     // LMDB reports a full disk as an I/O error: a short write.
     const isFull = freeBytes(path) < fullBelowBytes
     this.#failure ??= new StorageError(
       isFull ? 'full' : 'io',
-      isFull ? `the disk of ${path} is full` : `writing to ${path} failed`,
+      isFull ? `the disk that holds ${path} is full` : `writing to ${path} failed`,
       { cause: error },
     )
     return this.#failure

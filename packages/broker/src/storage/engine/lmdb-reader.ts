@@ -61,7 +61,10 @@ class LmdbReader implements StorageEngine {
     const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
     const file = join(path, 'data.mdb')
     if (this.#salvaged.get(name) === 'torn') {
-      throw new StorageError('corrupt', `${name} was only partly written before a power cut`)
+      throw new StorageError(
+        'corrupt',
+        `${name} was only partially written before an unclean machine shutdown`,
+      )
     }
     const files = options.appendOnly === true ? this.#files : undefined
     const open = () => {

@@ -85,7 +85,7 @@ export function salvage(
     syncFile(directory)
   }
   log.warn(
-    "the machine stopped while durability was 'os': recovered the logs up to the last intact " +
+    "unclean machine shutdown with durability 'os': recovered the logs up to the last intact " +
       'commit; records that were not flushed may be lost',
     Object.fromEntries(all.map(({ name, outcome }) => [name, outcome])),
   )

@@ -123,6 +123,6 @@ function lossesOf(meta: Facts): number {
 
 function throwIfOnlyVoter({ voters, brokerId }: RaftStateOptions, cause: StorageError): void {
   if (voters.some(({ nodeId }) => nodeId !== brokerId)) return
-  const message = `${cause.message}, and no other broker has the metadata of the cluster`
+  const message = `${cause.message}, and no other broker has a copy of the cluster metadata`
   throw new StorageError('corrupt', message, { cause })
 }

@@ -68,7 +68,7 @@ export class IndexFile {
 
   /** Reads the header; undefined if there is no index. Throws StorageError if it is unusable. */
   readHeader(names: readonly string[]): SavedHeader | undefined {
-    if (names.includes(corruptMarkerName)) throw unusable('was found corrupt in the previous run')
+    if (names.includes(corruptMarkerName)) throw unusable('was previously marked as corrupt')
     if (!names.includes(indexName)) return undefined
     const key = keyOf('header', 0)
     const stored = this.#environment(indexName).get(key)

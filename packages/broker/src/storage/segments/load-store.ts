@@ -160,7 +160,7 @@ function restore(header: SavedHeader, ids: readonly number[], parts: Parts): Res
     states.set(number, state)
   })
   if (table.size !== header.logCount || pageCount !== header.pageCount) {
-    throw unusable('lacks some of its logs or pages')
+    throw unusable('is missing some of its logs or pages')
   }
   table.changed.clear()
   table.nextNumber = header.nextLogNumber

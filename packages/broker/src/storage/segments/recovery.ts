@@ -155,7 +155,7 @@ class Recovery {
     const stored = this.#segments.environment(segmentId).get(sequenceKey(sequence))
     const record = stored && new IndexRecord(stored, segmentName(segmentId))
     if (record?.position.crc !== crc) {
-      throw damaged(segmentId, `lacks the record at key ${sequence} that the index ends with`)
+      throw damaged(segmentId, `is missing the last indexed record (key ${sequence})`)
     }
     this.#passed(record)
     const segment = this.#segments.get(segmentId)

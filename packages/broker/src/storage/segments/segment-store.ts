@@ -63,10 +63,10 @@ function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logg
   }
   for (const { state, error } of logs) {
     if (error !== undefined)
-      log.error('a partition log is corrupt and will not be served', { id: state.id, error })
+      log.error('a partition log is corrupt and has been taken offline', { id: state.id, error })
   }
   if (lostTail === undefined) return
-  log.error('the newest commits are lost: any log may be missing its latest records', {
+  log.error('the newest commits are lost: any partition may be missing its latest records', {
     error: lostTail,
   })
 }

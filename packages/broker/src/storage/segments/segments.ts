@@ -189,7 +189,9 @@ export class Segments {
   /** Like `Environment.copy`, but throws `corrupt` on failure: an indexed value must exist. */
   copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
     if (this.environment(id).copy(sequenceKey(sequence, this.#key), from, target)) return
-    const message = `value ${sequence} of ${segmentName(id)}, for ${where}, is missing or truncated`
+    const message =
+      `cannot read ${where}: ` +
+      `the value at key ${sequence} of ${segmentName(id)} is missing or truncated`
     throw new StorageError('corrupt', message)
   }
 
