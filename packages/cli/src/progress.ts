@@ -14,7 +14,8 @@ const interrupted = 130
 
 /** The notice for Ctrl-C during a reassignment, which continues in the cluster. */
 export const movesGoOn =
-  'reassignments in progress continue: see klamm reassign status, cancel and unthrottle'
+  'the reassignments continue in the cluster; manage them with `klamm reassign status`, ' +
+  '`cancel` and `unthrottle`'
 
 /** `afterwards` is printed when Ctrl-C interrupts the command. */
 export function progressOf(what: string, afterwards?: string): Progress {

@@ -47,7 +47,7 @@ export function parseUsersFile(text: string, path: string): UsersFile {
     const isFirstOfSeveral = position === 0 && entries.length > 1
     const at = `${path}: line ${i + 1}`
     if (header.test(line) && (isFirstOfSeveral || !testAccount.test(line))) {
-      warnings.push(`${at} is a column header and is skipped; begin it with # or remove it`)
+      warnings.push(`${at} is a column header and is skipped; comment it out with # or remove it`)
       continue
     }
     const { name, password } = parseUser(line, at)
@@ -86,7 +86,7 @@ function parseUser(line: string, at: string): User {
 function passwordWarning(written: string): string | undefined {
   const password = written.trim()
   if (/\s#/.test(password)) {
-    return 'the text from # on is part of the password; a comment must be on a line of its own'
+    return 'the # and the text after it are part of the password; put comments on their own line'
   }
   if (invisible.test(password) || password.includes('\u00a0')) {
     return 'the password contains a non-breaking space or an invisible character'

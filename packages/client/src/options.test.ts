@@ -34,7 +34,7 @@ test.each<[unknown, string]>([
   ['127.1:9093', '127.0.0.1:9093'],
   ['0177.0.0.1:9093', '127.0.0.1:9093'],
   ['0x7f', '127.0.0.1:PORT'],
-  ['127.0.0.1:9093:9093', 'is not host:port'],
+  ['127.0.0.1:9093:9093', 'must have the form host:port'],
   [{ host: 'a' }, 'must be a string or an array of strings'],
 ])('the parser rejects %j, which has no usable host', (brokers, message) => {
   const resolve = () => resolveOptions({ brokers: brokers as string })
@@ -67,7 +67,7 @@ test.each<[Partial<KafkaOptions>, string]>([
   [{ brokers: undefined as never }, 'brokers'],
   [{ brokers: 'a:0' }, 'must be between 1 and 65535'],
   [{ brokers: 'a:70000' }, 'must be between 1 and 65535'],
-  [{ brokers: 'a:b' }, 'a:b is not host:port'],
+  [{ brokers: 'a:b' }, 'a:b must have the form host:port'],
   [{ brokers: 'kafka://a:1' }, 'is a URL'],
   [{ brokers: 'unix:' }, 'must be followed by a socket path'],
   [{ requestTimeoutMs: 0 }, 'requestTimeoutMs'],

@@ -121,7 +121,7 @@ export function parseAddress(text: string): Address {
   const isBareV6 = /^(?!\[)[^@]*::[^@]*$|^(?:[\da-f]+:){6}[^@]+$/i.test(text)
   const match = isBareV6 ? [text, text] : /^(?:\[([^\]]+)\]|([^:[\]@]*))(?::(\d+))?$/.exec(text)
   const host = match?.[1] ?? match?.[2]
-  if (host === undefined) throw invalid(`brokers: ${shown} is not host:port`)
+  if (host === undefined) throw invalid(`brokers: ${shown} must have the form host:port`)
   const port = match?.[3] === undefined ? undefined : Number(match[3])
   if (port === 0 || (port ?? 0) > 65_535)
     throw invalid(`brokers: ${shown}: the port must be between 1 and 65535`)

@@ -54,7 +54,7 @@ function get(): Command {
 
 function set(): Command {
   return new Command('set')
-    .description('change configs; name= restores the default')
+    .description('change configs; an empty value (name=) restores the default')
     .addArgument(typeArgument())
     .argument('<name>', "a topic, a broker id or a group; '' for all brokers")
     .argument('<configs...>', 'name=value')

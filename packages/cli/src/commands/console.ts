@@ -30,19 +30,32 @@ export function consoleCommand(): Command {
   return new Command('console')
     .description('serve the web console for a cluster and stay in the foreground')
     .option('--host <address>', 'the address to listen on', '127.0.0.1')
-    .option('--port <port>', 'the port; 9480 by default, or a free one', nonNegativeInteger)
+    .option(
+      '--port <port>',
+      'the port to listen on; by default 9480, or a free port if that is in use',
+      nonNegativeInteger,
+    )
     .option('--read-only', 'reject every change')
     .addOption(
       new Option(
         '--login <mechanism>',
-        'users log in under their own names; the default if the cluster requires SASL and --command-config has no credentials',
+        'require users to log in with their own SASL credentials; this is the default if the ' +
+          'cluster requires SASL and --command-config has no credentials',
       ).choices(mechanisms),
     )
-    .option('--no-token', 'with a login, do not require the random token or KLAMM_CONSOLE_TOKEN')
-    .option('--allowed-host <name>', 'a host name of the console; may be repeated', repeated)
+    .option(
+      '--no-token',
+      'do not require the access token (random, or KLAMM_CONSOLE_TOKEN) when users must log in',
+    )
+    .option(
+      '--allowed-host <name>',
+      'an additional host name under which the console may be reached; may be repeated',
+      repeated,
+    )
     .option(
       '--metrics-url <url>',
-      'metrics of a Klamm cluster for the charts, with the token in KLAMM_METRICS_TOKEN; may be repeated',
+      'the metrics endpoint of a Klamm cluster, used for the charts; set its token in ' +
+        'KLAMM_METRICS_TOKEN; may be repeated',
       repeated,
     )
     .action((_options, command: Command) => serve(command.optsWithGlobals<ConsoleOptions>()))

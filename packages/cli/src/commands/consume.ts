@@ -58,7 +58,7 @@ export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal):
 
 function withOptions(command: Command): Command {
   return command
-    .option('--from <place>', `${places}; end by default`)
+    .option('--from <place>', `where to start reading (end by default): ${places}`)
     .addOption(
       new Option(
         '-o, --offset <offset>',
@@ -79,16 +79,15 @@ function withOptions(command: Command): Command {
     )
     .option('-g, --group <group>', 'join this consumer group and commit the printed records')
     .addOption(
-      new Option('--print <what>', 'value by default; key: the key, a tab and the value').choices([
-        'value',
-        'key',
-        'json',
-      ]),
+      new Option(
+        '--print <what>',
+        'what to print for each record (value by default); key prints the key, a tab and the value',
+      ).choices(['value', 'key', 'json']),
     )
-    .option('-K, --separator <text>', 'print the key, this text and the value')
+    .option('-K, --separator <text>', 'print the key before each value, separated by this text')
     .option(
       '--property <name=value>',
-      "print.key or key.separator, as in Kafka's console consumer",
+      "set print.key or key.separator, as in Kafka's console consumer",
       properties(['print.key'], ['key.separator']),
     )
     .addOption(

@@ -57,7 +57,7 @@ function subcommand(kind: ExplainKind): Command {
 function windowMs(text: string): number {
   const ms = duration(text)
   if (ms >= minWindowMs && ms <= maxWindowMs) return ms
-  throw new InvalidArgumentError('must be from 1s to 60s')
+  throw new InvalidArgumentError('must be between 1s and 60s')
 }
 
 function print({ diagnosis, others, unchecked }: Explanation): void {

@@ -165,7 +165,7 @@ function seek(nowMs: () => number): Command {
     .requiredOption('--to <place>', places)
     .option('--share', 'if the group does not exist, create it as a share group')
     .option('--dry-run', 'print the new offsets without committing them')
-    .addOption(new Option('--execute', 'the default').conflicts('dryRun'))
+    .addOption(new Option('--execute', 'commit the offsets (the default)').conflicts('dryRun'))
     .action((groupId: string, options: SeekOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const { topic, partitions, dryRun = false } = options

@@ -10,7 +10,10 @@ export function leaderCommand(): Command {
     new Command('elect')
       .description('elect the preferred leaders of these topics, or of all topics')
       .argument('[topics...]')
-      .option('--unclean', 'let out-of-sync replicas lead offline partitions; records may be lost')
+      .option(
+        '--unclean',
+        'allow out-of-sync replicas to become leaders of offline partitions; records may be lost',
+      )
       .action((topics: string[], options: { readonly unclean?: true }, command: Command) =>
         withAdmin(command, async admin => {
           const partitions = await partitionsOf(admin, topics)

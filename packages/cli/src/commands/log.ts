@@ -62,8 +62,12 @@ function dump(): Command {
   return new Command('dump')
     .description('print the stored record batches of a broker, one per line')
     .argument('<directory>', 'the data directory of the broker')
-    .option('-t, --topic <topic>', 'only this topic')
-    .option('-p, --partition <number>', 'only this partition', nonNegativeInteger)
+    .option('-t, --topic <topic>', 'print only the batches of this topic')
+    .option(
+      '-p, --partition <number>',
+      'print only the batches of this partition',
+      nonNegativeInteger,
+    )
     .option(
       '-o, --offset <number>',
       'start at the batch that contains this offset',
@@ -138,7 +142,9 @@ function brokerDirectories(directory: string): readonly string[] {
 function brokerDirectory(directory: string): string {
   const [first = directory, ...others] = brokerDirectories(directory)
   if (others.length === 0) return first
-  throw new ConfigError(`${directory} has several brokers: name one of them, such as ${first}`)
+  throw new ConfigError(
+    `${directory} contains several brokers; specify the directory of one, such as ${first}`,
+  )
 }
 
 async function readable<T>(read: () => Promise<T>): Promise<T> {

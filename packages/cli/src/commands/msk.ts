@@ -25,17 +25,24 @@ function serveCommand(): Command {
   return new Command('serve')
     .description('serve the API of Amazon MSK and run its clusters, until Ctrl-C')
     .option('--port <port>', 'port of the API; 0 picks a free one', nonNegativeInteger, 9400)
-    .option('--host <address>', 'address of the API; must be loopback without --keys', '127.0.0.1')
+    .option(
+      '--host <address>',
+      'the address that the API listens on; must be a loopback address unless --keys is given',
+      '127.0.0.1',
+    )
     .addOption(
       new Option('--home <directory>', 'the directory that stores the clusters and the CA')
         .env('KLAMM_MSK_HOME')
         .default(join(homedir(), '.klamm-msk'), '~/.klamm-msk'),
     )
     .option('--keys <file>', 'verify requests and IAM logins with these access keys')
-    .option('--secrets <file>', 'the SCRAM secrets, in place of AWS Secrets Manager')
+    .option(
+      '--secrets <file>',
+      'a file with the SCRAM secrets, used instead of AWS Secrets Manager',
+    )
     .option(
       '--broker-port <port>',
-      'each cluster takes the first 200 free ports from here on',
+      'the lowest broker port; each cluster uses the first 200 free ports starting at this one',
       nonNegativeInteger,
       20_000,
     )

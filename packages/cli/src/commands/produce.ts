@@ -20,26 +20,39 @@ export function produceCommand(): Command {
   return new Command('produce')
     .description('write each line of standard input to a topic as one record')
     .argument('<topic>')
-    .option('-k, --key <key>', 'the key of all records; with -K, of lines without the separator')
-    .option('-K, --separator <text>', 'split each line into key and value at the first occurrence')
+    .option(
+      '-k, --key <key>',
+      'the key for all records; with -K, the key for lines that do not contain the separator',
+    )
+    .option(
+      '-K, --separator <text>',
+      'split each line into key and value at the first occurrence of this text',
+    )
     .option(
       '-p, --partition <number>',
-      'the partition; by default chosen by the key',
+      'the partition to write to; by default it is chosen from the key',
       nonNegativeInteger,
     )
-    .option('-H, --header <name=value>', 'a header of all records; may be repeated', pair)
+    .option('-H, --header <name=value>', 'a header to add to every record; may be repeated', pair)
     .addOption(
       new Option('-z, --compression <codec>').choices(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
     )
     .addOption(
-      new Option('--acks <acks>', 'wait for all in-sync replicas, or (1 and 0) for the leader')
+      new Option(
+        '--acks <acks>',
+        'all and -1 wait for all in-sync replicas; 1 and 0 both wait only for the leader',
+      )
         .choices(['all', '-1', '1', '0'])
         .default('all'),
     )
-    .option('--binary', 'split at LF only: keep CR and a byte order mark, detect no encoding')
+    .option(
+      '--binary',
+      'treat the input as bytes: split only at LF, keep CR and any byte order mark, and do not ' +
+        'detect the encoding',
+    )
     .option(
       '--property <name=value>',
-      "parse.key, key.separator or ignore.error, as in Kafka's console producer",
+      "set parse.key, key.separator or ignore.error, as in Kafka's console producer",
       properties(['parse.key', 'ignore.error'], ['key.separator']),
     )
     .action(async (topic: string, options: ProduceOptions, command: Command) => {

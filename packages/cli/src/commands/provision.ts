@@ -198,7 +198,7 @@ async function warnOfConfigs(spec: ProvisionSpec): Promise<void> {
 async function existing(cluster: ProvisionedCluster) {
   const found = await cluster.status()
   if (found !== undefined) return found
-  printStatus('there is no such cluster')
+  printStatus('the cluster does not exist; create it with `klamm provision apply`')
   throw new Exit('notFound')
 }
 
@@ -239,7 +239,7 @@ function printOperation(
 ): void {
   const operation = operations.find(each => each.id === id)
   if (operation === undefined) {
-    printStatus('there is no such operation')
+    printStatus(`operation ${id} was not found; \`klamm provision status\` lists the recent ones`)
     throw new Exit('notFound')
   }
   if (!isHumanReadable(options)) {

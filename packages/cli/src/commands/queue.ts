@@ -44,36 +44,39 @@ function describe(nowMs: () => number): Command {
 
 function add(): Command {
   return new Command('add')
-    .description('add one job, or one for each line of standard input; prints their ids')
+    .description('add one job, or one for each line of standard input, and print the job ids')
     .argument('<queue>')
-    .argument('[data]', 'the payload, as JSON; by default each line of standard input')
+    .argument('[data]', 'the payload as JSON; if omitted, each line of standard input is a payload')
     .option('--name <name>', 'the name of the jobs', 'job')
-    .option('--delay <duration>', 'run no earlier than this from now: 30s, 15m, 7d', duration)
+    .option(
+      '--delay <duration>',
+      'delay the jobs by this duration, such as 30s, 15m or 7d',
+      duration,
+    )
     .addOption(
       new Option(
         '--at <time>',
-        'run no earlier than this: 2027-01-31T12:00, local unless with a zone',
+        'delay the jobs until this time, such as 2027-01-31T12:00 (local time if it has no zone)',
       )
         .argParser(futureTime)
         .conflicts('delay'),
     )
     .addOption(
-      new Option('--priority <priority>', 'in a queue with priorities').choices([
-        'high',
-        'normal',
-        'low',
-      ]),
+      new Option(
+        '--priority <priority>',
+        'the priority of the jobs; applies only to a queue that has priorities',
+      ).choices(['high', 'normal', 'low']),
     )
     .option('-k, --key <key>', 'in an ordered queue, jobs with the same key run in order')
     .option(
       '--id <id>',
-      'the id of a single job; it is dropped if the id was added within 24 hours',
+      'the id of a single job; the job is dropped if this id was added in the last 24 hours',
     )
     .option('--text', 'the payloads are not JSON: store them without checking')
     .option('--create', 'create the queue, with default settings, if it does not exist')
     .action((name: string, data: string | undefined, options: AddOptions, command: Command) => {
       if (options.id !== undefined && data === undefined) {
-        throw new InvalidArgumentError('--id names one job, so its payload must be an argument')
+        throw new InvalidArgumentError('--id requires the payload to be given as an argument')
       }
       return withAdmin(command, (admin, globals, kafka) =>
         addJobs({ admin, globals, kafka }, name, data, options),
@@ -88,12 +91,12 @@ function peek(): Command {
     .addOption(
       new Option(
         '-s, --state <state>',
-        'waiting includes running jobs; schedulers are cron schedules',
+        'which jobs to show; waiting includes running jobs, and schedulers shows cron schedules',
       )
         .choices(['waiting', 'delayed', 'dead', 'schedulers'])
         .default('waiting'),
     )
-    .option('-n, --count <number>', 'show at most this many', positive, 20)
+    .option('-n, --count <number>', 'the maximum number of jobs to show', positive, 20)
     .action((name: string, options: { state: JobState; count: number }, command: Command) =>
       withAdmin(command, async (_admin, globals, kafka) => {
         await using queue = await openQueue(kafka, name)
@@ -104,14 +107,14 @@ function peek(): Command {
 
 function redrive(): Command {
   return new Command('redrive')
-    .description('move dead letters back into the queue, with all their attempts')
+    .description('move dead letters back into the queue and reset their attempt count')
     .argument('<queue>')
     .argument('[ids...]', 'job ids, as shown by `klamm queue peek --state dead`')
     .option('--all', 'redrive all dead letters')
     .action((name: string, given: string[], { all }: { all?: true }, command: Command) => {
       const ids = [...new Set(given)]
       if (ids.length > 0 === (all === true)) {
-        throw new InvalidArgumentError('give either job ids or --all')
+        throw new InvalidArgumentError('specify either job ids or --all')
       }
       return withAdmin(command, async (_admin, globals, kafka) => {
         await using queue = await openQueue(kafka, name)
@@ -120,7 +123,8 @@ function redrive(): Command {
         else printJson({ redriven })
         if (redriven >= ids.length) return
         printStatus(
-          `klamm: no dead letter in ${name} for ${ids.length - redriven} of ${counted(ids.length, 'id')}`,
+          `klamm: ${ids.length - redriven} of ${counted(ids.length, 'id')} did not match ` +
+            `a dead letter in ${name}`,
         )
         throw new Exit('notFound')
       })

@@ -24,7 +24,10 @@ export function quotaCommand(): Command {
 function ofEntity(command: Command): Command {
   return command
     .option('--user <name>', "a user; '' for the default user quota")
-    .option('--client-id <id>', "a client id, optionally of one --user; '' for the default")
+    .option(
+      '--client-id <id>',
+      "a client id, or '' for the default; combine with --user to limit it to that user",
+    )
     .option('--ip <address>', "an IP address; '' for the default")
 }
 
@@ -56,7 +59,7 @@ function list(): Command {
 
 function set(): Command {
   return ofEntity(new Command('set'))
-    .description('set quota limits; name= removes a limit')
+    .description('set quota limits; an empty value (name=) removes a limit')
     .argument(
       '<limits...>',
       'producer_byte_rate=1000000, consumer_byte_rate, request_percentage, …',

@@ -31,7 +31,11 @@ function move(): Command {
     .description('start reassigning a partition; with --throttle, wait until it completes')
     .argument('<topic>')
     .argument('<partition>', 'the partition number', nonNegativeInteger)
-    .argument('<brokers>', 'the new replicas, preferred leader first: 1,2,3', integerList)
+    .argument(
+      '<brokers>',
+      'the ids of the new replicas, with the preferred leader first, such as 1,2,3',
+      integerList,
+    )
     .addOption(throttleOption())
     .action(
       (

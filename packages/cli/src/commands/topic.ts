@@ -67,8 +67,8 @@ function create(): Command {
       'the replication factor; chosen by the brokers by default',
       nonNegativeInteger,
     )
-    .option('-c, --config <name=value>', 'a config of the topics; may be repeated', pair)
-    .option('--if-not-exists', 'a topic that already exists is not an error')
+    .option('-c, --config <name=value>', 'a config to set on the topics; may be repeated', pair)
+    .option('--if-not-exists', 'do not fail if a topic already exists')
     .action((names: string[], options: CreateOptions, command: Command) =>
       withAdmin(command, async admin => {
         const { partitions: numPartitions, replicas: replicationFactor, config } = options
@@ -139,7 +139,11 @@ function alter(): Command {
   return new Command('alter')
     .description('change the configs or the partition count of a topic')
     .argument('<topic>')
-    .option('-c, --config <name=value>', 'name= restores the default; may be repeated', pair)
+    .option(
+      '-c, --config <name=value>',
+      'a config to set; an empty value (name=) restores the default; may be repeated',
+      pair,
+    )
     .option('-p, --partitions <count>', 'the new number of partitions', nonNegativeInteger)
     .action((name: string, { config, partitions: count }: CreateOptions, command: Command) => {
       if (config === undefined && count === undefined) {
@@ -164,7 +168,7 @@ function remove(): Command {
     .description('delete topics and all their records')
     .argument('<topics...>')
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
-    .option('--if-exists', 'a topic that does not exist is not an error')
+    .option('--if-exists', 'do not fail if a topic does not exist')
     .action((topics: string[], { ifExists }: { readonly ifExists?: true }, command: Command) =>
       withAdmin(command, async admin => {
         const outcomes = await admin.deleteTopics({ topics }, { failures: 'return' })
@@ -186,13 +190,16 @@ function trim(nowMs: () => number): Command {
     .description('delete the oldest records of a topic')
     .argument('<topic>')
     .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
-    .requiredOption('--before <place>', 'end, or a time: 2026-01-31T12:00, 15m (ago)')
+    .requiredOption(
+      '--before <place>',
+      'delete the records before this point: end, or a time such as 2026-01-31T12:00 or 15m (ago)',
+    )
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const limit = place(before, nowMs())
         if (limit === 'earliest') {
-          throw new InvalidArgumentError(`--before must be end or a time, got '${before}'`)
+          throw new InvalidArgumentError(`--before must be 'end' or a time, got '${before}'`)
         }
         const places =
           limit === 'latest'

@@ -25,7 +25,7 @@ function list(): Command {
   return new Command('ls')
     .alias('list')
     .description('list transactional ids and the state of their latest transaction')
-    .option('--state <states...>', 'only these states, such as Ongoing')
+    .option('--state <states...>', 'list only transactions in these states, such as Ongoing')
     .addOption(
       new Option(
         '--hanging',
@@ -90,13 +90,20 @@ interface AbortOptions {
 
 function abort(): Command {
   return new Command('abort')
-    .description('abort the open transaction of an id and fence its producer, or a hanging one')
+    .description(
+      'abort the open transaction of a transactional id and fence its producer, or abort a ' +
+        'hanging transaction',
+    )
     .argument('[transactional-id]')
     .option('-t, --topic <topic>', 'the topic of a hanging transaction')
-    .option('-p, --partition <number>', 'its partition', nonNegativeInteger)
+    .option(
+      '-p, --partition <number>',
+      'the partition of the hanging transaction',
+      nonNegativeInteger,
+    )
     .option(
       '--start-offset <offset>',
-      'its first offset, from `txn ls --hanging`',
+      'the first offset of the hanging transaction, as shown by `txn ls --hanging`',
       nonNegativeInteger,
     )
     .addOption(new Option('--yes', 'confirm the abort').makeOptionMandatory())

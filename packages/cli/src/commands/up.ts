@@ -37,7 +37,7 @@ export function upCommand(): Command {
     .option('--data <directory>', 'the data directory', './data')
     .option(
       '--port <port>',
-      'port of the first broker; the others take the next ones',
+      'port of the first broker; the other brokers use the following ports',
       nonNegativeInteger,
       9092,
     )
@@ -46,7 +46,7 @@ export function upCommand(): Command {
     .addOption(
       new Option(
         '--mode <mode>',
-        'brokers in one event loop, or each in a worker thread or a process',
+        'run all brokers in one event loop, or each in its own worker thread or process',
       )
         .choices(['inline', 'worker', 'process'])
         .default('worker'),
@@ -68,13 +68,13 @@ export function upCommand(): Command {
     )
     .option(
       '--console-port <port>',
-      'port of the web console; 9480, or a free one',
+      'port of the web console; by default 9480, or a free port if that is in use',
       nonNegativeInteger,
     )
     .option('--no-console', 'do not serve the web console')
     .option(
       '--slow-request-ms <ms>',
-      'requests that take longer are logged',
+      'log requests that take longer than this',
       nonNegativeInteger,
       1_000,
     )
@@ -82,8 +82,8 @@ export function upCommand(): Command {
     .addOption(
       new Option(
         '--users <file>',
-        'require authentication; the initial users, one name:password per line. ' +
-          'The first is the super user unless super.users is set',
+        'require authentication; the file lists the initial users, one name:password per line. ' +
+          'The first user is the super user unless super.users is set',
       ).env('KLAMM_USERS_FILE'),
     )
     .option('--allow-unauthenticated', 'allow non-loopback listeners without authentication')
@@ -163,7 +163,8 @@ function superUserConfig(
   if (first === undefined || config?.['super.users'] !== undefined) return {}
   if (first.name.includes(';')) {
     throw new ConfigError(
-      `--users: the first user is the super user, and super.users cannot hold a name with ';'`,
+      "--users: the name of the first user must not contain ';', because that user is added to " +
+        'super.users',
     )
   }
   return { 'super.users': `User:${first.name}` }

@@ -22,7 +22,7 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
   const count = await partitionCountOf(admin, topic)
   if (count === undefined) await noticeMissing(admin, source)
   else if (partition !== undefined && partition >= count) {
-    const message = `${topic} has ${counted(count, 'partition')}, there is no partition ${partition}`
+    const message = `partition must be between 0 and ${count - 1} for ${topic}, got ${partition}`
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
   } else if (groupId !== undefined && typeof source.start === 'string') {
     await noticeCommittedOffsets(admin, groupId, topic, source.start)

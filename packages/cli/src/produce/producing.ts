@@ -177,7 +177,8 @@ const separatorAdvice = 'fix the line, or give a key for such lines with -k'
 function noticeCarriageReturns(firstLine: Buffer): void {
   if (!firstLine.includes('\r') || !isUtf8(firstLine)) return
   printStatus(
-    "line 1 contains CR, which does not end a line; if it should, convert with tr '\\r' '\\n'",
+    'line 1 contains a carriage return (CR), which is not treated as a line ending; to split ' +
+      "lines at CR, convert the input with tr '\\r' '\\n'",
   )
 }
 

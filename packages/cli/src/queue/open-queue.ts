@@ -14,7 +14,7 @@ export async function openQueue(kafka: Kafka, name: string, create = false): Pro
   } catch (error) {
     if (!KafkaError.is(error) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
     const hint = suggestion(name, await kafka.listQueues())
-    const advice = 'a program creates it with queue(), or `klamm queue add --create` does'
+    const advice = 'create it with `klamm queue add --create`, or with queue() in a program'
     throw new KafkaError(error.code, `there is no queue ${name}${hint}; ${advice}`, {
       cause: error,
     })

@@ -80,7 +80,9 @@ export async function abortTransaction(
   if (open.length === 0) throw refusal('no open transaction starts at this offset')
   const [hanging] = await hangingOf(core, open, options)
   if (hanging === undefined) {
-    throw refusal('it is not hanging; to abort it, fence the producer of its transactional id')
+    throw refusal(
+      'the transaction is not hanging; to abort it, fence the producer of its transactional id',
+    )
   }
   const marker = {
     producerId: hanging.producerId,

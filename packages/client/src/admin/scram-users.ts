@@ -110,7 +110,8 @@ export async function alterScramUsers<O extends ManyOptions>(
 async function credentialOf({ env }: ClientCore, given: ScramPassword) {
   const { user, mechanism, password, iterations = minIterations } = given
   if (!Number.isSafeInteger(iterations) || iterations < minIterations) {
-    const message = `the password of ${user}: iterations must be an integer of at least ${minIterations}, got ${iterations}`
+    const rule = `must be an integer of at least ${minIterations}`
+    const message = `iterations for the password of ${user} ${rule}, got ${iterations}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
   const { code, hash, bits } = mechanisms[mechanism]

@@ -55,7 +55,9 @@ export class RebalanceListener<K, V> implements GroupListener {
     const handlersMs = Math.floor(options.rebalanceTimeoutMs * handlerShare)
     const idle = Promise.all(revoking.map(each => each.whenIdle()))
     const isIdle = await this.#isWithin(idle, handlersMs)
-    if (!isIdle) core.env.log.warn('handlers did not finish in time: rebalancing without them')
+    if (!isIdle) {
+      core.env.log.warn('message handlers did not finish in time: the rebalance continues anyway')
+    }
     const commitMs = Math.max(1_000, options.rebalanceTimeoutMs - handlersMs)
     if (committer !== undefined) await this.#isWithin(committer.beforeRevoke(revoking), commitMs)
     if (core.scope.signal.aborted) return

@@ -142,7 +142,8 @@ export class Brokers implements AsyncDisposable {
       }
     }
     const { clock } = this.#options.env
-    return within(wait(), clock, this.#timeoutMs(options), `the version of ${schema.name}`, options)
+    const what = `negotiating the version of ${schema.name}`
+    return within(wait(), clock, this.#timeoutMs(options), what, options)
   }
 
   /**

@@ -261,7 +261,9 @@ export class Connection {
   }
 
   #onFrame(frame: Uint8Array): void {
-    if (frame.byteLength < 4) throw new DecodeError(`response of only ${frame.byteLength} bytes`)
+    if (frame.byteLength < 4) {
+      throw new DecodeError(`the response is too short (${frame.byteLength} bytes)`)
+    }
     const correlationId = int32At(frame, 0)
     const call = this.#inFlight.get(correlationId)
     if (call === undefined) throw new DecodeError(`unknown correlation id ${correlationId}`)
@@ -356,6 +358,6 @@ function checkFirstBytes(chunk: Uint8Array): void {
     throw new KafkaError('ERR_PROTOCOL', 'the broker requires TLS: set the option `ssl`')
   }
   if (first === 0x48 && second === 0x54) {
-    throw new KafkaError('ERR_PROTOCOL', 'this is an HTTP server, not a broker')
+    throw new KafkaError('ERR_PROTOCOL', 'the address is an HTTP server, not a Kafka broker')
   }
 }

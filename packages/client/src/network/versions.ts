@@ -37,7 +37,8 @@ export class Versions {
     const most = Math.min(ourMax, limit ?? ourMax)
     throw new KafkaError(
       'ERR_UNSUPPORTED_VERSION',
-      `${schema.name}: the broker supports ${theirs}, this client supports ${ourMin} to ${most}`,
+      `${schema.name}: the broker supports ${theirs}, but this client supports versions ` +
+        `${ourMin} to ${most}`,
     )
   }
 }

@@ -398,7 +398,7 @@ test('options that make no sense are refused', async () => {
   await using fake = new FakeCluster()
   const kafka = new Kafka(fake.options())
   const nonsense: readonly [ProducerOptions<never, never>, RegExp][] = [
-    [{ acks: 1, idempotent: true }, /must be 'all' with idempotence/],
+    [{ acks: 1, idempotent: true }, /must be 'all' when idempotence is enabled/],
     [{ maxInFlight: 6 }, /at most 5/],
     [{ maxInFlight: 0 }, /maxInFlight/],
     [{ lingerMs: -1 }, /lingerMs/],

@@ -338,7 +338,7 @@ function closedError(): KafkaError {
 }
 
 function outsideTransaction(): Promise<never> {
-  const problem = 'a producer with a transactionalId sends only in transactions'
+  const problem = 'a producer with a transactionalId can send only inside a transaction'
   return Promise.reject(invalid(`${problem}: use producer.transaction(tx => tx.send(...))`))
 }
 

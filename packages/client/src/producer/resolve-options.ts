@@ -44,7 +44,7 @@ export function resolveProducerOptions<K, V>(
   const acks = acksOf(options.acks ?? 'all')
   const isIdempotent = options.idempotent ?? acks === 'all'
   if (isIdempotent && acks !== 'all') {
-    throw invalid(`acks must be 'all' with idempotence, got ${acks}`)
+    throw invalid(`acks must be 'all' when idempotence is enabled, got ${acks}`)
   }
   const transactions = transactionSettingsOf(options)
   if (transactions !== undefined && !isIdempotent) {
@@ -56,7 +56,8 @@ export function resolveProducerOptions<K, V>(
   const maxInFlight = integer('maxInFlight', options.maxInFlight ?? 5, 1)
   if (isIdempotent && maxInFlight > maxIdempotentInFlight) {
     throw invalid(
-      `maxInFlight must be at most ${maxIdempotentInFlight} with idempotence, got ${maxInFlight}`,
+      `maxInFlight must be at most ${maxIdempotentInFlight} when idempotence is enabled, ` +
+        `got ${maxInFlight}`,
     )
   }
   const batchBytes = integer('batchBytes', options.batchBytes ?? 1024 * 1024, 1)

@@ -78,7 +78,8 @@ export class SendCallFactory<K, V> {
       throw invalid(`a message for ${topic} must have a value; use null for a tombstone`, topic)
     }
     if (partition !== undefined && partition !== null && !isIndex(partition)) {
-      throw invalid(`partition of ${topic} must be a non-negative integer, got ${partition}`, topic)
+      const message = `partition must be a non-negative integer for ${topic}, got ${partition}`
+      throw invalid(message, topic)
     }
     if (timestamp !== undefined && !isTimestamp(timestamp)) {
       throw invalid(

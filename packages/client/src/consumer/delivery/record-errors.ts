@@ -100,7 +100,8 @@ export class RecordErrors {
       if (code === errorCodes.NONE) return
       metadata.invalidate(deadLetterTopic)
       const name = errorNameOf(code)
-      throw new KafkaError(name, `dead-letter write failed: ${name}`, { topic: deadLetterTopic })
+      const message = `writing to the dead-letter topic failed: ${name}`
+      throw new KafkaError(name, message, { topic: deadLetterTopic })
     })
   }
 }
@@ -122,7 +123,6 @@ function deadLetterOf(failure: RecordFailure, wallMs: number): Uint8Array {
 }
 
 function noLeaderError(topic: string): KafkaError {
-  return new KafkaError('LEADER_NOT_AVAILABLE', `dead-letter partition of ${topic} has no leader`, {
-    topic,
-  })
+  const message = `the target partition of dead-letter topic ${topic} has no leader`
+  return new KafkaError('LEADER_NOT_AVAILABLE', message, { topic })
 }

@@ -45,7 +45,9 @@ export class PartitionHistory {
     } catch (error) {
       if (!KafkaError.is(error)) throw error
       if (signal.aborted) return
-      const message = 'fetching committed offsets failed: added partitions may start at their end'
+      const message =
+        'fetching committed offsets failed: newly added partitions may be read from their end, ' +
+        'skipping earlier records'
       this.#core.env.log.warn(message, { groupId, error })
     }
   }

@@ -141,7 +141,7 @@ export class Consumer {
    */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
-      throw new KafkaJSNonRetriableError('run must be given eachMessage or eachBatch')
+      throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
     // If a handler of the previous session calls `run`, that session must not wait for the handler,
     // or the group could not rebalance.

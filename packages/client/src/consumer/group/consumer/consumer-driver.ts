@@ -146,14 +146,20 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
           'upgrade the cluster and enable its feature group.version'
         )
       case 'UNSUPPORTED_ASSIGNOR':
-        return `groupRemoteAssignor must be in group.consumer.assignors, got '${groupRemoteAssignor}'`
+        return (
+          'groupRemoteAssignor must be listed in the broker config group.consumer.assignors, ' +
+          `got '${groupRemoteAssignor}'`
+        )
       case 'UNRELEASED_INSTANCE_ID':
         return (
           `another consumer has used groupInstanceId '${groupInstanceId}' for the last ` +
-          `${instanceIdWaitMs / 1_000} s; give each consumer its own`
+          `${instanceIdWaitMs / 1_000} s; give each consumer a unique groupInstanceId`
         )
       case 'GROUP_ID_NOT_FOUND':
-        return "the group cannot be converted; stop its other members, or use groupProtocol 'classic'"
+        return (
+          "the group cannot be converted to groupProtocol 'consumer'; stop its other members, " +
+          "or use groupProtocol 'classic'"
+        )
       default:
         return undefined
     }

@@ -94,7 +94,7 @@ export class ClassicMembership {
   start(topics: Iterable<string>, nowMs: number): void {
     assert(this.#state === 'idle', 'a member must be started only once')
     this.#partitions.subscribe(topics)
-    this.#prepareJoin('the consumer starts', nowMs)
+    this.#prepareJoin('the consumer is starting', nowMs)
   }
 
   /** Replaces the subscription and rejoins. */
@@ -297,7 +297,7 @@ export class ClassicMembership {
   /** Handles an error from a heartbeat or commit, as opposed to a join or sync. */
   #onSessionError(action: GroupAction, error: GroupError, during: GroupApi, nowMs: number): void {
     if (action === 'rejoin') {
-      if (this.#state === 'stable') this.#prepareJoin('the group rebalances', nowMs)
+      if (this.#state === 'stable') this.#prepareJoin('the group is rebalancing', nowMs)
       return
     }
     this.#onError(during, action, error, nowMs)
