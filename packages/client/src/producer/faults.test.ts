@@ -231,7 +231,9 @@ test('a record that is too large by itself is told with its size, the others are
   expect((second as PromiseRejectedResult).reason).toMatchObject({
     code: 'MESSAGE_TOO_LARGE',
     topic: 'a',
-    message: `a record of a-0: ${refusedBytes} bytes exceed the topic's max.message.bytes`,
+    message:
+      `a record of a-0: the batch of ${refusedBytes} bytes ` +
+      "exceeds the topic's max.message.bytes",
   })
   // What the broker says itself is the better text.
   const errorMessage = '2000 bytes exceed max.message.bytes=1000'

@@ -249,7 +249,7 @@ export class Sender implements Disposable {
     for (const { queue, outcome } of settlements) {
       if (outcome.kind === 'stored') continue
       const { code, message = code } = outcome.kind === 'failed' ? outcome.failure : outcome
-      const reason = `the transaction failed in ${queue.topic}-${queue.partition}: ${message}`
+      const reason = `a transactional write to ${queue.topic}-${queue.partition} failed: ${message}`
       this.abandon({ code, message: reason })
       return
     }
@@ -345,7 +345,7 @@ function notifyOwners({ queue, batch, outcome }: Settlement<BatchBytes, SendCall
 function withSize(failure: Failure, { sentBytes }: BatchBytes): Failure {
   const { code, message } = failure
   if (message !== undefined || !tooLarge.has(code)) return failure
-  const problem = `${sentBytes} bytes exceed the topic's max.message.bytes`
+  const problem = `the batch of ${sentBytes} bytes exceeds the topic's max.message.bytes`
   return { ...failure, message: problem }
 }
 

@@ -95,8 +95,8 @@ export class DeadLetters<Data = unknown> {
     })
     const [first] = refused
     if (first === undefined) return count
-    const problem = `redrove ${count} dead letters of queue ${name}, but others were refused`
-    const message = `${problem}: ${first.message}; delete those with deadLetters.remove`
+    const problem = `redrove ${count} dead letters of queue ${name}, but others were rejected`
+    const message = `${problem}: ${first.message}; delete them with deadLetters.remove()`
     throw new KafkaError(first.code, message, { errors: refused })
   }
 
@@ -115,7 +115,8 @@ export class DeadLetters<Data = unknown> {
     const { topics } = this.#context
     const { id, omitted } = deadLetterFields(record)
     if (omitted !== undefined) {
-      throw new KafkaError('INVALID_RECORD', `the data of job ${id} was not kept (${omitted})`)
+      const problem = `its dead letter does not contain the job data (${omitted})`
+      throw new KafkaError('INVALID_RECORD', `cannot redrive job ${id}: ${problem}`)
     }
     // The job gets a new `klamm.added` time, so that no earlier cancellation applies to it.
     const addedAt = Math.max(this.#stamp(), numberHeader(record.headers, addedHeader) ?? 0)

@@ -57,7 +57,9 @@ export class JobCanceller {
     }
     if (this.#isFull) {
       const problem = `${rememberedJobs} jobs were cancelled since its oldest waiting job was added`
-      const message = `cannot cancel more jobs of queue ${name}: ${problem}; run a worker to drop them`
+      const message =
+        `cannot cancel more jobs of queue ${name}: ${problem}; ` +
+        'run a worker so that the cancelled jobs are removed'
       throw new KafkaError('ERR_BUFFER_FULL', message)
     }
     this.#unwritten += 1

@@ -137,7 +137,8 @@ export class JobProducer<Data> {
       throw invalid(`jobId must not start with '${schedulerPrefix}', got ${shown(jobId)}`)
     }
     if (jobId !== undefined && dedupFor !== 0 && add?.transaction !== undefined) {
-      const problem = 'a transaction cannot deduplicate jobs, because the first one may be aborted'
+      const problem =
+        'jobs added in a transaction cannot be deduplicated, because the transaction may be aborted'
       throw invalid(`${problem}; omit jobId or set dedupFor: 0`)
     }
   }

@@ -26,7 +26,7 @@ const ofWorker = (name: string): string =>
   `set it for the worker: queue.worker(handler, { ${name} })`
 const ofJob = (name: string): string => `set it for the job: queue.add(name, data, { ${name} })`
 const removed = 'remove it: finished jobs are deleted automatically, and dead letters expire'
-const locks = 'remove it: locks renew themselves, and the jobs of a dead worker run again'
+const locks = 'remove it: locks are renewed automatically, and jobs of a crashed worker run again'
 
 /** What to do about an option that belongs elsewhere, or that BullMQ or pg-boss has. */
 const advice: ReadonlyMap<string, string> = new Map([
@@ -45,7 +45,7 @@ const advice: ReadonlyMap<string, string> = new Map([
     group: 'use key, on a queue with ordered: true',
     parent: 'flows are not supported; add the next job from the handler',
     lifo: "jobs run oldest first; use priority: 'high' instead",
-    autorun: 'a worker starts when it is created; call worker.pause() to hold it',
+    autorun: 'a worker starts when it is created; call worker.pause() to pause it',
     useWorkerThreads: 'remove it: a handler that is given as a module always runs in threads',
     removeOnComplete: removed,
     removeOnFail: removed,
@@ -147,7 +147,7 @@ function checkSettings(options: SettingOptions): void {
   const { type, delay, maxDelay, jitter } = backoff
   checkOneOf('backoff.type', type ?? null, ['fixed', 'exponential'])
   const cap = type === 'fixed' ? [] : ['maxDelay']
-  checkNames(`a back-off of type ${type}`, backoff, ['type', 'delay', ...cap, 'jitter'])
+  checkNames(`a backoff of type ${type}`, backoff, ['type', 'delay', ...cap, 'jitter'])
   checkInteger('backoff.delay', delay, 0, maxTimerMs)
   if (maxDelay !== undefined) checkInteger('backoff.maxDelay', maxDelay, delay, maxTimerMs)
   if (jitter !== undefined) checkNumber('backoff.jitter', jitter, 1)

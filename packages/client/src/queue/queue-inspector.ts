@@ -43,7 +43,7 @@ export class QueueInspector {
     const states = await topicStates(address)
     if (states.normal === 'missing' || states.events === 'missing') throw notFound(name)
     if (states.normal === 'denied') {
-      const message = `describing queue ${name}: the user may not describe the topic ${name}`
+      const message = `cannot describe queue ${name}: not authorized to describe the topic ${name}`
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
     }
     const isKlamm = await isKlammCluster(address)

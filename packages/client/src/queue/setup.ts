@@ -88,7 +88,7 @@ async function apply(
   const ordered = options.ordered ?? (configs.group !== undefined && isOrdered(configs.group))
   checkOrderOrPriorities(name, ordered, options.priorities ?? (isKlamm && exists(states.high)))
   if (options.priorities === false && isKlamm && exists(states.high)) {
-    throw invalid(`priorities of queue ${name} cannot be turned off; omit the option`)
+    throw invalid(`priorities cannot be turned off for queue ${name}; omit the priorities option`)
   }
   checkPartitions(name, states, options.partitions)
   const isNew = states.normal === 'missing'
@@ -120,7 +120,7 @@ async function readStored(
     return found
   })
   if (states.normal === 'denied') {
-    const message = `cannot open queue ${name}: the user may not read or write the topic ${name}`
+    const message = `cannot open queue ${name}: not authorized to read or write the topic ${name}`
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
   }
   const roles = (Object.keys(topics) as TopicRole[]).filter(role => exists(states[role]))
@@ -219,7 +219,7 @@ async function growPartitions(
   if (small.length === 0) return
   const offsets = ordered ? await fetchTopicOffsets(core, name, { signal }) : []
   if (offsets.some(({ low, high }) => low < high)) {
-    const problem = 'it is ordered and holds jobs, whose keys would move to other partitions'
+    const problem = 'it is ordered and not empty, so the keys of its jobs would change partitions'
     throw invalid(`queue ${name} cannot grow to ${count} partitions now: ${problem}`)
   }
   const topicPartitions = small.map(role => ({ topic: topics[role], count }))
@@ -263,7 +263,9 @@ async function alterIfAllowed(
     await alter(core, [{ type: 'group', name, configs }], signal)
   } catch (error) {
     if (!isDenied(error)) throw error
-    const message = 'the stored settings of the queue apply: the user may not read or change them'
+    const message =
+      'not authorized to read or change the configs of the queue: ' +
+      'using its stored settings and ignoring the given ones'
     core.env.log.warn(message, { queue: name })
   }
 }

@@ -112,7 +112,7 @@ export function resolveRunOptions<K, V>(options: ShareRunOptions<K, V>): Resolve
 /** Throws ERR_INVALID_ARGUMENT. */
 export function checkCloseTimeout(timeoutMs: number): void {
   if (typeof timeoutMs === 'number' && timeoutMs >= 0) return
-  throw mustBe('timeoutMs', 'a number that is not negative', timeoutMs)
+  throw mustBe('timeoutMs', 'a non-negative number', timeoutMs)
 }
 
 export function positiveInteger(name: string, value: number): number {

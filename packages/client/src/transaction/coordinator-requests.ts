@@ -67,7 +67,7 @@ export async function initProducerId(
   const highest = ({ key }: ApiSchema): number =>
     apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion ?? -1
   if (highest(EndTxn) < 0 || highest(InitProducerId) < firstBumpVersion) {
-    const problem = `broker ${brokerId} lacks the transaction APIs of Apache Kafka 2.5`
+    const problem = `broker ${brokerId} does not support the transaction APIs of Apache Kafka 2.5`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; upgrade the cluster`)
   }
   const feature = finalizedFeatures.find(({ name }) => name === 'transaction.version')
@@ -147,7 +147,8 @@ const advice: Readonly<Record<string, string>> = {
   INVALID_TRANSACTION_TIMEOUT:
     "; transactionTimeoutMs must not exceed the brokers' transaction.max.timeout.ms",
   INVALID_TXN_STATE: '; the coordinator may have aborted the transaction after its timeout',
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: '; the user needs Write on this transactional id',
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+    '; the user needs Write permission on this transactional id',
 }
 
 /** The error for a response's error code; undefined on success. */

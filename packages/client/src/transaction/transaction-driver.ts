@@ -97,7 +97,7 @@ export class TransactionDriver {
     const deadlineMs = clock.monotonicMs() + (timeoutMs ?? Number.POSITIVE_INFINITY)
     while (this.#machine.phase === 'committing' || this.#machine.phase === 'aborting') {
       if (await this.#whenChanged(deadlineMs - clock.monotonicMs(), signal)) continue
-      const what = `the transaction of ${this.settings.transactionalId} did not end`
+      const what = `the transaction of ${this.settings.transactionalId} did not commit or abort`
       const message = `${what} within ${timeoutMs} ms; the producer keeps trying`
       throw new KafkaError('ERR_REQUEST_TIMEOUT', message, { cause: this.lastError })
     }

@@ -57,7 +57,7 @@ export function committerOf(owner: OffsetsOwner, offsets: readonly OffsetToCommi
     if (typeof topic === 'string' && isPartition && Number.isSafeInteger(offset) && offset >= 0) {
       continue
     }
-    const rule = 'must have a topic, and non-negative integers as partition and offset'
+    const rule = 'must have a topic name, and a partition and offset that are non-negative integers'
     throw invalid(`an offset to commit ${rule}, got ${topic}-${each?.partition}: ${each?.offset}`)
   }
   if (typeof owner === 'object' && owner !== null && committerFor in owner) {
@@ -103,7 +103,7 @@ export async function commitOffsets(
     if (countOf(response.topics) !== countOf(topics)) {
       throw new KafkaError(
         'ERR_PROTOCOL',
-        `broker ${brokerId} omitted partitions of group ${groupId}`,
+        `the offset commit response of broker ${brokerId} omits partitions of group ${groupId}`,
       )
     }
     for (const { name: topic, partitions } of response.topics) {

@@ -76,14 +76,14 @@ function unknownTopicConfig(name: string): string {
 const maxListedNames = 20
 
 /**
- * Builds a message such as `there is no 'zoen'; did you mean 'zone'?` A name is suggested only if
+ * Builds a message such as `unknown name 'zoen'; did you mean 'zone'?` A name is suggested only if
  * it is similar, not counting the `prefix` that all names share.
  */
 export function unknownName(given: string, names: readonly string[], prefix = ''): string {
   // After a mistyped separator, the name includes the value, which can be a password.
   const [head = ''] = given.split(/[=:\s]/, 1)
   const name = excerpt(head)
-  const problem = `there is no '${name}${head === given ? '' : '...'}'`
+  const problem = `unknown name '${name}${head === given ? '' : '...'}'`
   const byForm = new Map(names.map(each => [normalized(each), each]))
   const form = normalized(name)
   const nearest = names.length === 0 ? '' : closest(form, [...byForm.keys()])

@@ -22,7 +22,7 @@ export function lengthMs(duration: number | string): number {
   const ms = typeof duration === 'string' ? durationMs(duration) : duration
   if (ms === undefined || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
     throw new ConfigError(
-      `a duration must be a number of ms or like 45s, 15m, 2h, 7d, got ${duration}`,
+      `a duration must be a number of ms or a string such as 45s, 15m, 2h or 7d, got ${duration}`,
     )
   }
   return ms

@@ -111,7 +111,7 @@ test("the variables that Kubernetes injects, and Klamm's other ones, are ignored
 
 test.each<[Variables, string]>([
   [{ KLAMM_BROKER_ZOEN: 'a' }, "did you mean 'KLAMM_BROKER_ZONE'?"],
-  [{ KLAMM_BROKER_PORT: '9092' }, "there is no 'KLAMM_BROKER_PORT'"],
+  [{ KLAMM_BROKER_PORT: '9092' }, "unknown name 'KLAMM_BROKER_PORT'"],
   [{ KLAMM_BROKER_CONFIG_LOG_RETENTION_HORS: '1' }, "did you mean 'log.retention.hours'?"],
   [{ KLAMM_BROKER_CONFIG_NUM_PARTITIONS: 'x' }, 'KLAMM_BROKER_CONFIG_NUM_PARTITIONS: config: num'],
   [{ KLAMM_BROKER_ID: 'one' }, "id (KLAMM_BROKER_ID) must be a number, got 'one'"],

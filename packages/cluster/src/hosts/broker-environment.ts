@@ -50,7 +50,7 @@ export function readEnvironment(variables: Variables): BrokerEnvironment {
       const plainName = name.replace(/_FILE$/, '')
       const setting = direct ?? settingOf(plainName, settings) ?? unknown(plainName, settings)
       if (direct === undefined && own.some(other => other.name === plainName))
-        throw new ConfigError(`${plainName} must not be set as well`)
+        throw new ConfigError(`${plainName} must not be set as well; set only one of the two`)
       setAt(
         values,
         setting.path,

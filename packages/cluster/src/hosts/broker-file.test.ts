@@ -55,8 +55,8 @@ function tcp(host: string, port: number) {
 }
 
 test.each([
-  ['zone: zone-b', 'zoen: zone-b', "there is no 'zoen'; did you mean 'zone'?"],
-  ['{ listen: 127', '{ lisen: 127', "clients: there is no 'lisen'; did you mean 'listen'?"],
+  ['zone: zone-b', 'zoen: zone-b', "unknown name 'zoen'; did you mean 'zone'?"],
+  ['{ listen: 127', '{ lisen: 127', "clients: unknown name 'lisen'; did you mean 'listen'?"],
   ['data: ./data', '', 'dataDirectory is required'],
   ['metrics: 127.0.0.1:9500', 'metrics: {}', 'metrics must be a string'],
   ['log.retention.hours', 'log.retention.hors', "did you mean 'log.retention.hours'?"],
@@ -76,7 +76,7 @@ test.each([
   ['127.0.0.1:9092', '10.0.0.1:9092', 'allowUnauthenticated: true'],
   ['127.0.0.1:9500', '10.0.0.1:9500', 'allowUnauthenticated: metrics'],
   ["'[::1]:9192'", "'10.0.0.2:9192'", 'could impersonate a broker'],
-  ["'[::1]:9192'", "'[::1]:9192', tsl: {}", "peers: there is no 'tsl'; did you mean 'tls'?"],
+  ["'[::1]:9192'", "'[::1]:9192', tsl: {}", "peers: unknown name 'tsl'; did you mean 'tls'?"],
   ['4kq2Jt0hQ3GmDq0mVvY0dw', 'orders', 'cluster must be an id of 22 characters'],
   ['{ 1: broker-1:9192, 2: broker-2:9192 }', '{}', 'voters must list at least one broker'],
   ['voters: {', 'voters: {{', 'line 9'],

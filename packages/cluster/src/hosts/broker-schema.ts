@@ -21,7 +21,7 @@ const address = z.string().transform((text, context): TcpAddress => {
 
 const listener = z.strictObject({
   listen: address.describe('The address to bind, as `host:port`.'),
-  advertise: address.optional().describe('The address that others connect to. Default: `listen`.'),
+  advertise: address.optional().describe('The address that clients connect to. Default: `listen`.'),
 })
 
 const nonEmpty = z.string().min(1)
@@ -73,8 +73,8 @@ const peerListener = z.strictObject({
   advertise: address
     .optional()
     .describe(
-      'The address that others connect to. Default: `listen`; if that is missing or a wildcard, ' +
-        "this broker's entry in `voters`.",
+      'The address that other brokers connect to. Default: `listen`; if that is missing or a ' +
+        "wildcard, this broker's entry in `voters`.",
     ),
   secret: secret
     .optional()
@@ -82,7 +82,9 @@ const peerListener = z.strictObject({
       'A shared secret of at least 32 random characters, which authenticates the brokers and ' +
         'encrypts their traffic. An alternative to `tls`.',
     ),
-  previousSecret: secret.optional().describe('Also accepted while `secret` is being rotated.'),
+  previousSecret: secret
+    .optional()
+    .describe('The previous secret, which is still accepted while `secret` is being rotated.'),
   tls: peerTls.optional().describe('Mutual TLS between brokers.'),
 })
 
@@ -116,7 +118,7 @@ export const brokerSchema = z.strictObject({
     .optional()
     .describe(
       'The failure domain: a rack, a host or a data centre. Replicas are spread over zones. ' +
-        'Default: a zone of its own.',
+        'By default, each broker is in its own zone.',
     ),
   dataDirectory: nonEmpty.describe('The data directory.'),
   data: nonEmpty.optional().describe('Another name for `dataDirectory`.'),
@@ -133,7 +135,10 @@ export const brokerSchema = z.strictObject({
   durability: z
     .enum(['fsync', 'os'])
     .default('fsync')
-    .describe('Whether records are acknowledged after the flush or from the page cache.'),
+    .describe(
+      'When records are acknowledged: with `fsync` after they are flushed to disk, with `os` as ' +
+        'soon as they are in the page cache.',
+    ),
   logLevel: z
     .enum(['debug', 'info', 'warn', 'error', 'silent'])
     .default('info')
@@ -141,8 +146,8 @@ export const brokerSchema = z.strictObject({
   metrics: address
     .optional()
     .describe(
-      'The address of the metrics and health endpoints. Default: 127.0.0.1:9404, if free, for ' +
-        '`klamm broker`; none for `startBroker`.',
+      'The address of the metrics and health endpoints. Default for `klamm broker`: ' +
+        '127.0.0.1:9404, if that port is free. Default for `startBroker`: none.',
     ),
   metricsToken: z
     .string()
@@ -153,7 +158,7 @@ export const brokerSchema = z.strictObject({
     .number()
     .positive()
     .default(1_000)
-    .describe('Client requests that take longer are logged.'),
+    .describe('Client requests that take longer than this many milliseconds are logged.'),
   users: z
     .array(user)
     .default([])

@@ -61,7 +61,7 @@ export class HostBroker {
     const { log } = options
     warnOfIgnoredConfigs(settings.config, settings.listeners, () => log)
     if (settings.voters.size === 2) {
-      log.warn('two voters tolerate no failure, because a majority needs both: use three')
+      log.warn('two voters tolerate no failure, because a majority needs both; use three voters')
     }
     const { users, peers } = settings
     if (users.length > 0 && (peers.tls ?? peers.secrets) === undefined) {

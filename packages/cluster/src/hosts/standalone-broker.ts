@@ -20,7 +20,10 @@ export async function startHostBroker(
   const { brokerId, listeners } = settings
   const log = createLogger({ level: settings.logLevel, fields: { broker: brokerId } })
   if (listeners.length === 0)
-    log.warn('there is no client listener: set clients.listen, unless all clients use startBroker')
+    log.warn(
+      'no client listener is configured, so only clients from startBroker can connect; ' +
+        'set clients.listen to accept other clients',
+    )
   let broker: HostBroker | undefined
   await using stack = new AsyncDisposableStack()
   const states = async () => [broker?.state() ?? { brokerId, report: undefined }]

@@ -134,7 +134,7 @@ function keyOf({ name, at, settings }: Section): AccessKey {
   const accessKeyId = required(
     'aws_access_key_id',
     /^[\w.@-]{1,128}$/,
-    '1 to 128 letters, digits and characters of _.@-',
+    "1 to 128 characters long and contain only letters, digits, '_', '.', '@' or '-'",
   )
   const secretAccessKey = required(
     'aws_secret_access_key',

@@ -139,7 +139,7 @@ export function remainingMs(signature: Signature, nowMs: number): number | Rejec
   const advice = "sign again, and check the client's clock"
   return rejected(
     'expired',
-    `the signature ${what}: it is from ${signed}, now is ${now}; ${advice}`,
+    `the signature ${what}: it was signed at ${signed}, and the current time is ${now}; ${advice}`,
   )
 }
 

@@ -24,7 +24,8 @@ export class ProcessBody implements NodeHost {
     // The process could not be spawned or reached.
     this.#process.on('error', exited)
     this.#process.on('exit', (code, signal) => {
-      exited(new Error(`the broker process exited (${signal ?? code})`))
+      const how = signal === null ? `with code ${code}` : `on signal ${signal}`
+      exited(new Error(`the broker process exited ${how}`))
     })
   }
 

@@ -41,7 +41,7 @@ export class ThreadBody implements NodeHost {
       this.#hasExited = true
       this.#frozen.resolve()
       this.#exited.resolve()
-      onExit(reason ?? new Error(`the broker thread exited (${code})`))
+      onExit(reason ?? new Error(`the broker thread exited with code ${code}`))
     })
   }
 

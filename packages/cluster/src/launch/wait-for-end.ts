@@ -13,7 +13,7 @@ export async function waitForEnd(
   const { promise: limit, resolve } = Promise.withResolvers<void>()
   const timer = nodeClock.setTimer(limitMs, () => {
     const message =
-      'the broker has not stopped in time and may keep its files and ports; check its disk'
+      'the broker has not stopped in time and may still hold its files and ports; check its disk'
     log.error(message, { limitMs })
     resolve()
   })

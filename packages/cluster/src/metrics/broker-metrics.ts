@@ -97,7 +97,7 @@ const replication: Metrics = {
   ),
   kafka_log_logmanager_offlinelogdirectorycount: perBroker(
     'gauge',
-    '1 when all replicas of the broker are offline because its data directory lost them',
+    '1 when all replicas of the broker are offline because its data directory lacks them',
     ({ replicas }) => Number(replicas.length > 0 && replicas.every(({ log }) => log === undefined)),
   ),
   kafka_server_replicamanager_underreplicatedpartitions: countLed(
@@ -129,7 +129,8 @@ const replication: Metrics = {
     ({ lastStableOffsetLag }) => lastStableOffsetLag,
   ),
   kafka_server_replicamanager_partitionswithlatetransactionscount: countLed(
-    'Partitions that the broker leads with a transaction open 5 minutes beyond transaction.max.timeout.ms',
+    'Partitions that the broker leads with a transaction open for 5 minutes ' +
+      'longer than transaction.max.timeout.ms',
     ({ hasLateTransaction }) => hasLateTransaction,
   ),
   kafka_log_log_size: perBroker('gauge', 'Bytes of records in the log of a replica', report =>
@@ -166,7 +167,7 @@ const controller: Metrics = {
 const quorum: Metrics = {
   kafka_server_raftmetrics_current_state: perBroker(
     'gauge',
-    '1 for the role in the metadata quorum',
+    'Always 1; the label gives the role of the broker in the metadata quorum',
     report => [{ labels: { current_state: report.quorum.role }, value: 1 }],
   ),
   kafka_server_raftmetrics_current_epoch: perBroker(
@@ -176,12 +177,12 @@ const quorum: Metrics = {
   ),
   kafka_server_raftmetrics_current_leader: perBroker(
     'gauge',
-    'Id of the broker that leads the metadata quorum; -1: unknown',
+    'Id of the broker that leads the metadata quorum, or -1 if it is unknown',
     report => report.quorum.leaderId,
   ),
   kafka_server_raftmetrics_current_vote: perBroker(
     'gauge',
-    'Id of the broker that was voted for in this epoch; -1: none',
+    'Id of the broker that this broker voted for in the current epoch, or -1 if it has not voted',
     report => report.quorum.votedFor,
   ),
   kafka_server_raftmetrics_high_watermark: perBroker(
@@ -196,7 +197,7 @@ const quorum: Metrics = {
   ),
   kafka_server_raftmetrics_commit_latency_avg: perBroker(
     'gauge',
-    'Time from the proposal of an entry until it is committed, in ms, over the last half minute',
+    'Average commit latency of the metadata log over the last 30 seconds, in ms',
     report => report.quorum.commitLatencyMs.average,
   ),
   kafka_server_raftmetrics_commit_latency_max: perBroker(
@@ -219,7 +220,7 @@ const quorum: Metrics = {
 const network: Metrics = {
   kafka_server_socket_server_metrics_connection_count: perBroker(
     'gauge',
-    'Open connections, of clients and of other brokers',
+    'Open connections with clients and other brokers',
     ({ connections }): Sample[] => [
       { labels: { listener: 'client' }, value: connections.client },
       { labels: { listener: 'peer' }, value: connections.peer },
@@ -233,7 +234,7 @@ const network: Metrics = {
   ),
   kafka_network_requestmetrics_totaltimems: perBroker(
     'gauge',
-    'Time of requests in ms, by quantile, over the last minute',
+    'Total request time in ms, by quantile, over the last minute',
     ({ requests: { client, boundsMs } }) =>
       client.flatMap(({ api, recentBuckets }) =>
         quantiles.map(quantile => ({

@@ -126,18 +126,18 @@ export const exporterMetrics: Metrics = {
     'Log start offset of the partition',
     ({ log }) => log?.logStartOffset,
   ),
-  kafka_topic_partition_leader: ofPartitions('Id of the leader', ({ leaderId }) => leaderId),
+  kafka_topic_partition_leader: ofPartitions('Broker id of the leader', ({ leaderId }) => leaderId),
   kafka_topic_partition_leader_is_preferred: ofPartitions(
-    '1 when the preferred broker leads',
+    '1 when the preferred replica is the leader of the partition',
     ({ leads }) => Number(leads.isPreferred),
   ),
   kafka_topic_partition_replicas: ofPartitions('Replicas', ({ leads }) => leads.replicas),
   kafka_topic_partition_in_sync_replica: ofPartitions(
-    'Replicas in sync',
+    'Number of in-sync replicas of the partition',
     ({ leads }) => leads.inSync,
   ),
   kafka_topic_partition_under_replicated_partition: ofPartitions(
-    '1 when replicas are not in sync',
+    '1 when the partition is under-replicated',
     ({ leads }) => Number(leads.inSync < leads.replicas),
   ),
   kafka_consumergroup_current_offset: ofGroups('Committed offset', ({ offset }) => offset),

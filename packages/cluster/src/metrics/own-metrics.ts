@@ -57,7 +57,7 @@ export const ownMetrics: Metrics = {
     'Request time by stage: queue, handler, waiting, sending',
     report => requestsOf(report, stages),
   ),
-  klamm_request_bytes_total: perBroker('counter', 'Bytes of requests', report =>
+  klamm_request_bytes_total: perBroker('counter', 'Request bytes received', report =>
     requestsOf(report, ({ requestBytes }, labels) => [{ labels, value: requestBytes }]),
   ),
   klamm_throttled_seconds_total: perBroker(
@@ -90,7 +90,7 @@ export const ownMetrics: Metrics = {
   ),
   klamm_volume_expansions_total: perBroker(
     'counter',
-    'Expansions of the volume of the broker',
+    'Number of times that the volume of the broker was expanded',
     ({ disk }) => disk.expansions,
   ),
   klamm_disk_full: perBroker(

@@ -26,12 +26,12 @@ export const scheduleMetrics: Metrics = {
   ),
   klamm_schedule_blocked_jobs: perPartition(
     'gauge',
-    'Due jobs that their target topic cannot take',
+    'Jobs that are due but cannot be written to their target topic',
     ({ blocked }) => blocked,
   ),
   klamm_schedule_overdue_seconds: perPartition(
     'gauge',
-    'How long the oldest due job has been waiting to reach its target, without blocked jobs',
+    'How long the oldest due job has been waiting to reach its target, excluding blocked jobs',
     ({ overdueMs }) => overdueMs / 1_000,
   ),
   klamm_schedule_moved_jobs_total: perPartition(

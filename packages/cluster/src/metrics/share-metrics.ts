@@ -47,7 +47,7 @@ export const shareMetrics: Metrics = {
   ),
   klamm_share_deliveries_total: perPartition(
     'counter',
-    'Records delivered to members of a share group, including further attempts',
+    'Records delivered to members of a share group, including redeliveries',
     ({ events }) => events.delivered,
   ),
   klamm_share_failed_deliveries_total: perPartitionBy(
@@ -61,7 +61,7 @@ export const shareMetrics: Metrics = {
   klamm_share_finished_records_total: perPartitionBy(
     'result',
     'counter',
-    'Records that a share group has finished',
+    'Records that a share group has finished processing, by result',
     ({ events: { accepted, deadLettered, rescheduled, discarded, deleted } }) => {
       return { accepted, dead_lettered: deadLettered, rescheduled, discarded, deleted }
     },

@@ -191,6 +191,6 @@ function tooFew(partition: PlacedPartition | undefined, brokerCount: number): Co
   const { topic, replicas } = partition ?? { topic: '', replicas: [] }
   const brokers = `${brokerCount} broker${brokerCount === 1 ? '' : 's'}`
   return new ConfigError(
-    `${topic} has ${replicas.length} replicas, but only ${brokers} would be left`,
+    `topic ${topic} has ${replicas.length} replicas, but only ${brokers} would be left`,
   )
 }

@@ -94,7 +94,7 @@ export class RemoteJwks implements Jwks {
       if (!this.#isFailing || before === undefined) await fetching
     }
     const keys = this.#keys
-    if (keys === undefined) throw new errors.JWKSInvalid('the JWKS endpoint has not been reached')
+    if (keys === undefined) throw new errors.JWKSInvalid('the JWKS has not been fetched yet')
     try {
       return await verify(keys)
     } catch (error) {

@@ -80,8 +80,8 @@ acls:
 
 test.each([
   ['network: { subnets: { a: 127.0.1.0/24 }, allow: }', 'network.allow has no value'],
-  ['brokerPerZone: 2', "there is no 'brokerPerZone'; did you mean 'brokersPerZone'?"],
-  ['topics: [{ name: a, partition: 3 }]', "topics.0: there is no 'partition'"],
+  ['brokerPerZone: 2', "unknown name 'brokerPerZone'; did you mean 'brokersPerZone'?"],
+  ['topics: [{ name: a, partition: 3 }]', "topics.0: unknown name 'partition'"],
   ['topics: [{ name: a }, { name: a }]', 'topics: a is listed twice'],
   [
     'access: { listeners: [{ protocol: PLAINTEXT, port: 1 }, { protocol: SSL, port: 1 }] }',
@@ -106,7 +106,7 @@ test.each([
   ['users: [{ name: ada, password: secret }]', 'require a listener with authentication'],
   ['topics: [{ name: a, replicas: 2 }]', 'a: 2 replicas need 2 brokers, but the cluster has 1'],
   ['topics: [{ name: a b }]', 'topics.0.name must be 1 to 249 letters, digits,'],
-  ['access: { listeners: [{ protocol: SSL, port: 9092 }] }', 'access.tls: SSL needs a keystore'],
+  ['access: { listeners: [{ protocol: SSL, port: 9092 }] }', 'a keystore must be set for the SSL'],
   ['network: { subnets: { a: 127.0.1.0/24, b: 127.0.1.0/25 } }', 'overlap'],
   ['network: { subnets: { a: 127.0.1.0 } }', 'must be a CIDR block such as 10.0.1.0/24'],
 ])('%s is refused', (line, reason) => {
@@ -203,7 +203,7 @@ test('a named listener has mechanisms of its own', () => {
 test.each([
   [iamListener, '', 'listener IAM: AWS_MSK_IAM needs a keys file'],
   [iamListener.replace('aws_msk_iam', 'oauthbearer'), '', 'OAUTHBEARER needs access.iam.keys'],
-  [iamListener.replace('SASL_SSL', 'SSL'), '', 'sasl needs a SASL protocol, got SSL'],
+  [iamListener.replace('SASL_SSL', 'SSL'), '', 'must use SASL_PLAINTEXT or SASL_SSL, got SSL'],
   [iamListener.replace('SSL', 'PLAINTEXT'), 'iam: { keys: k }', 'needs TLS'],
   [`${iamListener}, { name: IAM, protocol: SSL, port: 1 }`, '', 'the name IAM is listed twice'],
 ])('the listeners %s with %j are rejected', (listeners, more, message) => {

@@ -230,11 +230,12 @@ function checkFeasible(spec: CheckedProvision): void {
   }
   const secured = access.listeners.find(({ protocol }) => protocol.endsWith('SSL'))
   if (secured !== undefined && access.tls === undefined) {
-    throw new ConfigError(`access.tls: ${secured.protocol} needs a keystore`)
+    throw new ConfigError(`access.tls: a keystore must be set for the ${secured.protocol} listener`)
   }
   const plain = access.listeners.find(({ protocol, sasl }) => sasl && !protocol.startsWith('SASL'))
   if (plain !== undefined) {
-    throw new ConfigError(`access.listeners: sasl needs a SASL protocol, got ${plain.protocol}`)
+    const rule = 'a listener with sasl must use SASL_PLAINTEXT or SASL_SSL'
+    throw new ConfigError(`access.listeners: ${rule}, got ${plain.protocol}`)
   }
   const { config } = checkSpec(startSpec(spec, 'data'))
   const hasIssuer = [...config.keys()].some(name => name.endsWith('oauthbearer.jwks.endpoint.url'))
@@ -260,7 +261,7 @@ export function checkChange(
   }
   if (storage.size < old.storage.size) {
     throw new ConfigError(
-      `storage.size: volumes never shrink; it must be at least ${before.storage.size} ` +
+      `storage.size: volumes cannot shrink, so the size must be at least ${before.storage.size} ` +
         `(${old.storage.size} bytes), got ${storage.size} bytes`,
     )
   }

@@ -175,7 +175,9 @@ export class JobWatcher<Result> {
     const watches = (this.#watches.get(id) ?? new Set()).add(watch)
     this.#watches.set(id, watches)
     const timer = core.env.clock.setTimer(timeoutMs, () => {
-      const message = `no result of job ${id} in queue ${name} within ${timeoutMs} ms; it may still run`
+      const message =
+        `timed out after ${timeoutMs} ms waiting for the result of job ${id} in queue ${name}; ` +
+        'the job may still run'
       reject(new KafkaError('ERR_JOB_TIMEOUT', message))
     })
     const onAbort = (): void => reject(abortedError(signal as AbortSignal))

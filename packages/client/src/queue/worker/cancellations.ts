@@ -77,7 +77,9 @@ export class Cancellations {
   #giveUpWaiting(): void {
     const topic = this.#context.topics.control
     this.#state = 'late'
-    const message = `cannot read ${topic}; cancelled jobs run until it is available again`
+    const message =
+      `cannot read cancellations from topic ${topic}; ` +
+      'cancelled jobs may still run until the topic is available again'
     this.#listener.onError(new KafkaError('ERR_REQUEST_TIMEOUT', message, { topic }))
   }
 

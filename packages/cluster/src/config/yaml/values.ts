@@ -117,7 +117,8 @@ class ValueReader {
       if (!Object.hasOwn(properties, name) && !name.endsWith('.password')) continue
       throw this.#errorAt(
         start + match.index + indent.length,
-        "this line continues the value above; indent it like that line and write 'key: value'",
+        'this line continues the value of the previous key; ' +
+          "align it with that key and write 'key: value'",
       )
     }
   }

@@ -123,7 +123,9 @@ export async function allInSync({ admin, clock }: Pick<Site, 'admin' | 'clock'>)
     const behind = await underReplicated(admin)
     if (behind === 0) return
     if (clock.monotonicMs() >= deadlineMs) {
-      throw new ConfigError(`${behind} partitions are not in sync after an hour`)
+      throw new ConfigError(
+        `${behind} partitions are still under-replicated after waiting for an hour`,
+      )
     }
     await clock.sleep(pollMs)
   }
