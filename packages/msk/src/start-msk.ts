@@ -136,7 +136,7 @@ function checked(options: MskOptions): z.output<typeof optionsSchema> {
   if (data.keysFile !== undefined || isLoopback(data.host)) return data
   throw new ConfigError(
     `host must be a loopback address unless keysFile (--keys) is set, got '${data.host}': ` +
-      'any other machine could create and delete clusters',
+      'without keys, anyone who can reach the server could create and delete clusters',
   )
 }
 

@@ -120,11 +120,14 @@ export function parseJobSchedule(headers: readonly RecordHeader[]): JobSchedule 
     `header ${key} must be ${expected}, got ${JSON.stringify(text(key)?.slice(0, 100))}`
   const atMs = headerInteger(headers, jobHeaders.at)
   if (atMs !== undefined && !(atMs <= maxScheduleTimeMs)) {
-    return invalid(jobHeaders.at, 'a time before the year 10000 in ms since 1970, as decimal text')
+    return invalid(
+      jobHeaders.at,
+      'a decimal number of milliseconds since the epoch, before the year 10000',
+    )
   }
   const dedupMs = headerInteger(headers, jobHeaders.dedup)
   if (dedupMs !== undefined && !(dedupMs <= maxScheduleTimeMs)) {
-    return invalid(jobHeaders.dedup, `from 0 to ${maxScheduleTimeMs} ms, as decimal text`)
+    return invalid(jobHeaders.dedup, `a decimal number of ms from 0 to ${maxScheduleTimeMs}`)
   }
   const priority = oneOf(priorities, text(jobHeaders.priority) ?? 'normal')
   if (priority === undefined) return invalid(jobHeaders.priority, 'high, normal or low')

@@ -30,7 +30,7 @@ export async function seedTopics(kafka: Kafka, topics: SeededTopics): Promise<vo
   if (issue !== undefined) {
     const example = "{ orders: { numPartitions: 3, messages: ['a'] } }"
     throw new ConfigError(
-      `${['topics', ...issue.path].join('.')}: ${issue.message}; the form is ${example}`,
+      `${['topics', ...issue.path].join('.')}: ${issue.message}; topics must look like ${example}`,
     )
   }
   const entries = Object.entries(topics)

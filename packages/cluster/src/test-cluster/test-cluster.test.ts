@@ -52,7 +52,7 @@ describe('a shared test cluster', () => {
       "timed out after 50 ms waiting for 1 record(s) in topic 'missing': found 0",
     )
     await expect(cluster.waitForZeroLag('idle', 'orders', { timeoutMs: 500 })).rejects.toThrow(
-      /group 'idle' to have no lag: (orders-1 has no committed offset and ends at 1|the offsets)/,
+      /group 'idle' to have no lag: (orders-1 has no committed offset \(end offset 1|the offsets)/,
     )
   })
 

@@ -144,7 +144,7 @@ async function areOnlyMarkers(kafka: Kafka, lags: readonly Lag[], signal: AbortS
 function describeLags(lags: readonly Lag[]): string {
   const lines = lags.slice(0, 5).map(({ topic, partition, committed, end }) => {
     const offset = committed < 0 ? 'no committed offset' : `committed offset ${committed}`
-    return `${topic}-${partition} has ${offset} and ends at ${end}`
+    return `${topic}-${partition} has ${offset} (end offset ${end})`
   })
   if (lags.length > lines.length) lines.push(`${lags.length - lines.length} more partitions lag`)
   return `${lines.join('; ')}. Most clients commit only every 5 s unless configured otherwise`

@@ -59,7 +59,7 @@ async function observe(
   const led = all.filter(({ leaderId }) => leaderId >= 0)
   if (led.length < all.length) {
     const what = `the offsets of ${counted(all.length - led.length, 'offline partition')}`
-    observer.couldNotCheck(what, 'there was no leader to ask', essential)
+    observer.couldNotCheck(what, 'an offline partition has no leader', essential)
   }
   const samples =
     subject.group === undefined && led.length === 0

@@ -65,7 +65,7 @@ export class App {
       .route('/api/v1', apiRoutes(settings, this.#log))
       .route('/', uiRoutes(this.#sessions))
       .notFound(c => {
-        const message = `the console has nothing at ${c.req.method} ${c.env.fullPath}`
+        const message = `the console has no route for ${c.req.method} ${c.env.fullPath}`
         return this.#respond(new ApiError('NOT_FOUND', message), c)
       })
       .onError((error, c) => this.#respond(error, c))

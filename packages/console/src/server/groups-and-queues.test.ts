@@ -165,7 +165,7 @@ describe('groups', () => {
         }),
       )
     expect(await reset(0, '11')).toMatch(/^400 .*at most its end offset 10, got 11/)
-    expect(await reset(2, '0')).toMatch(/^400 .*below 2, got 2/)
+    expect(await reset(2, '0')).toMatch(/^400 .*between 0 and 1, got 2/)
     expect(await reset(0, '-1')).toMatch(/^400 /)
     const path = '/group/reset-preview?groupId=billing&topic=orders&to=time'
     expect(await errorOf(root.request('GET', path))).toMatch(/^400 value/)

@@ -46,7 +46,7 @@ export function checkHost(allowedHosts: readonly string[]): MiddlewareHandler {
     const isOwn = name === 'localhost' || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
     if (isOwn || allowedHosts.includes(name) || allowedHosts.includes(host)) return await next()
     const advice = 'add it to allowedHosts (--allowed-host)'
-    throw new ApiError('FORBIDDEN', `the console is not served as '${name}': ${advice}`)
+    throw new ApiError('FORBIDDEN', `the host name '${name}' is not allowed: ${advice}`)
   }
 }
 
@@ -77,7 +77,7 @@ export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler 
 export function rejectChanges(isReadOnly: boolean): MiddlewareHandler {
   return async (c, next) => {
     if (isReadOnly && c.req.method !== 'GET' && c.req.method !== 'HEAD') {
-      throw new ApiError('READ_ONLY', 'the console is in read-only mode, and changes nothing')
+      throw new ApiError('READ_ONLY', 'changes are not allowed: the console is in read-only mode')
     }
     await next()
   }

@@ -42,7 +42,7 @@ export async function startConsole(options: ConsoleServerOptions): Promise<Conso
   if (error !== undefined && port === undefined) error = await listen(server, host, 0)
   if (error !== undefined) {
     const reason = systemCode(error) === 'EADDRINUSE' ? 'the port is in use' : error.message
-    const message = `the console cannot be served on ${host}:${port ?? defaultPort}: ${reason}`
+    const message = `the console cannot listen on ${host}:${port ?? defaultPort}: ${reason}`
     throw new ConfigError(message, { cause: error })
   }
   // A failed accept must not end the process, which may also run brokers.

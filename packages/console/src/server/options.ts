@@ -70,7 +70,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
   const { cluster, kafka, token = randomBytes(24).toString('base64url'), basePath } = options
   checkNamesAndFlags(options)
   if ((cluster === undefined) === (kafka === undefined)) {
-    throw new ConfigError('the console needs exactly one of the options cluster and kafka')
+    throw new ConfigError("exactly one of the console options 'cluster' and 'kafka' must be set")
   }
   if (token !== false && !(typeof token === 'string' && /^[!-~]{16,256}$/.test(token))) {
     throw new ConfigError('the console token must have 16 to 256 ASCII characters and no spaces')
@@ -79,7 +79,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
     throw new ConfigError(`basePath must be a path such as /admin/kafka, got '${basePath}'`)
   }
   if (options.faults === true && cluster === undefined) {
-    throw new ConfigError('faults can only be injected if the option cluster is set')
+    throw new ConfigError("the console option 'faults' requires the option 'cluster'")
   }
   for (const host of options.allowedHosts ?? []) {
     if (/^[\w.-]+(?::\d+)?$/.test(host)) continue
@@ -87,7 +87,9 @@ export function settingsOf(options: ConsoleOptions): Settings {
   }
   for (const url of options.metricsUrls ?? []) {
     if (/^https?:\/\//.test(url) && URL.canParse(url)) continue
-    throw new ConfigError(`a metrics URL must be like http://127.0.0.1:9404/metrics, got '${url}'`)
+    throw new ConfigError(
+      `a metrics URL must be an HTTP(S) URL such as http://127.0.0.1:9404/metrics, got '${url}'`,
+    )
   }
   const login = loginOf(options)
   return {
@@ -107,7 +109,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
 function checkNamesAndFlags(options: ConsoleOptions): void {
   const unknown = Object.keys(options).find(name => !names.includes(name))
   if (unknown !== undefined) {
-    throw new ConfigError(`the console has no option ${unknown}; it has ${names.join(', ')}`)
+    throw new ConfigError(`unknown console option '${unknown}'; valid options: ${names.join(', ')}`)
   }
   for (const name of ['readOnly', 'faults'] as const) {
     const value = options[name]
@@ -130,6 +132,7 @@ function loginOf({ cluster, kafka, login }: ConsoleOptions): Settings['login'] {
   if (login === undefined && !access.isRestricted) return undefined
   throw new ConfigError(
     'the console cannot log users in, because no listener of the cluster accepts passwords: ' +
-      "pass a client's options as kafka, or set login: false to give visitors the owner's access",
+      "set the option 'kafka' to client options, or set login: false to give every visitor " +
+      "the cluster owner's access",
   )
 }

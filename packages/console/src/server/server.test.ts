@@ -146,7 +146,7 @@ describe('guards', () => {
       '/topics?pageSize=501': 'pageSize: must be an integer from 1 to 500, got "501"',
       '/topics?sort=constructor': "got 'constructor'",
       '/topics/a%22b': `got 'a"b'`,
-      [`${messages}?from=offset`]: 'from=offset needs an offset',
+      [`${messages}?from=offset`]: 'offset must be set when from=offset',
       [`${messages}?from=offset&offset=-1`]: 'offset: must be an integer',
       [`${messages}?filters=value>1`]: 'filters must be valid JSON',
       [`${messages}?filters=[{"field":"key","op":"regex","value":"(a*)*b"}]`]: 'got "regex"',
@@ -159,7 +159,7 @@ describe('guards', () => {
     const bodies = {
       'value must be pairs of hex digits': { value: { format: 'hex', text: 'abc' } },
       'key must be valid JSON': { key: { format: 'json', text: '{' }, value: null },
-      'partitions 0 to 0, got 1': { partition: 1, value: null },
+      'between 0 and 0 for topic': { partition: 1, value: null },
       'value: ': {},
     }
     for (const [message, body] of Object.entries(bodies)) {
@@ -230,11 +230,11 @@ describe('entry points', () => {
     const port = Number(new URL(web.url).port)
     await expect(startConsole({ cluster, port })).rejects.toThrow(`${port}: the port is in use`)
     expect(() => createConsole({})).toThrow('exactly one of')
-    expect(() => createConsole({ cluster, readonly: true } as never)).toThrow('no option readonly')
+    expect(() => createConsole({ cluster, readonly: true } as never)).toThrow("option 'readonly'")
     expect(() => createConsole({ cluster, readOnly: 'true' } as never)).toThrow('true or false')
     expect(() => createConsole({ cluster, token: 'short' })).toThrow('16 to 256')
     expect(() => createConsole({ cluster, login: 'plain' })).toThrow('accepts passwords')
-    expect(() => createConsole({ kafka: cluster.client(), faults: true })).toThrow('option cluster')
+    expect(() => createConsole({ kafka: cluster.client(), faults: true })).toThrow("'cluster'")
   })
 })
 

@@ -80,7 +80,7 @@ export class Sessions {
 
   requireToken(c: MountedContext): void {
     if (this.hasToken(c)) return
-    const message = 'open the URL that was printed when the console started: it has the token'
+    const message = 'a token is required: open the URL that the console printed when it started'
     throw new ApiError('TOKEN_REQUIRED', message)
   }
 
@@ -94,7 +94,7 @@ export class Sessions {
   /** Logs the user in. A broker checks the password, on a new connection. */
   async logIn(c: MountedContext, username: string, password: string): Promise<User> {
     const { login: mechanism } = this.#settings
-    if (mechanism === undefined) throw new ApiError('INVALID_REQUEST', 'this console has no login')
+    if (mechanism === undefined) throw new ApiError('INVALID_REQUEST', 'login is disabled')
     if (this.#pending.size >= maxPendingLogins) {
       throw new ApiError('TOO_MANY_REQUESTS', 'too many logins are in progress: try again')
     }

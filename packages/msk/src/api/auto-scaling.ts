@@ -128,8 +128,9 @@ function register(call: Call) {
     const before = cluster.scaling
     const { MinCapacity = before?.minCapacity, MaxCapacity = before?.maxCapacity } = request
     if (MinCapacity === undefined || MaxCapacity === undefined || MinCapacity > MaxCapacity) {
+      const rule = 'MinCapacity must not exceed MaxCapacity'
       const got = `got ${MinCapacity} and ${MaxCapacity}`
-      throw badRequest(`MinCapacity and MaxCapacity must be set, in ascending order, ${got}`)
+      throw badRequest(`MinCapacity and MaxCapacity must be set, and ${rule}, ${got}`)
     }
     if (request.MinCapacity !== undefined && MinCapacity > cluster.settings.volumeSize) {
       const rule = `at most the volume size, ${cluster.settings.volumeSize} GiB`
@@ -158,7 +159,8 @@ function putPolicy(call: Call) {
   return change(call, ResourceId, draft => {
     const { scaling } = registered(draft, ResourceId)
     if (scaling.policy !== undefined && scaling.policy.name !== name) {
-      const message = `a cluster can have one policy; delete ${quoted(scaling.policy.name)} first`
+      const rule = 'a cluster can have only one scaling policy'
+      const message = `${rule}; delete ${quoted(scaling.policy.name)} first`
       throw new ApiError('LimitExceededException', message)
     }
     const prefix = `arn:aws:autoscaling:${regionOf(ResourceId)}:${account}:scalingPolicy`

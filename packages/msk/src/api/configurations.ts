@@ -20,7 +20,7 @@ import { ascending, pageOf } from './paging.ts'
 import { type Call, parse, type Routes } from './route.ts'
 
 const revisionRequest = z.strictObject({
-  serverProperties: z.base64('must be in base64'),
+  serverProperties: z.base64('must be base64-encoded'),
   description: text.optional(),
 })
 
@@ -98,13 +98,17 @@ function addRevision(
 ) {
   parseServerProperties(properties)
   if (configuration.revisions.length >= maxRevisions) {
-    throw badRequest(`a configuration can have at most ${maxRevisions} revisions; create another`)
+    throw badRequest(
+      `a configuration can have at most ${maxRevisions} revisions; create a new configuration`,
+    )
   }
   configuration.revisions.push({ createdMs, description, properties })
   const all = state.configurations.flatMap(({ revisions }) => revisions)
   if (all.reduce((sum, each) => sum + each.properties.length, 0) > maxPropertiesChars) {
     const limit = `${maxPropertiesChars / 2 ** 20} MiB in base64`
-    throw badRequest(`all revisions together must be at most ${limit}; delete a configuration`)
+    throw badRequest(
+      `the total size of all revisions must be at most ${limit}; delete a configuration first`,
+    )
   }
   return revisionsOf(configuration).at(-1)
 }

@@ -25,7 +25,10 @@ const defaultVolumeSize = 1_000
 
 export const resourceName = z
   .string()
-  .regex(/^[A-Za-z0-9][\w-]{0,63}$/, 'must be 1 to 64 letters, digits, hyphens and underscores')
+  .regex(
+    /^[A-Za-z0-9][\w-]{0,63}$/,
+    "must be 1 to 64 letters, digits, '-' or '_', and start with a letter or digit",
+  )
 
 const id = z.string().min(1).max(128)
 

@@ -43,7 +43,10 @@ export function descending(value: number): string {
 function sizeOf(text: string | null): number {
   if (text === null) return maxPageItems
   if (/^[1-9]\d*$/.test(text) && Number(text) <= maxPageItems) return Number(text)
-  throw badRequest(`maxResults must be 1 to ${maxPageItems}, got ${quoted(text)}`, 'maxResults')
+  throw badRequest(
+    `maxResults must be an integer between 1 and ${maxPageItems}, got ${quoted(text)}`,
+    'maxResults',
+  )
 }
 
 function keyIn(token: string | null): string {

@@ -65,7 +65,9 @@ const associate: SecretChange = (cluster, secretArn, { secrets }) => {
     throw badRequest('the server has no secrets file; start it with --secrets FILE (secretsFile)')
   }
   if (!listenersOf(desiredSettings(cluster)).includes('SCRAM')) {
-    throw badRequest(`cluster ${cluster.name} does not have SCRAM; enable it with UpdateSecurity`)
+    throw badRequest(
+      `SASL/SCRAM is not enabled on cluster ${cluster.name}; enable it with UpdateSecurity`,
+    )
   }
   if (cluster.secretArns.includes(secretArn)) return undefined
   const user = secrets.userOf(secretArn)

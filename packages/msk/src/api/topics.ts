@@ -25,7 +25,7 @@ const configs = z.string().transform((base64, context) => {
   if (values === undefined) {
     context.addIssue({
       code: 'custom',
-      message: 'must be a JSON object of topic configs in base64',
+      message: 'must be a base64-encoded JSON object of topic configs',
     })
   }
   return Object.fromEntries(Object.entries(values ?? {}).map(([name, value]) => [name, `${value}`]))
@@ -106,7 +106,7 @@ async function list(call: Call) {
 async function update(call: Call) {
   const { partitionCount: count, configs } = parse(updateRequest, call.body)
   if ((count === undefined) === (configs === undefined)) {
-    throw badRequest('the request must have either configs or partitionCount')
+    throw badRequest('exactly one of configs and partitionCount must be set')
   }
   const { topic } = await describe(call)
   if (count !== undefined) await send(call, 'grow', { topic, count })

@@ -70,7 +70,8 @@ function parseState(text: string, path: string): State {
   const found: unknown = Object(content).formatVersion
   throw new ConfigError(
     typeof found === 'number' && found > formatVersion
-      ? `${path} has format ${found}, and this version reads up to ${formatVersion}; upgrade Klamm`
+      ? `${path} has format version ${found}, ` +
+          `but this Klamm supports versions up to ${formatVersion}; upgrade Klamm`
       : `${path} is corrupt at '${parsed.error.issues[0]?.path.join('.')}'; restore it from a backup`,
   )
 }

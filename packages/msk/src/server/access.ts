@@ -39,7 +39,10 @@ export function checkAccess(
 
 function rejectWebPages({ headers }: SignedRequest): void {
   if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) {
-    throw new ApiError('ForbiddenException', 'requests from web pages need a server with --keys')
+    throw new ApiError(
+      'ForbiddenException',
+      'requests from web pages are rejected unless the server was started with --keys',
+    )
   }
   // After DNS rebinding a page is same-origin, but it still sends its own host name.
   const host = `${headers.host ?? ''}`
@@ -48,7 +51,7 @@ function rejectWebPages({ headers }: SignedRequest): void {
     .replace(/:\d+$/, '')
     .replace(/^\[(.*)\]$/, '$1')
   if (isLoopback(name)) return
-  const rule = 'must be localhost or a loopback address, unless the server has --keys'
+  const rule = 'must be localhost or a loopback address unless the server was started with --keys'
   throw new ApiError('ForbiddenException', `the Host header ${rule}, got ${quoted(host)}`)
 }
 

@@ -58,7 +58,10 @@ export function filterBatch(
   }
   const compression = compressionOf(header) ?? 'none'
   if (compression !== 'none' && length > maxOpenedBatchBytes) {
-    throw new RecordsError('MESSAGE_TOO_LARGE', `the records would grow to ${length} bytes`)
+    throw new RecordsError(
+      'MESSAGE_TOO_LARGE',
+      `the filtered records would be ${length} bytes, above the limit of ${maxOpenedBatchBytes}`,
+    )
   }
   const body = compress(recordCount === 0 ? 'none' : compression, records.subarray(0, length))
   const filtered = Buffer.allocUnsafeSlow(batchHeaderBytes + body.length)

@@ -253,7 +253,7 @@ function decompressed(frame: Buffer, output: DecompressedOutput): Uint8Array {
     return decompressFrameSync(frame)
   } catch (cause) {
     output.frameFailed(frame.length * maxCompressionRatios.lz4)
-    throw new RecordsError('INVALID_RECORD', 'lz4: a frame does not decompress', { cause })
+    throw new RecordsError('INVALID_RECORD', 'lz4: failed to decompress a frame', { cause })
   }
 }
 

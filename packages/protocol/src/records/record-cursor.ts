@@ -64,9 +64,9 @@ export class RecordCursor {
     const total = this.#bytes.length
     if (this.#remaining === 0) {
       if (this.#at === total) return false
-      throw invalid(`${total - this.#at} bytes after the last record`)
+      throw invalid(`${total - this.#at} unexpected bytes after the last record`)
     }
-    if (this.#at === total) throw invalid(`the batch lacks ${this.#remaining} of its records`)
+    if (this.#at === total) throw invalid(`the batch is missing ${this.#remaining} of its records`)
     this.#remaining -= 1
     this.#end = total
     const length = this.#varint()
@@ -191,7 +191,7 @@ export class RecordCursor {
 
   #skip(byteLength: number): void {
     if (byteLength > this.#end - this.#at)
-      throw invalid(`a field of ${byteLength} bytes exceeds the record`)
+      throw invalid(`a field of ${byteLength} bytes extends past the end of the record`)
     this.#at += byteLength
   }
 

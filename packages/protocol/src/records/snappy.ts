@@ -71,7 +71,7 @@ function decodeBlock(block: Uint8Array, output: DecompressedOutput): void {
     part = uncompressSync(block) as Uint8Array
   } catch (cause) {
     output.frameFailed(length)
-    throw new RecordsError('INVALID_RECORD', 'snappy: a block does not decompress', { cause })
+    throw new RecordsError('INVALID_RECORD', 'snappy: failed to decompress a block', { cause })
   }
   output.add(part)
 }
@@ -87,7 +87,7 @@ function declaredLength(block: Uint8Array): number {
     if (length > block.length * maxCompressionRatios.snappy) {
       throw new RecordsError(
         'INVALID_RECORD',
-        `snappy: ${block.length} bytes cannot decompress to ${length}`,
+        `snappy: a block of ${block.length} bytes declares an impossible size of ${length} bytes`,
       )
     }
     return length

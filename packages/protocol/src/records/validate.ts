@@ -54,7 +54,9 @@ export function validateRecords(
 ): ValidRecords | InvalidRecords {
   // Once this check passes, offset deltas that increase and stay within the batch must be 0, 1, 2….
   if (header.lastOffsetDelta !== header.recordCount - 1) {
-    const message = `${header.recordCount} records cannot end at offset delta ${header.lastOffsetDelta}`
+    const message =
+      `the last offset delta of a batch of ${header.recordCount} records ` +
+      `must be ${header.recordCount - 1}, got ${header.lastOffsetDelta}`
     throw new RecordsError('INVALID_RECORD', message)
   }
   // Check the records' own timestamps, whichever timestamp type the producer has set.

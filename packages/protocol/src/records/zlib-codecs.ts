@@ -85,7 +85,7 @@ export function zstdDecompress(bytes: Uint8Array, output: DecompressedOutput): v
     } while (at < bytes.length)
   } catch (error) {
     if (at === 0 || !isMalformed(error)) throw error
-    output.javaProblem = `zstd: ${bytes.length - at} bytes after the last frame do not decompress`
+    output.javaProblem = `zstd: ${bytes.length - at} invalid bytes after the last frame`
   }
 }
 
@@ -108,7 +108,7 @@ function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: Decompre
     output.frameFailed(bytes.length * maxCompressionRatios[codec])
     // Compare by name, because Jest's global RangeError is not Node's.
     if ((cause as Error).name === 'RangeError') throw output.tooLarge()
-    throw malformed(codec, 'the records do not decompress', { cause })
+    throw malformed(codec, 'failed to decompress the records', { cause })
   }
 }
 

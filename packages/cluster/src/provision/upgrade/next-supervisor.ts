@@ -62,7 +62,9 @@ export async function startSuccessor(
   const first = await line.next()
   if (first?.kind === 'ready' && first.error === undefined) return line
   const why = (first?.kind === 'ready' && first.error) || `see ${join(directory, logName)}`
-  throw new ConfigError(`this version cannot take over, so the cluster is unchanged: ${why}`)
+  throw new ConfigError(
+    `this version of Klamm cannot take over the running cluster; nothing was changed: ${why}`,
+  )
 }
 
 /** The channel to the old supervisor, and the state that it handed over. */

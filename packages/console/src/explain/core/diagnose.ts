@@ -145,7 +145,7 @@ function unknown(observed: Observations): Finding {
   return {
     code: 'unknown',
     severity: 'unknown',
-    summary: `No cause was found, but too little of ${subjectText(observed)} could be checked to call it healthy.`,
+    summary: `No cause was found, but too few checks could be run to confirm that ${subjectText(observed)} is healthy.`,
     evidence: [],
     nextStep:
       'See what could not be checked and why. If brokers did not respond, run `klamm cluster health`.',

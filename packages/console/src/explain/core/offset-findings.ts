@@ -29,7 +29,7 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
   if (found.length === 0) return staleOffsets(observed, [...unassigned].filter(isOutOfRange))
   const subject = capitalized(subjectText(observed))
   const seek = `klamm group seek ${shellWord(observed.name)} -t ${first(found).topic} --to start`
-  const reset = `A consumer restarts where its \`auto.offset.reset\` says, and with \`latest\` it skips all remaining records. To read them, stop the consumers and run \`${seek}\`.`
+  const reset = `A consumer resets its offset according to \`auto.offset.reset\`, and with \`latest\` it skips all remaining records. To read them, stop the consumers and run \`${seek}\`.`
   return {
     code: 'offset_out_of_range',
     severity: 'problem',
@@ -55,7 +55,7 @@ function staleOffsets(
     summary: `${capitalized(subjectText(observed))} has offsets outside the log in ${counted(found.length, 'partition')} of ${topics}, which no member reads.`,
     evidence: sentences(found, rangeText),
     nextStep:
-      'If the group is not meant to read the topic any more, the offsets are harmless. Otherwise subscribe a consumer of the group to it, which starts where its `auto.offset.reset` says.',
+      'If the group is no longer meant to read the topic, the offsets are harmless. Otherwise subscribe a consumer of the group to it; the consumer resets the offsets according to `auto.offset.reset`.',
   }
 }
 

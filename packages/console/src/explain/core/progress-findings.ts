@@ -90,7 +90,7 @@ export function lagTrend(observed: Observations): Finding | undefined {
   const lag = counted(sum(partitions, lagOf), record)
   const evidence = [
     `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)} arrived and ${numberText(sum(partitions, consumed))} finished.`,
-    `Where there is a backlog (${counted(behind.length, 'partition')}), the lowest lag was ${numberText(earlier)} in the first half of that time, and ${numberText(later)} in the second.`,
+    `In the ${counted(behind.length, 'partition')} with a backlog, the lowest lag was ${numberText(earlier)} in the first half of the observation, and ${numberText(later)} in the second.`,
     ...(observed.group?.type === 'share'
       ? []
       : sentences(behind.filter(isStuck), each => stuckText(each, observed))),

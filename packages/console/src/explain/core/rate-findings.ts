@@ -54,7 +54,7 @@ export function hotPartitions(observed: Observations): Finding | undefined {
     severity: kind !== 'topic' && consumed(hot) < produced(hot) ? 'problem' : 'warning',
     summary: `Partition ${partitionText(hot)} is hot: it receives ${share}${effect}.`,
     evidence: [
-      `In ${durationText(windowMs)} it received ${counted(produced(hot), 'record')}, and the other ${counted(ofTopic.length - 1, 'partition')} ${numberText(total - produced(hot))}.`,
+      `In ${durationText(windowMs)} it received ${counted(produced(hot), 'record')}, and the other ${counted(ofTopic.length - 1, 'partition')} received ${numberText(total - produced(hot))}.`,
       ...(hot.keys === undefined ? [] : [keysText(hot.keys)]),
       ...(kind === 'topic' ? [] : [lags]),
     ],
@@ -110,7 +110,7 @@ export function quotaReached(observed: Observations): Finding | undefined {
         ? [`The lag in those partitions is ${numberText(sum(partitions, lagOf))}.`]
         : [doubt]),
     ],
-    nextStep: `The clients' throttle time metric confirms it. If the limit is not intended, raise it: \`klamm quota set ${entityFlags(quota)} ${config}=BYTES\`.`,
+    nextStep: `To confirm this, check the clients' throttle time metric. If the limit is not intended, raise it: \`klamm quota set ${entityFlags(quota)} ${config}=BYTES\`.`,
   }
 }
 

@@ -81,7 +81,7 @@ export function rateLimit(observed: Observations): Finding | undefined {
   return {
     code: 'quota',
     severity: 'warning',
-    summary: `Jobs of ${subjectText(observed)} ${allowed > 0 ? '' : 'probably '}wait for its rate limit of ${counted(max, 'job')} in ${durationText(duration)}.`,
+    summary: `Jobs of ${subjectText(observed)} are ${allowed > 0 ? '' : 'probably '}delayed by its rate limit of ${counted(max, 'job')} in ${durationText(duration)}.`,
     evidence: [
       `${counted(finished, 'job')} finished in ${durationText(windowMs)}, and ${numberText(sum(partitions, lagOf))} are left.`,
     ],
@@ -101,7 +101,7 @@ export function stalledShareGroup(observed: Observations): Finding | undefined {
   const active = sum(states, each => Math.max(0, ...each.map(({ active }) => active)))
   const isIdle = isKnown && active === 0
   const activity = isIdle
-    ? `The ${member}s are connected, but took no ${record}.`
+    ? `The ${member}s are connected, but did not acquire any ${record}s.`
     : `The ${member}s held up to ${counted(active, record)}.`
   const slow =
     kind === 'queue'
@@ -112,7 +112,7 @@ export function stalledShareGroup(observed: Observations): Finding | undefined {
     severity: isIdle ? 'problem' : 'warning',
     summary: `${capitalized(subjectText(observed))} finished no ${record} in ${durationText(windowMs)}, although it has ${numberText(sum(partitions, lagOf))} to process.`,
     evidence: [
-      isKnown ? activity : `The cluster does not report whether the ${member}s hold any.`,
+      isKnown ? activity : `The cluster does not report whether any ${record}s are in progress.`,
       ...quotaNotes(observed, waiting),
     ],
     nextStep: isIdle

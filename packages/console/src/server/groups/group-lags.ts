@@ -53,7 +53,7 @@ export async function summarize(
       return {
         overview,
         group,
-        error: 'this list has too many offsets; open the group for its lag',
+        error: 'too many offsets to compute the lag in this list; open the group to see its lag',
       }
     }
     // Other types of group, such as `streams`, commit offsets like a classic one.

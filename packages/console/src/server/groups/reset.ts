@@ -85,7 +85,9 @@ async function logsOf(
   const partitions = selected ?? Array.from({ length: count }, (_, i) => i)
   if (partitions.some(each => each >= count) || new Set(partitions).size < partitions.length) {
     const got = partitions.join(',').slice(0, 100)
-    const message = `the partitions of ${topic} must be distinct and below ${count}, got ${got}`
+    const message =
+      `the partition numbers for topic ${topic} ` +
+      `must be unique and between 0 and ${count - 1}, got ${got}`
     throw new ApiError('INVALID_REQUEST', message)
   }
   const find = (at: 'earliest' | 'latest') =>

@@ -130,7 +130,7 @@ export class PartitionScan {
 
   /** Skips the rest of the partition, with a warning. */
   giveUp(reason: string): void {
-    this.#options.warn(`partition ${this.partition} is left out: ${reason}`)
+    this.#options.warn(`partition ${this.partition} was skipped: ${reason}`)
     this.leftOut = this.#end - this.#start
     this.#start = this.#end
   }
@@ -191,7 +191,7 @@ export class PartitionScan {
       if (!(error instanceof RecordsError)) throw error
       warn(`${batch} is unreadable: ${error.message}`)
     }
-    if (headerCount > maxHeaders) warn(`${batch} has too many headers, and some are left out`)
+    if (headerCount > maxHeaders) warn(`${batch} has too many headers; some are not shown`)
     return found
   }
 }

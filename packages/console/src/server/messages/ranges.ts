@@ -30,13 +30,15 @@ export async function rangesOf(
 ): Promise<{ readonly ranges: Range[]; readonly warnings: string[] }> {
   const wanted = partitions.filter(each => (query.partition ?? each.partition) === each.partition)
   if (wanted.length === 0) {
-    const message = `topic ${topic} has the partitions 0 to ${partitions.length - 1}, got ${query.partition}`
+    const message =
+      `partition must be between 0 and ${partitions.length - 1} for topic ${topic}, ` +
+      `got ${query.partition}`
     throw new ApiError('NOT_FOUND', message)
   }
   const led = wanted.filter(({ leaderId }) => leaderId >= 0)
   const warnings = wanted
     .filter(({ leaderId }) => leaderId < 0)
-    .map(({ partition }) => `partition ${partition} is left out: it has no leader`)
+    .map(({ partition }) => `partition ${partition} was skipped: it has no leader`)
   const isolationLevel = query.uncommitted ? 'read_uncommitted' : 'read_committed'
   const options = {
     ...call,
@@ -54,7 +56,7 @@ export async function rangesOf(
     const error = starts[i]?.error ?? ends[i]?.error
     if (error !== undefined) {
       rethrowUnlessOfPartition(error)
-      warnings.push(`partition ${partition} is left out: ${error.message}`)
+      warnings.push(`partition ${partition} was skipped: ${error.message}`)
       return []
     }
     const [start = -1, end = 0] = [starts[i]?.value?.offset, ends[i]?.value?.offset]

@@ -93,7 +93,9 @@ class Injector {
     const broker = this.brokers.find(each => each.brokerId === brokerId)
     if (broker === undefined) throw new ApiError('NOT_FOUND', `there is no broker ${brokerId}`)
     if (broker.actions.includes(action)) return
-    const message = `cannot ${action} broker ${brokerId}: the possible actions are ${broker.actions.join(', ')}`
+    const message =
+      `cannot ${action} broker ${brokerId} in its current state; ` +
+      `the available actions are ${broker.actions.join(', ')}`
     throw new ApiError('CONFLICT', message)
   }
 

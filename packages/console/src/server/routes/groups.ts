@@ -184,7 +184,8 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   const matches = ({ groupId }: GroupOverview): boolean => groupId.toLowerCase().includes(wanted)
   const matching = all.filter(matches)
   if (matching.length > maxSortedGroups) {
-    const rule = `member or lag sorting and topic filters allow at most ${maxSortedGroups} groups`
+    const what = 'sorting by members or lag and filtering by topic'
+    const rule = `${what} are limited to ${maxSortedGroups} groups`
     throw new ApiError('INVALID_REQUEST', `${rule}, got ${matching.length}; narrow the search`)
   }
   // Only the full list is cached: a key for each search would keep many large results.

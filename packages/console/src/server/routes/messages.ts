@@ -41,7 +41,7 @@ const messagesQuery = tailQuery
   .refine(
     query => query.from === 'newest' || query.from === 'oldest' || query[query.from] !== undefined,
     {
-      error: 'from=offset needs an offset, and from=time needs a time',
+      error: 'offset must be set when from=offset, and time must be set when from=time',
     },
   )
 
@@ -65,7 +65,10 @@ export function messageRoutes(log: Logger) {
   let searches = 0
   const limited = async <T>(read: () => Promise<T>): Promise<T> => {
     if (searches >= maxSearches) {
-      throw new ApiError('TOO_MANY_REQUESTS', `${maxSearches} searches are running: try again`)
+      throw new ApiError(
+        'TOO_MANY_REQUESTS',
+        `the limit of ${maxSearches} concurrent searches has been reached; try again later`,
+      )
     }
     searches += 1
     return await read().finally(() => {
@@ -113,7 +116,10 @@ function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
   const isAllowed = tails.count <= maxTails
   async function* events(signal: AbortSignal) {
     if (!isAllowed) {
-      throw new ApiError('TOO_MANY_REQUESTS', `${maxTails} tails are open: stop one of them`)
+      throw new ApiError(
+        'TOO_MANY_REQUESTS',
+        `the limit of ${maxTails} concurrent live tails has been reached; stop one of them first`,
+      )
     }
     yield* readTail({ ...context, call: { ...call, signal } }, topic, queryOf(c, tailQuery))
   }
@@ -136,8 +142,8 @@ async function produce(c: Context<ConsoleEnv>, name: string): Promise<Produced> 
   }
   const count = (await topicOf(c.var.context, name)).partitions.length
   if (partition !== undefined && partition >= count) {
-    const message = `topic ${name} has the partitions 0 to ${count - 1}, got ${partition}`
-    throw new ApiError('INVALID_REQUEST', message)
+    const rule = `partition must be between 0 and ${count - 1} for topic ${name}`
+    throw new ApiError('INVALID_REQUEST', `${rule}, got ${partition}`)
   }
   await using producer = kafka.producer({
     allowAutoTopicCreation: false,
