@@ -66,7 +66,7 @@ test('jobs are added, counted, shown and cancelled, and the settings stay', asyn
 
 test.each([
   [['add', 'q', '{a:1}'], 'not valid JSON'],
-  [['add', 'q', '--id', 'one'], '--id names one job'],
+  [['add', 'q', '--id', 'one'], '--id requires the payload'],
   [['add', 'q', '1', '--at', '01/02/2099'], 'must be a time such as'],
   [['add', 'q', '1', '--at', '2099-02-30'], 'must be a time such as'],
   [['redrive', 'q'], 'either job ids or --all'],

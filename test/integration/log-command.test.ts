@@ -36,7 +36,7 @@ test('the data of brokers are examined when they have stopped, and damage is fou
       records: [{ offset: 1, key: 'k', value: 'second letter' }],
     })
     expect((await klamm('log', 'dump', second, '-t', 'bills')).code).toBe(3)
-    expect((await klamm('log', 'dump', directory)).err).toContain('name one of them')
+    expect((await klamm('log', 'dump', directory)).err).toContain('specify the directory of one')
     expect((await klamm('log', 'check', join(directory, 'nowhere'))).code).toBe(3)
 
     const file = join(second, 'segment-0000000000', 'data.mdb')

@@ -434,7 +434,7 @@ describe('a queue', () => {
     return s.explain('queue')
   })
 
-  scenario('has a paused worker', 'paused', ['problem stalled', 'took no job'], async s => {
+  scenario('has a paused worker', 'paused', ['problem stalled', 'acquire any jobs'], async s => {
     const queue = await s.kafka.queue(s.name)
     const worker = queue.worker(() => {})
     await worker.waitUntilReady()

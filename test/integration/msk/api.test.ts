@@ -156,7 +156,7 @@ describe('clusters', () => {
     await expect(msk.listClusters({ NextToken: 'x' })).rejects.toMatchObject({
       InvalidParameter: 'nextToken',
     })
-    await expect(msk.listClusters({ MaxResults: 101 })).rejects.toThrow('must be 1 to 100')
+    await expect(msk.listClusters({ MaxResults: 101 })).rejects.toThrow('between 1 and 100')
   })
 
   test('tags are added, replaced and removed, up to 50', async () => {
