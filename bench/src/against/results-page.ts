@@ -49,7 +49,9 @@ function allRows({ results, rows, other }: Run): string[] {
   })
   return [
     'Rows named `-cold`, `start` and `idle` are from a new cluster, all others from a warm one.',
-    lost.length === 0 ? `Klamm was better in every ${failed.length === 0 ? '' : 'completed '}row.` : `Klamm was worse in: ${losses}.`,
+    lost.length === 0
+      ? `Klamm was better in every ${failed.length === 0 ? '' : 'completed '}row.`
+      : `Klamm was worse in: ${losses}.`,
     failed.length === 0 ? '' : `No round completed on both systems: ${failed.join(', ')}.`,
     table(['row', 'metric', 'Klamm', other, 'ratio', 'rounds'], lines),
   ]
