@@ -142,7 +142,9 @@ test('after a rejection midway the reported count is what the topic holds', asyn
 
 test('a CR alone stays in the record, with a notice', async () => {
   await create('cr')
-  expect((await produce('a\rb\r', 'cr')).err).toMatch(/^line 1 contains a carriage return.*\nstored 1 record/)
+  expect((await produce('a\rb\r', 'cr')).err).toMatch(
+    /^line 1 contains a carriage return.*\nstored 1 record/,
+  )
 })
 
 test('a user who may not read the size limit still stops at a line over it', async () => {

@@ -226,7 +226,8 @@ export class ShareFetch {
         continue
       }
       // A lower priority must wait until this partition's records can be delivered.
-      if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined) break
+      if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
+        break
       const result = share.acquire(member.session.memberId, {
         maxRecords: Math.min(limits.maxRecords - records, allowed),
         isExact: limits.isExact || limit !== undefined,

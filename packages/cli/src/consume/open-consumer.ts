@@ -3,7 +3,7 @@
 
 import { type Admin, type Consumer, type Kafka, KafkaError } from '@klamm/client'
 import { Exit } from '../exit-codes.ts'
-import { counted, printStatus } from '../output.ts'
+import { printStatus } from '../output.ts'
 import { suggestion } from '../similar-name.ts'
 import { noticeCommittedOffsets, type Start, seeksOf } from './start-position.ts'
 

@@ -7,8 +7,8 @@ import { type MetadataImage, superUsersIn } from '../../metadata/index.ts'
 import type { Sender } from '../principal.ts'
 import { owner } from '../principal.ts'
 import { hostOf } from '../remote-host.ts'
-import type { AclPolicy } from './authorizer.ts'
 import { Access, type AccessRules, type AccessSource } from './access.ts'
+import type { AclPolicy } from './authorizer.ts'
 
 export interface AccessControlOptions {
   readonly image: () => MetadataImage
