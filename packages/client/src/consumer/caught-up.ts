@@ -24,7 +24,7 @@ export async function caughtUp<K, V>(
       if (owned === undefined || owned.fetch.position >= offset) return true
       return isOtherTopic(topicIds.get(owned.key), owned.fetch.topicId)
     })
-  await engine.waiters.until(isCaughtUp, signal)
+  await engine.until(isCaughtUp, signal)
 }
 
 async function endsOf<K, V>(engine: Engine<K, V>): Promise<readonly FoundOffset[]> {

@@ -32,7 +32,7 @@ import { type ConsumerHealth, healthOf, type PartitionLag, partitionLag } from '
 import { type Batch, type Message, ownerOf } from './message.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import { type PartitionOverrides, Pauses, type TopicPartitions } from './partition-overrides.ts'
-import { CloseDeadlines, finishOtherHandlers } from './shutdown.ts'
+import { CloseDeadlines, closeTimeoutMs, finishOtherHandlers } from './shutdown.ts'
 
 export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
@@ -56,9 +56,6 @@ export interface GroupMetadataOptions extends SignalOptions {
    */
   readonly of?: Message<unknown, unknown> | Batch<unknown, unknown> | undefined
 }
-
-/** The default timeout of `stop` and `close`, in ms. */
-const closeTimeoutMs = 10_000
 
 /** The key of a method that is internal to this package. */
 export const closeWithoutCaller = Symbol('closeWithoutCaller')
@@ -388,6 +385,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       await engine.stop(this.#deadlines)
     } finally {
       this.#engine = undefined
+      this.#failure = engine.failure
       this.#stopped = undefined
       this.#deadlines = new CloseDeadlines()
       this.#isConsuming = false

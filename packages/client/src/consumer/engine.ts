@@ -26,7 +26,7 @@ import { manualAssignmentChange } from './manual-assignment.ts'
 import type { OwnedPartition, PartitionCallbacks } from './owned-partition.ts'
 import type { PartitionOverrides } from './partition-overrides.ts'
 import { RebalanceListener } from './rebalance-listener.ts'
-import { type CloseDeadlines, finishHandlers } from './shutdown.ts'
+import { type CloseDeadlines, finishHandlers, leaveAfterFailure } from './shutdown.ts'
 import { Waiters } from './waiters.ts'
 
 export class Engine<K, V> implements PartitionCallbacks<K, V> {
@@ -54,6 +54,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   readonly #stopped = Promise.withResolvers<void>()
   /** True for a consumer with manual assignment once its initial metadata is loaded. */
   #isManuallyAssigned = false
+  /** Becomes the `failure` once the member has left the group, or when the consumer is stopped. */
+  #membershipError: KafkaError | undefined
 
   constructor(
     clientCore: ClientCore,
@@ -69,14 +71,13 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.#overrides = overrides
     this.#stopped.promise.catch(() => {})
     const { groupId, partitions } = options
-    const onFailed = (error: KafkaError): void => this.failed(error)
     this.delivery = new Delivery(core.env.clock)
     this.driver = new FetchDriver({
       core,
       options: options as ResolvedConsumerOptions<unknown, unknown>,
       position: fetches => this.#startOffsets.position(fetches),
       onProgress: fetch => this.#onProgress(fetch),
-      onFailed,
+      onFailed: error => this.failed(error),
     })
     const { delivery, driver, waiters } = this
     const parts = { core, options, events, delivery, driver, waiters }
@@ -87,6 +88,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       this.committer = new OffsetCommitter({ ...parts, groupId, assignment, group })
     }
     const { committer } = this
+    const onFailed = (error: KafkaError): void => this.#membershipFailed(error)
     this.listener = new RebalanceListener({ ...parts, assignment, committer, onFailed })
     const isList = partitions !== undefined && partitions !== 'all'
     const subscribed = isList ? [...new Set(partitions.map(p => p.topic))] : topics
@@ -117,11 +119,21 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     return this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer was closed')
   }
 
+  /** Like `waiters.until`, but rejects with a membership error only after the member has left. */
+  async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await this.waiters.until(condition, signal)
+    } catch (error) {
+      if (error === this.#membershipError) await unlessAborted(this.stopped, signal)
+      throw error
+    }
+  }
+
   /** Resolves when there is an assignment and every start offset is known. */
   async joined(signal: AbortSignal | undefined): Promise<void> {
     const { group, core } = this
     for (let attempt = 1; ; attempt++) {
-      await this.waiters.until(() => this.#isJoined, signal)
+      await this.until(() => this.#isJoined, signal)
       if (group?.hasTargetAssignment === undefined) return
       // If the engine stops meanwhile, the next wait rejects with the reason.
       const checking = group.hasTargetAssignment(attempt, core.scope.signal).catch(error => {
@@ -162,6 +174,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
    * Afterwards no background task is left running.
    */
   async stop(deadlines: CloseDeadlines): Promise<void> {
+    if (this.#membershipError !== undefined) this.#setFailure(this.#membershipError)
     const reason = this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer is stopping')
     this.stopping.abort(reason)
     const partitions = [...this.owned.values()]
@@ -180,8 +193,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
 
   failed(error: KafkaError): void {
     if (this.failure !== undefined || this.stopping.signal.aborted) return
-    this.core.env.log.error('the consumer stopped after a fatal error', { error })
-    this.failure = error
+    this.#setFailure(error)
     this.#stopped.reject(error)
     this.waiters.fail(error)
     this.stopping.abort(error)
@@ -202,6 +214,28 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
 
   dropped(partition: OwnedPartition<K, V>): void {
     if (this.driver.fetcher.wantsMore(partition.fetch)) this.driver.poll()
+  }
+
+  #setFailure(error: KafkaError): void {
+    if (this.failure !== undefined) return
+    this.core.env.log.error('the consumer stopped after a fatal error', { error })
+    this.failure = error
+  }
+
+  /**
+   * Leaves before the failure is reported, because the application may then exit or start the
+   * consumer again, which it cannot while the consumer is still stopping.
+   */
+  #membershipFailed(error: KafkaError): void {
+    // A handler must not keep waiting for a commit or a generation: neither will come.
+    this.committer?.close()
+    this.waiters.fail(error)
+    if (this.stopping.signal.aborted) return
+    this.#membershipError = error
+    this.core.scope.spawn('leave after a failure', async () => {
+      await leaveAfterFailure(this)
+      this.failed(error)
+    })
   }
 
   #openGroup(): GroupDriver | undefined {

@@ -1,10 +1,14 @@
 // The graceful part of stopping a consumer: its deadlines, and waiting for handlers and commits.
 
-import type { Clock } from '@klamm/base/env'
+import { type Clock, Deadline } from '@klamm/base/env'
 import { within } from '../network/with-timeout.ts'
-import type { Caller } from './delivery/running-handlers.ts'
+import type { Caller, HandledPartition } from './delivery/running-handlers.ts'
 import type { Engine } from './engine.ts'
+import { leaveTimeoutMs } from './group/coordinator-client.ts'
 import type { OwnedPartition } from './owned-partition.ts'
+
+/** The default timeout of `stop` and `close`, in ms. */
+export const closeTimeoutMs = 10_000
 
 /**
  * The fraction of the timeout given to handlers and commits. The rest is reserved for leaving the
@@ -61,7 +65,7 @@ export async function finishHandlers<K, V>(
   const onAbort = (): void => aborted.resolve()
   signal.addEventListener('abort', onAbort, { once: true })
   if (signal.aborted) onAbort()
-  const idle = Promise.all(partitions.map(each => engine.handlers.whenDone(each)))
+  const idle = Promise.all(partitionsToAwait(engine).map(each => engine.handlers.whenDone(each)))
   // Commit the offsets processed so far, in case a handler uses up the whole timeout.
   const early = commitIfAllowed(engine, partitions)
   await Promise.race([Promise.all([idle, early]), aborted.promise])
@@ -81,18 +85,48 @@ export async function finishOtherHandlers<K, V>(
   limitMs: number,
   abandonsCallers: boolean,
 ): Promise<void> {
+  const { handlers } = engine
   const { clock } = engine.core.env
   const { signal } = engine.core.scope
   const partitions = [...engine.owned.values()]
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
   // Time-limited: another handler may be waiting for the handler that called `stop`, or awaiting
   // the same promise.
-  const ended = Promise.all(partitions.map(each => engine.handlers.whenDoneOrStopping(each)))
+  const ended = Promise.all(partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)))
   const others = within(ended, clock, limitMs, 'the other handlers', { signal })
   await Promise.allSettled([grace, others])
   const committed = signal.aborted ? undefined : commitIfAllowed(engine, partitions)
   if (committed === undefined) return
   await Promise.allSettled([within(committed, clock, limitMs, 'committing', { signal })])
+}
+
+/**
+ * After a fatal membership error: waits for the running handlers and then leaves the group, which
+ * gives their partitions to other members. If the consumer is stopped during the wait, this returns
+ * and the stop does both within its own deadlines.
+ */
+export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<void> {
+  const { core, handlers, group, stopping } = engine
+  const { clock, log } = core.env
+  const partitions = partitionsToAwait(engine)
+  const done = Promise.all(partitions.map(each => handlers.whenDone(each)))
+  const { signal } = stopping
+  await Promise.allSettled([within(done, clock, closeTimeoutMs, 'the handlers', { signal })])
+  if (signal.aborted) return
+  for (const partition of partitions.filter(({ isBusy }) => isBusy)) {
+    log.warn('a handler did not finish in time: stopping without it', { partition: partition.key })
+    handlers.abandon(partition)
+  }
+  using deadline = new Deadline(clock, leaveTimeoutMs, 'leaving the group', core.scope.signal)
+  await group?.leave(deadline.signal)
+}
+
+/**
+ * The partitions whose handlers must return before the member leaves. A failed member owns none,
+ * but the coordinator keeps them assigned to it until it leaves or its session expires.
+ */
+function partitionsToAwait<K, V>({ group, handlers, owned }: Engine<K, V>): HandledPartition[] {
+  return group?.hasFailed === true ? handlers.busyPartitions() : [...owned.values()]
 }
 
 /** Commits are allowed after a handler or record failure, but not after a membership failure. */

@@ -53,6 +53,12 @@ export class RunningHandlers {
     return this.#hasCalledStop
   }
 
+  /** The partitions on which a handler is running, whether or not they are still assigned. */
+  busyPartitions(): HandledPartition[] {
+    const partitions = [...this.#handlers.values()].flatMap(each => each.partition() ?? [])
+    return partitions.filter(({ isBusy }) => isBusy)
+  }
+
   add(handler: Handler): TrackedTask {
     const task = trackedTask()
     this.#handlers.set(task, handler)

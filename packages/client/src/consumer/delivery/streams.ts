@@ -174,9 +174,11 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         throw fatal
       }
     }
-    const last = this.#last()
-    await this.#options.beforeReturn?.()
-    return last
+    try {
+      return this.#last()
+    } finally {
+      await this.#options.beforeReturn?.()
+    }
   }
 
   async #skipUnreadable(error: unknown): Promise<void> {

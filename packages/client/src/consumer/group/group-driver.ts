@@ -1,11 +1,10 @@
 // The code shared by the drivers of both group protocols: passes inputs to a membership state
 // machine, runs its timer, and passes its partition-related effects to a `GroupListener`.
 
-import { Deadline, type Timer } from '@klamm/base/env'
+import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import type { KafkaError } from '../../errors.ts'
 import type { Partitions } from './assignors/partitions.ts'
-import { leaveTimeoutMs } from './coordinator-client.ts'
 import type { GroupEffect, MemberIdentity, NewAssignment } from './core/effects.ts'
 import type { GroupError } from './core/error-actions.ts'
 
@@ -25,6 +24,7 @@ export interface GroupListener {
   onHeartbeatStalled(lateMs: number): void
   /** The member has a `commitIdentity`, so queued commits may be sent. */
   onCommitsAllowed(): void
+  /** The membership has ended, and all partitions were lost. The member can only `leave`. */
   onFailed(error: KafkaError): void
 }
 
@@ -64,6 +64,11 @@ export abstract class GroupDriver<E = unknown> {
   /** Whether the member has its assignment and no rebalance is in progress. */
   get isStable(): boolean {
     return this.membership.state === 'stable'
+  }
+
+  /** True from a fatal membership error until the member starts to leave. */
+  get hasFailed(): boolean {
+    return this.membership.state === 'failed'
   }
 
   get commitIdentity(): MemberIdentity | undefined {
@@ -168,21 +173,8 @@ export abstract class GroupDriver<E = unknown> {
         listener.onHeartbeat(effect.generationId)
         break
       default:
-        this.#fail(this.errorOf(effect))
+        listener.onFailed(this.errorOf(effect))
     }
-  }
-
-  /**
-   * Leaves before the failure is reported, because the application may then exit or start the
-   * consumer again, which it cannot while the consumer is still stopping.
-   */
-  #fail(error: KafkaError): void {
-    const { env, scope } = this.core
-    scope.spawn('leave after a failure', async signal => {
-      using deadline = new Deadline(env.clock, leaveTimeoutMs, 'leaving the group', signal)
-      await this.leave(deadline.signal)
-      this.#listener.onFailed(error)
-    })
   }
 
   #drive(): void {
