@@ -30,6 +30,13 @@ export const silentBrokerRefreshMs = 500
 export const maxResponseBytes = 256 * 1024 * 1024
 
 /**
+ * Maximum headers of a consumed record. A header can take two bytes, so a small compressed batch
+ * can hold 30 million, which need gigabytes once decoded. A record of 1 MiB has room for half as
+ * many as this.
+ */
+export const maxRecordHeaders = 1_000_000
+
+/**
  * How long to wait for an unknown topic without auto-creation, in ms: a new topic takes time to
  * propagate to all brokers.
  */

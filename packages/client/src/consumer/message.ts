@@ -1,7 +1,9 @@
 // The messages and batches that a consumer delivers to the application.
 
 import { Buffer } from 'node:buffer'
-import type { RecordHeader } from '@klamm/protocol'
+import type { RecordCursor, RecordHeader } from '@klamm/protocol'
+import { KafkaError } from '../errors.ts'
+import { maxRecordHeaders } from '../limits.ts'
 
 /** The partition object that a message calls to commit its offset. */
 export interface MessageOwner {
@@ -52,7 +54,23 @@ export class Headers implements Iterable<readonly [name: string, value: Buffer |
 }
 
 /** Shared by all messages without headers, the common case. */
-export const noHeaders = new Headers([])
+const noHeaders = new Headers([])
+
+/** Decodes the headers of the cursor's record. Throws MESSAGE_TOO_LARGE if there are too many. */
+export function headersOf(
+  cursor: RecordCursor,
+  source: { readonly topic: string; readonly partition: number },
+  offset: number,
+): Headers {
+  const { headerCount } = cursor
+  if (headerCount === 0) return noHeaders
+  if (headerCount <= maxRecordHeaders) return new Headers(cursor.headers())
+  const { topic, partition } = source
+  const record = `the record in ${topic}-${partition} at offset ${offset}`
+  const rule = `must have at most ${maxRecordHeaders} headers, got ${headerCount}`
+  const message = `${record} ${rule}; use onRecordError to continue without it`
+  throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic, partition })
+}
 
 function bufferOf(value: Uint8Array | null): Buffer | null {
   return value === null ? null : Buffer.from(value.buffer, value.byteOffset, value.byteLength)

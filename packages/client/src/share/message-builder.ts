@@ -3,7 +3,7 @@
 
 import type { Buffer } from 'node:buffer'
 import type { RecordCursor, RecordsError } from '@klamm/protocol'
-import { Headers, noHeaders } from '../consumer/message.ts'
+import { type Headers, headersOf } from '../consumer/message.ts'
 import { KafkaError } from '../errors.ts'
 import { deserialized } from '../serde/apply.ts'
 import type { SerdeContext } from '../serde/serde.ts'
@@ -47,7 +47,9 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     const { options, onAcknowledged, onMessage } = this.#target
     let key: unknown = cursor.keyBuffer
     let value: unknown = cursor.valueBuffer
+    let headers: Headers
     try {
+      headers = headersOf(cursor, this.#locks.id, offset)
       if (options.key !== undefined && key !== null) {
         key = deserialized(options.key, key as Buffer, this.#keyContext)
       }
@@ -59,7 +61,6 @@ export class MessageBuilder<K, V> implements AcquiredSink {
       this.#fail(offset, offset, error)
       return
     }
-    const headers = cursor.headerCount === 0 ? noHeaders : new Headers(cursor.headers())
     const lock = this.#locks.acquire(offset, offset, this.#terms)
     const message = new ShareMessage(
       lock,

@@ -4,10 +4,11 @@
 import { Buffer } from 'node:buffer'
 import { openRecords, type RecordCursor, RecordsError, verifyCrc } from '@klamm/protocol'
 import { KafkaError } from '../../errors.ts'
+import { maxRecordHeaders } from '../../limits.ts'
 import { deserialized } from '../../serde/apply.ts'
 import type { Deserializer, SerdeContext } from '../../serde/serde.ts'
 import type { FetchPartition } from '../fetch/core/fetch-partition.ts'
-import { Headers, Message, type MessageOwner, noHeaders } from '../message.ts'
+import { type Headers, headersOf, Message, type MessageOwner } from '../message.ts'
 import { RecordFailed } from './record-failure.ts'
 
 export interface Deserializers<K, V> {
@@ -182,7 +183,9 @@ export class PartitionReader<K, V> {
     const { key: keyDeserializer, value: valueDeserializer } = this.#deserializers
     let key: unknown = cursor.keyBuffer
     let value: unknown = cursor.valueBuffer
+    let headers: Headers
     try {
+      headers = headersOf(cursor, this.#owner, offset)
       if (keyDeserializer !== undefined && key !== null) {
         key = deserialized(keyDeserializer, key as Buffer, this.#keyContext)
       }
@@ -199,7 +202,7 @@ export class PartitionReader<K, V> {
       cursor.timestamp,
       key as K | null,
       value as V | null,
-      cursor.headerCount === 0 ? noHeaders : new Headers(cursor.headers()),
+      headers,
       this.#leaderEpoch,
     )
   }
@@ -215,7 +218,7 @@ export class PartitionReader<K, V> {
       error,
       key: cursor.keyBuffer,
       value: cursor.valueBuffer,
-      headers: cursor.headers(),
+      headers: cursor.headerCount > maxRecordHeaders ? [] : cursor.headers(),
       timestamp: cursor.timestamp,
     })
   }
