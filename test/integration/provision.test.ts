@@ -77,6 +77,10 @@ test('a cluster is made as the file says, and goes on after its processes were k
     state: 'STOPPED',
     operations: [{}, { state: 'interrupted' }],
   })
+  expect(await new ProvisionedCluster(home, 'lab').brokerIdUsage()).toEqual({
+    count: 3,
+    highestId: 3,
+  })
   expect(JSON.parse((await provision('plan')).out)).toEqual(['the brokers start'])
   const moved = parseProvision(read().replace('127.0.3.0', '127.0.4.0'))
   await expect(new ProvisionedCluster(home, 'lab').plan(moved)).rejects.toThrow(

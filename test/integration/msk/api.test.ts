@@ -309,6 +309,25 @@ describe('updates', () => {
     expect(cluster.spec?.brokersPerZone).toBe(2)
   })
 
+  test('the ids of brokers that failed to start count towards the limit', async () => {
+    const arn = await created()
+    const cluster = fake.cluster(arn)
+    const { spec } = cluster
+    cluster.duringApply = ({ brokersPerZone }) => {
+      if (brokersPerZone !== 3) return
+      Object.assign(cluster, { spec, spentIds: cluster.spentIds + 22 })
+      throw new Error('a broker did not start')
+    }
+    const scale = async (TargetNumberOfBrokerNodes: number) =>
+      msk.updateBrokerCount({ ...(await current(msk, arn)), TargetNumberOfBrokerNodes })
+    const shortage = 'the cluster needs 4 more broker ids, but has 3 left'
+    const { ErrorInfo } = await ended(msk, await scale(6))
+    expect(ErrorInfo?.ErrorString).toContain(`a broker did not start; cannot retry: ${shortage}`)
+    await leaves(msk, arn, 'HEALING')
+    await expect(scale(6)).rejects.toMatchObject(rejection('BadRequest', shortage))
+    await completed(msk, await scale(4))
+  })
+
   test('volumes keep their new size after a failed update, because they cannot shrink', async () => {
     const arn = await created()
     let failures = 3

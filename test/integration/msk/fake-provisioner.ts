@@ -11,6 +11,8 @@ export class FakeCluster implements Provisioned {
   spec: ProvisionSpec | undefined
   state: ProvisionStatus['state'] = 'STOPPED'
   expandedBytes: number | undefined
+  /** The ids of brokers that no longer exist. */
+  spentIds = 0
   readonly restarted: number[] = []
   /** Runs in `apply` after the spec is stored. */
   duringApply: (spec: ProvisionSpec) => unknown = () => {}
@@ -25,6 +27,12 @@ export class FakeCluster implements Provisioned {
     })
     const pid = state === 'STOPPED' ? undefined : 1
     return { pid, state, spec, brokers, expandedBytes, version: '', clusterId: '', operations: [] }
+  }
+
+  async brokerIdUsage() {
+    const { spec, spentIds } = this
+    const count = spec ? Object.keys(spec.network.subnets).length * spec.brokersPerZone! : 0
+    return { count, highestId: count + spentIds }
   }
 
   async apply(spec: ProvisionSpec): Promise<undefined> {

@@ -55,7 +55,7 @@ export class ClusterDirectory implements AsyncDisposable {
     await makeDirectory(path)
     const lock = await take(path)
     try {
-      const record = (await read(path)) ?? (await create(path, newRecord(spec, random)))
+      const record = (await readClusterRecord(path)) ?? (await create(path, newRecord(spec, random)))
       checkShape(path, record, spec)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
@@ -92,8 +92,8 @@ async function take(path: string): Promise<ProcessLock> {
   }
 }
 
-/** Undefined when there is no cluster here yet. */
-async function read(path: string): Promise<ClusterRecord | undefined> {
+/** Needs no lock. Undefined when there is no cluster here yet. */
+export async function readClusterRecord(path: string): Promise<ClusterRecord | undefined> {
   let text: string
   try {
     text = await readFile(join(path, 'cluster.json'), 'utf8')

@@ -8,8 +8,9 @@ import { fileURLToPath } from 'node:url'
 import { ConfigError, silentLogger } from '@klamm/base/env'
 import { nodeClock, siblingUrl, systemCode } from '@klamm/base/node'
 import { checkedConfig } from '../config/config-names.ts'
+import { readClusterRecord } from '../directory/cluster-directory.ts'
 import { openKeysFile } from '../iam/keys-file.ts'
-import { interrupt, type Operation, readJournal } from './journal.ts'
+import { dataIn, interrupt, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
 import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
 import {
@@ -134,6 +135,15 @@ export class ProvisionedCluster {
   /** @internal Restarts a broker gracefully. Throws ConfigError if the cluster is not running. */
   async restartBroker(brokerId: number): Promise<void> {
     await this.#requestRunning('/restart', brokerId)
+  }
+
+  /**
+   * @internal The number of brokers, running or not, and the highest id that a broker has ever had,
+   * even one that failed to start. Works without a running supervisor too.
+   */
+  async brokerIdUsage(): Promise<{ readonly count: number; readonly highestId: number }> {
+    const { brokers = [], nextBrokerId = 1 } = (await readClusterRecord(dataIn(this.#directory))) ?? {}
+    return { count: brokers.length, highestId: nextBrokerId - 1 }
   }
 
   /** @internal Runs as the cluster's owner. Throws ConfigError if the cluster is not running. */

@@ -187,6 +187,11 @@ export function interrupt(operations: readonly Operation[]): void {
   }
 }
 
+/** The brokers' data directory, which is beside the journal. */
+export function dataIn(directory: string): string {
+  return join(directory, 'data')
+}
+
 /** Reads the journal without changing it. Throws ConfigError if its format is not supported. */
 export async function readJournal(directory: string): Promise<Content> {
   let text: string

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { badRequest, quoted } from '../errors.ts'
 import { upgradesOf } from '../model/catalog.ts'
 import { beginOperation, type Change } from '../model/operations.ts'
-import { maxBrokerId } from '../model/ports.ts'
+import { brokerIdShortage } from '../model/ports.ts'
 import {
   absent,
   checkBrokerCount,
@@ -173,13 +173,8 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   checkBrokerCount(count, cluster.zoneIds.length, parameter)
   const added = count - cluster.settings.numberOfBrokerNodes
   if (added === 0) throw unchanged(parameter, count)
-  if (cluster.highestBrokerId + added > maxBrokerId) {
-    throw badRequest(
-      `${added} more brokers would exceed the highest broker id, ${maxBrokerId}, because the ids ` +
-        'of removed brokers are not reused; create a new cluster',
-      parameter,
-    )
-  }
+  const shortage = brokerIdShortage(cluster.highestBrokerId, added)
+  if (shortage !== undefined) throw badRequest(`cannot scale to ${count} brokers: ${shortage}`, parameter)
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'
   return { type, target: { numberOfBrokerNodes: count } }
 }

@@ -7,8 +7,18 @@ export const brokerHost = '127.0.0.1'
 
 export const portsPerCluster = 200
 
-/** Ids are never reused, so removing and adding brokers uses them up. */
-export const maxBrokerId = 49
+/** Ids are never reused, so each attempt to add a broker uses one up. */
+const maxBrokerId = 49
+
+/** Why `added` more brokers cannot get ids; undefined if they can. */
+export function brokerIdShortage(highestId: number, added: number): string | undefined {
+  const left = Math.max(0, maxBrokerId - highestId)
+  if (added <= left) return undefined
+  return (
+    `the cluster needs ${added} more broker ids, but has ${left} left: ids end at ${maxBrokerId}, ` +
+    'and those of brokers that were removed or failed to start are not reused; create a new cluster'
+  )
+}
 
 const offsets = { PLAINTEXT: 0, TLS: 50, SCRAM: 100, IAM: 150 } as const
 

@@ -7,11 +7,12 @@ import { type Clock, type Logger, Notifier } from '@klamm/base/env'
 import type { ProvisionedCluster, ProvisionSpec, ProvisionStatus } from '@klamm/cluster/provision'
 import type { StateStore } from '../home/state-store.ts'
 import { activeOperation, beginOperation, endOperation, setBrokers } from '../model/operations.ts'
+import { brokerIdShortage } from '../model/ports.ts'
 import { type ClusterRecord, clusterOf, type State } from '../model/state.ts'
 
 export type Provisioned = Pick<
   ProvisionedCluster,
-  'status' | 'apply' | 'restartBroker' | 'topicRequest' | 'stop' | 'destroy'
+  'status' | 'brokerIdUsage' | 'apply' | 'restartBroker' | 'topicRequest' | 'stop' | 'destroy'
 >
 
 export interface RunnerContext {
@@ -110,9 +111,19 @@ export class ClusterRunner {
         this.#applied = undefined
         this.isHealthy = false
       }
+      if (this.#applied === undefined) await this.#storeHighestBrokerId()
       if (activeOperation(this.#record) === undefined) await this.#maintain(status)
       else await this.#runOperation()
     }
+  }
+
+  /** A failed `apply` may have used up the ids of brokers that no status has listed. */
+  async #storeHighestBrokerId(): Promise<void> {
+    const { highestId } = await this.provisioned.brokerIdUsage()
+    if (highestId <= this.#record.highestBrokerId) return
+    await this.#update(cluster => {
+      cluster.highestBrokerId = highestId
+    })
   }
 
   async #delete(): Promise<void> {
@@ -139,6 +150,14 @@ export class ClusterRunner {
         if (operation !== undefined) operation.state = 'running'
       })
     }
+    const shortage = await this.#brokerIdShortage()
+    if (shortage !== undefined) {
+      const error = this.problem ? `${this.problem}; cannot retry: ${shortage}` : shortage
+      this.isHealthy = false
+      this.#attempts = 0
+      await this.#update((cluster, nowMs) => endOperation(cluster, nowMs, error))
+      return
+    }
     let status: ProvisionStatus | undefined
     try {
       await this.#apply()
@@ -161,6 +180,14 @@ export class ClusterRunner {
         setBrokers(cluster, status.brokers, nowMs)
       }
     })
+  }
+
+  /** Checked before each attempt of an operation, because a failed attempt uses up ids. */
+  async #brokerIdShortage(): Promise<string | undefined> {
+    const wanted = activeOperation(this.#record)?.target.numberOfBrokerNodes
+    if (wanted === undefined) return undefined
+    const { count, highestId } = await this.provisioned.brokerIdUsage()
+    return brokerIdShortage(highestId, wanted - count)
   }
 
   /** Returns false if there was nothing to do. */

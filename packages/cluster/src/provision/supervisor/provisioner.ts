@@ -3,7 +3,6 @@
 // resumes by replanning.
 
 import { mkdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
 import { assert } from '@klamm/base'
 import { type Clock, ConfigError, type Logger, TaskScope } from '@klamm/base/env'
 import { type Admin, KafkaError } from '@klamm/client'
@@ -11,7 +10,7 @@ import type { Cluster } from '../../cluster.ts'
 import { ProcessLauncher } from '../../launch/launch-process.ts'
 import type { ClusterSpec } from '../../spec.ts'
 import { startWith } from '../../start-cluster.ts'
-import { Journal, type Operation } from '../journal.ts'
+import { dataIn, Journal, type Operation } from '../journal.ts'
 import { fingerprintOf, isPassword } from '../passwords.ts'
 import { allInSync, carryOut, type Site } from '../plan/apply-plan.ts'
 import { observeCluster } from '../plan/observed-state.ts'
@@ -437,10 +436,6 @@ export class Provisioner implements AsyncDisposable {
       if (healing.isLost) await this.#closeCluster()
     }
   }
-}
-
-function dataIn(directory: string): string {
-  return join(directory, 'data')
 }
 
 async function removeData(directory: string): Promise<void> {
