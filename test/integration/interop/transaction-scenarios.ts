@@ -2,6 +2,7 @@
 // client behaves otherwise.
 
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import { KafkaError, type PipelineOptions, string, type TransactionScope } from '@klamm/client'
 import { eventually } from '../eventually.ts'
 import { heartbeatIntervalMs, maxWaitMs, sessionTimeoutMs } from './client.ts'
@@ -155,6 +156,20 @@ async function pipelines(
   assert.deepEqual(await committedValues(site, output), expected.sort())
 }
 
+/** Repeats both requests: the coordinator moves between them if a busy broker is fenced. */
+async function checkListing({ admin }: Site, transactionalId: string, producerId: number) {
+  let problem = ''
+  const isListed = async () => {
+    const [described] = await admin.describeTransactions([transactionalId])
+    const coordinatorId = described?.coordinatorId
+    const listed = await admin.listTransactions({ states: ['Ongoing'], producerIds: [producerId] })
+    const expected = [{ transactionalId, producerId, state: 'Ongoing', coordinatorId }]
+    problem = `the listing ${JSON.stringify(listed)} becoming ${JSON.stringify(expected)}`
+    return isDeepStrictEqual(listed, expected) || undefined
+  }
+  await eventually(isListed, () => problem, 30_000)
+}
+
 async function administration(site: Site): Promise<void> {
   const { admin } = site
   const topic = await site.newTopic(2)
@@ -164,11 +179,7 @@ async function administration(site: Site): Promise<void> {
   const [described] = await admin.describeTransactions([topic])
   assert.equal(described?.state, 'Ongoing')
   assert.deepEqual(described.partitions.map(({ partition }) => partition).sort(), [0, 1])
-  const { producerId, coordinatorId } = described
-  assert.deepEqual(
-    await admin.listTransactions({ states: ['Ongoing'], producerIds: [producerId] }),
-    [{ transactionalId: topic, producerId, state: 'Ongoing', coordinatorId }],
-  )
+  await checkListing(site, topic, described.producerId)
   await assert.rejects(admin.listTransactions({ states: ['open'] }), /got 'open'/)
   assert.deepEqual(await admin.findHangingTransactions({ topics: [topic] }), [])
   await assert.rejects(
