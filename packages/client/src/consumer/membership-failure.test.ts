@@ -136,7 +136,10 @@ describe.each(['classic', 'consumer'] as const)('groupProtocol %s', groupProtoco
     await using bench = new Bench({ groupProtocol })
     const { member } = bench
     const work = async (): Promise<void> => {
-      const calls = [member.commit([{ topic: 't', partition: 0, offset: 1 }]), member.groupMetadata()]
+      const calls = [
+        member.commit([{ topic: 't', partition: 0, offset: 1 }]),
+        member.groupMetadata(),
+      ]
       for (const { status } of await Promise.allSettled(calls)) bench.steps.push(status)
     }
     const running = member.run({ eachMessage: () => bench.handle(work) })

@@ -92,7 +92,9 @@ export async function finishOtherHandlers<K, V>(
   const grace = whenReturnedOrAwaiting(callers, abandonsCallers ? 0 : callerLimitMs, clock, signal)
   // Time-limited: another handler may be waiting for the handler that called `stop`, or awaiting
   // the same promise.
-  const ended = Promise.all(partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)))
+  const ended = Promise.all(
+    partitionsToAwait(engine).map(each => handlers.whenDoneOrStopping(each)),
+  )
   const others = within(ended, clock, limitMs, 'the other handlers', { signal })
   await Promise.allSettled([grace, others])
   const committed = signal.aborted ? undefined : commitIfAllowed(engine, partitions)

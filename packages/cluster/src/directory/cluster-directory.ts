@@ -55,7 +55,8 @@ export class ClusterDirectory implements AsyncDisposable {
     await makeDirectory(path)
     const lock = await take(path)
     try {
-      const record = (await readClusterRecord(path)) ?? (await create(path, newRecord(spec, random)))
+      const record =
+        (await readClusterRecord(path)) ?? (await create(path, newRecord(spec, random)))
       checkShape(path, record, spec)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {

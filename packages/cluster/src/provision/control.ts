@@ -142,7 +142,8 @@ export class ProvisionedCluster {
    * even one that failed to start. Works without a running supervisor too.
    */
   async brokerIdUsage(): Promise<{ readonly count: number; readonly highestId: number }> {
-    const { brokers = [], nextBrokerId = 1 } = (await readClusterRecord(dataIn(this.#directory))) ?? {}
+    const { brokers = [], nextBrokerId = 1 } =
+      (await readClusterRecord(dataIn(this.#directory))) ?? {}
     return { count: brokers.length, highestId: nextBrokerId - 1 }
   }
 

@@ -174,7 +174,8 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   const added = count - cluster.settings.numberOfBrokerNodes
   if (added === 0) throw unchanged(parameter, count)
   const shortage = brokerIdShortage(cluster.highestBrokerId, added)
-  if (shortage !== undefined) throw badRequest(`cannot scale to ${count} brokers: ${shortage}`, parameter)
+  if (shortage !== undefined)
+    throw badRequest(`cannot scale to ${count} brokers: ${shortage}`, parameter)
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'
   return { type, target: { numberOfBrokerNodes: count } }
 }

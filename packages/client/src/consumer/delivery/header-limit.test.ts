@@ -22,7 +22,9 @@ const batch = (() => {
 
 const tooMany = {
   code: 'MESSAGE_TOO_LARGE',
-  message: expect.stringContaining('t-0 at offset 1 must have at most 1000000 headers, got 1000001'),
+  message: expect.stringContaining(
+    't-0 at offset 1 must have at most 1000000 headers, got 1000001',
+  ),
 }
 
 test('a record with too many headers stops a consumer by default', async () => {
