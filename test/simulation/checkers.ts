@@ -99,6 +99,7 @@ export class Checkers {
       partition: (topicId, index) => this.#partitions.get(`${topicId}-${index}`),
       broker: id => cluster.broker(id),
       mayBeClean: id => cluster.mayHaveComeBackCleanly(id),
+      durableOffset: () => Math.max(...[...this.#durable.values()].map(each => each.lastRaftIndex)),
     })
   }
 

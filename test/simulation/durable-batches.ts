@@ -5,6 +5,7 @@ import { readBatches } from '@klamm/protocol'
 import type { SimNode, StoredPut } from '@klamm/sim'
 
 const segmentPrefix = 'segment-'
+const raftPrefix = 'raft'
 
 interface StoredVersion {
   readonly leaderEpoch: number
@@ -14,11 +15,16 @@ interface StoredVersion {
 export class DurableBatches {
   /** On any disk that the machine has had: who leads may not know yet that it is another one. */
   readonly ever = new StoredBatches()
+  /** The highest index of a Raft entry on any disk that the machine has had. */
+  lastRaftIndex = 0
   #present = this.ever
 
   /** Notes from now on what becomes durable on the machine. */
   constructor({ disk }: SimNode) {
     disk.onDurable = (name, puts) => {
+      if (name.startsWith(raftPrefix)) {
+        this.lastRaftIndex = Math.max(this.lastRaftIndex, ...puts.map(raftIndexOf))
+      }
       if (!name.startsWith(segmentPrefix)) return
       for (const put of puts) {
         this.ever.note(put)
@@ -34,6 +40,12 @@ export class DurableBatches {
   get present(): StoredBatches {
     return this.#present
   }
+}
+
+/** The key of a Raft entry is one byte and the index. Returns 0 for any other put. */
+function raftIndexOf({ key, value }: StoredPut): number {
+  if (value === null || key.length !== 9) return 0
+  return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1))
 }
 
 /** Nothing is ever taken off: what a log has cut off stays on the disk. */

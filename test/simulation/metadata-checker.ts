@@ -1,6 +1,7 @@
 // The rules of metadata, looked at whenever a broker has applied more of it.
 //
 // META-1 one image at one position of the log, on every broker and in every incarnation
+// RAFT-8 no broker applies an entry that is on no disk
 // REP-5 leader epochs in the metadata never fall, partition epochs rise by the change
 // REP-7 whoever the controller counts as in sync or eligible holds the leader's high watermark back
 // REP-8, REP-9, REP-10 who is in sync or eligible holds everything committed, and has proved it
@@ -29,6 +30,8 @@ export interface MetadataCheckerOptions {
   readonly broker: (brokerId: number) => Broker | undefined
   /** Whether the broker may have proved that it stopped cleanly before it came back. */
   readonly mayBeClean: (brokerId: number) => boolean
+  /** The highest offset of the metadata log that any broker has flushed. */
+  readonly durableOffset: () => number
 }
 
 export class MetadataChecker {
@@ -62,6 +65,9 @@ export class MetadataChecker {
     })
     this.#hashAt.set(offset, hash)
     if (offset <= this.newestOffset) return
+    demand('RAFT-8', offset <= this.#options.durableOffset(), () => {
+      return `broker ${broker.brokerId} has applied offset ${offset}, which no broker has flushed`
+    })
     this.#newest = image
     this.#lookAtPartitions(image)
     for (const { id, epoch } of image.cluster.brokers.values()) {

@@ -27,6 +27,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'idem-producer-ids-given-twice',
   'txn-lso-passes-uncommitted-marker',
   'txn-offsets-lost-on-commit',
+  'raft-acks-before-durable',
   'shr-accepted-is-available-again',
   'que-retries-without-backoff',
   'que-no-deduplication',

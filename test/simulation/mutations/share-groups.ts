@@ -117,13 +117,13 @@ export const shareGroupMutations: readonly Mutation[] = [
   {
     name: 'shr-delivers-without-lease',
     what: 'a leader that was replaced delivers records until it notices',
-    needsLoad: 'shares',
+    needsLoad: 'queues',
     apply: () => method(StateStore.prototype, 'mayDeliver', () => () => true),
   },
   {
     name: 'shr-new-leader-ignores-lease',
     what: 'a new leader delivers records before the lease of the old leader has ended',
-    needsLoad: 'shares',
+    needsLoad: 'queues',
     apply: () =>
       method(CoordinatorPersister.prototype, 'load', original => {
         return async function (key, leaderEpoch) {
